@@ -53,7 +53,7 @@ async function fill(firstOrg: number): Promise<void> {
   const program = fileURLToPath(new URL("programs/tickets.ts", import.meta.url));
   const args = ["run", program, "--name", "desk", "--data", data, "--http", `127.0.0.1:${port}`];
   const node = spawn(process.execPath, [main, ...args, "--awake-memory", "8MB", "--audit", "off"], {
-    stdio: ["ignore", "ignore", "inherit"],
+    stdio: "ignore",
   });
   process.on("exit", () => node.kill("SIGKILL"));
   for (let org = firstOrg; org < orgs; org++) {

@@ -125,7 +125,7 @@ class Kind extends LazyMap {
   }
 
   override *entries(): MapIterator<[string, object]> {
-    for (const [path, key] of this.#found()) yield [path, key.read().service];
+    for (const [path, key] of this.#found()) yield [path, key.readService()];
   }
 }
 
@@ -188,6 +188,6 @@ class ServicesWithSleepers extends LazyMap {
 
   override *entries(): MapIterator<[string, object]> {
     yield* super.entries();
-    for (const key of this.#sleepers()) yield [key.name, key.read().service];
+    for (const key of this.#sleepers()) yield [key.name, key.readService()];
   }
 }

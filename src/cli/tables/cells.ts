@@ -97,7 +97,7 @@ export function cellOf(value: unknown, service: object, field: string): JsonCell
     const { names, values, next, itemType }: Container = top;
     if (next < values.length) {
       if (next > 0) json += ",";
-      if (names !== undefined) json += `${JSON.stringify(names[next])}:`;
+      if (names !== undefined) json += `${textJson(names[next]!)}:`;
       top.next++;
       write(values[next]);
       continue;
@@ -126,8 +126,15 @@ function referenceCell(target: Container | undefined, field: string): JsonCell {
   return { json: JSON.stringify({ $ref: start + path }), type: "JSON" };
 }
 
-export function textCell(text: string): JsonCell {
-  return { json: JSON.stringify(text), type: "VARCHAR" };
+function textCell(text: string): JsonCell {
+  return { json: textJson(text), type: "VARCHAR" };
+}
+
+const needsEscape = /["\\\0-\x1f\ud800-\udfff]/;
+
+/** Like `JSON.stringify`, which takes several times as long for a short text. */
+export function textJson(text: string): string {
+  return needsEscape.test(text) ? JSON.stringify(text) : `"${text}"`;
 }
 
 /** JSON has no NaN and no infinity, so they are strings. */
@@ -161,11 +168,12 @@ function scalarCell(value: unknown): JsonCell | undefined {
 
 function scalarObjectCell(value: object): JsonCell | undefined {
   const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === Object.prototype || prototype === Array.prototype) return undefined;
+  if (prototype === Object.prototype || prototype === Array.prototype || prototype === Set.prototype) return undefined;
   const address = refAddress(value);
   if (address !== undefined) return textCell(address);
   if (value instanceof Date || value instanceof RegExp) {
-    if (fieldsOf(value).length > 0) return undefined;
+    const hasFields = prototype === Date.prototype ? Object.keys(value).length > 0 : fieldsOf(value).length > 0;
+    if (hasFields) return undefined;
     return value instanceof Date ? dateCell(value) : textCell(String(value));
   }
   // A decimal of a library, for example, is stored as a text.

@@ -2,6 +2,7 @@
  * Reads a node into tables: one for each kind, one with a single row for each named service, and `keys` for the keys without a kind.
  * Only one part is in memory at a time, and of its sleeping keys only one.
  */
+import { setFlagsFromString } from "node:v8";
 import { MaceKenError } from "../../base/error.ts";
 import { partOfName } from "../../base/part.ts";
 import { formatName, keyOfName } from "../../base/service-key.ts";
@@ -35,6 +36,9 @@ const keysPerProgress = 256;
 
 /** Errors: those of reading the node, MK_USAGE for an owner that it does not have, and MK_QUERY_FAILED for a row that is too long. */
 export async function readTables(node: NodeLogs, request: TableRequest): Promise<NodeTables> {
+  // The loaded state stays, so V8 would put the short-lived copies of sleeping keys into the old generation too, and let that grow fourfold.
+  setFlagsFromString("--no-allocation-site-pretenuring");
+  setFlagsFromString("--heap-growing-percent=50");
   const reader = new TableReader(request);
   const parts = request.owner === undefined ? node.parts : partsOfOwner(node, request.owner);
   let read = 0;
@@ -118,8 +122,8 @@ class TableReader {
   #readKind({ state, keys }: KernelView, kinds: Kinds, kind: KindDefinition | undefined, prefix = ""): void {
     const table = this.#fill(kind?.storedAs ?? "");
     for (const key of keys.ofKind(kinds, kind, prefix)) {
-      const { service, storedVersion } = key.read();
-      addRow(table, key.name, paramsOf(kinds, key.name), service);
+      const { name, storedVersion } = key;
+      addRow(table, name, paramsOf(kinds, name), key.readService());
       if (storedVersion === undefined) continue;
       if (storedVersion !== state.version) this.outdatedCount++;
       this.#sleepersRead++;

@@ -5,7 +5,7 @@
 import { visibleLine } from "../../base/visible-text.ts";
 import { fieldsOf } from "../../observe/format/view.ts";
 import { Spool } from "../operate/spool.ts";
-import { type CellType, cellOf, commonType, withoutLoneSurrogates } from "./cells.ts";
+import { type CellType, cellOf, commonType, textJson, withoutLoneSurrogates } from "./cells.ts";
 
 export interface Column {
   readonly name: string;
@@ -37,7 +37,7 @@ export class SpooledTable {
   /** The characters of the longest row, and of all rows. */
   maxRowLength = 0;
   length = 0;
-  isAscii = true;
+  #isAscii = true;
   readonly #params: readonly string[];
   readonly #columns: GrowingColumn[] = [];
   /** A class and its base may both have a private field of one name. */
@@ -57,7 +57,7 @@ export class SpooledTable {
   }
 
   add(params: readonly string[], service: object): void {
-    const cells = params.map((param) => JSON.stringify(param));
+    const cells = params.map(textJson);
     const put = (column: GrowingColumn, value: unknown): void => {
       const { json, type } = cellOf(value, service, column.name);
       cells[column.index] = json;
@@ -80,10 +80,15 @@ export class SpooledTable {
     this.maxRowLength = Math.max(this.maxRowLength, line.length);
     if (this.#spool === undefined) return;
     this.#batch += this.#batch === "" ? line : `\n${line}`;
-    this.isAscii &&= !/[^\0-\x7f]/.test(line);
     if (this.#batch.length < batchLength) return;
+    this.#isAscii = this.isAscii;
     this.#spool.add(this.#batch);
     this.#batch = "";
+  }
+
+  /** Whether all rows are. */
+  get isAscii(): boolean {
+    return this.#isAscii && Buffer.byteLength(this.#batch) === this.#batch.length;
   }
 
   /** `cells` are those that the row has so far. Undefined if the table has too many columns for another. */

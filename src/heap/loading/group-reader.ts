@@ -2,6 +2,7 @@
  * Makes new objects from the *image of a group*, the serialised objects of a sleeping key (images/group-image.ts). They
  * have no IDs in the heap yet, so the turn that stores them writes them as new, and a recovery needs no image.
  */
+import { formatName } from "../../base/service-key.ts";
 import type { Reader } from "../../codec/reader.ts";
 import { isTracked, track } from "../changes/tracked-collections.ts";
 import type { Content } from "../classes/encoded-values.ts";
@@ -47,7 +48,7 @@ export class GroupReader {
   }
 
   /**
-   * Runs no code of the program, unless `decodes` is given: then encoded values are decoded, and errors begin with this name.
+   * Runs no code of the program, unless `decodes` is given: then encoded values are decoded, and errors name the key with this stored name.
    * Errors: MK_CODEC_INVALID.
    */
   read(reader: Reader, decodes?: string): StoredGroup {
@@ -82,7 +83,7 @@ export class GroupReader {
     if (!shapes.some(({ record }) => record?.info?.codec !== undefined)) return group;
     if (decodes !== undefined)
       for (const [content, failure] of decodeLoaded(this.#heap.encoded, loaded, "all", new Map()))
-        throw undecodable(`a value of ${decodes}`, content as Content, failure, []);
+        throw undecodable(`a value of ${formatName(decodes)}`, content as Content, failure, []);
     images.release();
     return group;
   }

@@ -240,31 +240,39 @@ function* setItems(set: Set<unknown>): Iterable<[number, unknown]> {
  * (codec/value-codec.ts) has that as its only field.
  */
 export function fieldsOf(object: object): [string, unknown][] {
-  return [...lazyFieldsOf(object).each()];
+  const { names, others } = fieldNamesOf(object);
+  const fields = names.map((name): [string, unknown] => [name, dataOf(object, name)]);
+  return others.length === 0 ? fields : fields.concat(others);
 }
 
 /** Like `fieldsOf`, but makes the pairs one at a time. Those of an object with a million keys may not fit into the heap. */
 export function lazyFieldsOf(object: object): { readonly size: number; each(): Iterable<[string, unknown]> } {
+  const { names, others } = fieldNamesOf(object);
+  return {
+    size: names.length + others.length,
+    *each() {
+      for (const name of names) yield [name, dataOf(object, name)];
+      yield* others;
+    },
+  };
+}
+
+/** The names of the own properties, and the other fields with their values. */
+function fieldNamesOf(object: object): { readonly names: readonly string[]; readonly others: [string, unknown][] } {
   const shown = shownAs(object);
-  if (shown !== undefined) return { size: 1, each: () => [["encoded", shown.encoded]] };
+  if (shown !== undefined) return { names: [], others: [["encoded", shown.encoded]] };
   const names =
     object instanceof Error
       ? Object.getOwnPropertyNames(object).filter((name) => name !== "stack")
       : Object.keys(object);
-  const privateFields: [string, unknown][] = [];
+  const others: [string, unknown][] = [];
   for (const { info } of classOfInstance(object)?.withPrivates ?? []) {
     const { privates } = info!;
     if (!privates!.has(object)) continue;
     const values = privates!.get(object);
-    privates!.names.forEach((name, i) => privateFields.push([name, values[i]]));
+    privates!.names.forEach((name, i) => others.push([name, values[i]]));
   }
-  return {
-    size: names.length + privateFields.length,
-    *each() {
-      for (const name of names) yield [name, dataOf(object, name)];
-      yield* privateFields;
-    },
-  };
+  return { names, others };
 }
 
 const maxKeyLength = 40;

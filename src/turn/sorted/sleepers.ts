@@ -3,7 +3,6 @@
  * it out of this table, and a sweep puts it back (sleep/waking.ts, sleep/falling-asleep.ts).
  */
 import { MaceKenError } from "../../base/error.ts";
-import { formatName } from "../../base/service-key.ts";
 import { Reader } from "../../codec/reader.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
@@ -123,7 +122,7 @@ export class Sleepers {
   /** New objects for a sleeper, whose first root is its service. Without `decodes`, no code of the program runs. */
   load(sleeper: Sleeper, { decodes }: { readonly decodes: boolean }): StoredGroup {
     if (decodes) this.onDecode?.(sleeper.name);
-    const group = this.groups.read(new Reader(sleeper.image), decodes ? formatName(sleeper.name) : undefined);
+    const group = this.groups.read(new Reader(sleeper.image), decodes ? sleeper.name : undefined);
     const shifts = this.#state!.shifts.slice(sleeper.shifts);
     if (shifts.length > 0) for (const root of group.roots) if (root instanceof TimerState) followShifts(root, shifts);
     return group;

@@ -1,5 +1,5 @@
 /** Reads one key for the view, from the heap or from its image. A copy of a sleeper is not added to the node's state, so no key wakes. */
-import { watchGroup } from "../../heap/loading/group-reader.ts";
+import { type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
 import { callsOfKey, findCallOfKey } from "../sleep/sleeper-operations.ts";
 import { workTablesOf } from "../sleep/sleeper-work.ts";
 import { isFrameTag } from "../sorted/code-tags.ts";
@@ -14,6 +14,7 @@ import { GroupLock } from "../running/exclusive.ts";
 export class AwakeKey implements FoundKey {
   readonly name: string;
   readonly storedBytes = 0;
+  readonly storedVersion = undefined;
   readonly #state: NodeState;
   readonly #service: object;
 
@@ -25,6 +26,10 @@ export class AwakeKey implements FoundKey {
 
   read(): KeyContent {
     return contentOf(this.#state, this.name, this.#service, undefined);
+  }
+
+  readService(): object {
+    return this.#service;
   }
 }
 
@@ -48,6 +53,7 @@ const noEntries = new Map<never, never>();
 export class SleepingKey implements FoundSleeper {
   readonly name: string;
   readonly storedBytes: number;
+  readonly storedVersion: number;
   readonly #source: KeySource;
   readonly #sleeper: Sleeper;
 
@@ -56,6 +62,7 @@ export class SleepingKey implements FoundSleeper {
     this.#sleeper = sleeper;
     this.name = sleeper.name;
     this.storedBytes = sleeper.image.length;
+    this.storedVersion = sleeper.version;
   }
 
   hasWork(sorts: readonly WorkSort[]): boolean {
@@ -65,11 +72,21 @@ export class SleepingKey implements FoundSleeper {
     return sorts.includes("unawaitedCall") && tags.some(isFrameTag);
   }
 
-  read({ isMeasured = false }: KeyReadOptions = {}): KeyContent {
-    const { state, sleepers } = this.#source;
+  #load(): StoredGroup {
+    const { sleepers } = this.#source;
     const group = sleepers.load(this.#sleeper, { decodes: true });
     const outdated = sleepers.findOutdated(this.#sleeper, group);
     if (outdated?.areUniform === true) outdated.bringUpToDate();
+    return group;
+  }
+
+  readService(): object {
+    return this.#load().roots[0]!;
+  }
+
+  read({ isMeasured = false }: KeyReadOptions = {}): KeyContent {
+    const { state } = this.#source;
+    const group = this.#load();
     if (isMeasured) watchGroup(group);
     const service = group.roots[0]!;
     noteKeyed(service, this.name);

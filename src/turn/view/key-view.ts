@@ -34,7 +34,11 @@ export interface FoundKey {
   readonly name: string;
   /** How many bytes `read` has to decode; 0 for a key that is awake. */
   readonly storedBytes: number;
+  /** Only for a sleeper: the version of the app that has stored it. */
+  readonly storedVersion: number | undefined;
   read(options?: KeyReadOptions): KeyContent;
+  /** Like `read().service`, in half the time, for readers of many keys that need no report of their work. */
+  readService(): object;
 }
 
 /** The sorts of timers and calls by which the state counts the work of sleepers. */
