@@ -20,7 +20,7 @@ campaignOptions({
 });
 
 const zoom = 1.25;
-const size = { width: 784 * zoom, height: 572 * zoom };
+const size = { width: 784 * zoom, height: 606 * zoom };
 
 /** Runs in the page. Its value is the page's HTML at the moment when the stock is dead and orders wait for it. */
 const killTheStock = `(async () => {

@@ -117,7 +117,7 @@ function Chat({ id }: { id: string | undefined }) {
       <footer>
         <textarea
           aria-label="Message"
-          placeholder={isAsking ? "Or decline with a reason" : "Message"}
+          placeholder={isAsking ? "Or say why not" : "Message"}
           autoFocus
           value={text}
           readOnly={isSending}

@@ -83,7 +83,7 @@ export function listing<
     const { maxEntries, yieldsToTurns } = node.limits;
     const { after, afterKey, awake } = args as { readonly after?: EntryId } & CheckedArgs<typeof sleeperArguments>;
     const { state, keys } = node.kernel;
-    const sleeping = awake || keys.asleep.countWork(spec.sleeping?.sorts ?? []) === 0 ? undefined : spec.sleeping;
+    const sleeping = awake || !keys.asleep.mayHaveWork(spec.sleeping?.sorts ?? []) ? undefined : spec.sleeping;
     const lowest = new FirstItems<readonly [EntryId, Entry]>(maxEntries, ([a], [b]) => compareIds(a, b));
     const visit = (entry: Entry | undefined): void => {
       if (entry === undefined) return;

@@ -63,13 +63,14 @@ export function pendingOfNode(
     textsOf: (key: KeyContent) => readonly string[],
   ): FirstOf => {
     const count = list.count + keys.asleep.countWork(sorts);
-    const wanted = Math.min(max, count);
+    const isUncounted = count === list.count && keys.asleep.mayHaveWork(sorts);
+    const wanted = isUncounted ? max : Math.min(max, count);
     const first = [...list.first];
     for (const key of firstKeys(keys.asleep.after(""), first.length < wanted ? headersPerCopy * maxKeys : 0)) {
       if (key.hasWork(sorts)) first.push(...textsOf(key.read()).slice(0, wanted - first.length));
       if (first.length === wanted) break;
     }
-    return { count, first };
+    return { count: Math.max(count, first.length), first };
   };
   const suspended = filled(awake.suspended ?? { count: 0, first: [] }, callSorts, (key) =>
     callReportsOfKey(key).map(suspendedText),

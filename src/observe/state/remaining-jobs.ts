@@ -14,15 +14,15 @@ const maxSleepers = 100_000;
 export function remainingJobsNote({ state, keys }: KernelView): Note | undefined {
   const awake = suspendedCallReports(state, 0, maxNamed);
   const jobs: SuspendedCallReport<number | string>[] = [...awake.calls];
-  const { hasFunctions } = keys.asleep;
+  const hasFunctions = keys.asleep.mayHaveWork(callSorts);
   for (const key of firstKeys(keys.asleep.after(""), hasFunctions ? maxSleepers : 0)) {
-    if (jobs.length >= maxNamed) break;
+    if (jobs.length > maxNamed) break;
     if (key.hasWork(callSorts)) jobs.push(...callReportsOfKey(key.read()));
   }
   if (jobs.length === 0 && !hasFunctions) return undefined;
   const names = jobs.slice(0, maxNamed).map(({ id, functions }) => `${functions[0]?.function} (${id})`);
   const count = awake.count + keys.asleep.countWork(callSorts);
-  if (count > names.length || names.length === 0) names.push("others");
+  if (Math.max(count, jobs.length) > names.length || names.length === 0) names.push("others");
   return {
     level: "warn",
     message: formatNames(

@@ -33,8 +33,10 @@ export class SleeperScans {
     return countTags(this.#source.state, ...sorts.map((sort) => workTag[sort]));
   }
 
-  /** Whether any sleeper has a suspended function. */
-  get hasFunctions(): boolean {
+  /** Whether a sleeper may have work of these sorts. The counts lack the jobs that release 0.4.0 has put to sleep while they await an event. */
+  mayHaveWork(sorts: readonly WorkSort[]): boolean {
+    if (this.countWork(sorts) > 0) return true;
+    if (!sorts.includes("unawaitedCall")) return false;
     return [...(this.#source.state.sleep?.counts ?? [])].some(([tag, count]) => count > 0 && isFrameTag(tag));
   }
 
