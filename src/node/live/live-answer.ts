@@ -18,7 +18,11 @@ export type AnswerOf = (outcome: Outcome<unknown>) => HttpAnswer;
 export function liveAnswer({ status, body }: HttpAnswer, before?: LiveAnswer): LiveAnswer {
   const text = body as string;
   if (before?.status === status && before.text === text) return before;
-  return { status, text, version: createHash("sha256").update(`${status}${text}`).digest("base64url").slice(0, 16) };
+  return { status, text, version: hashOf(`${status}${text}`) };
+}
+
+export function hashOf(text: string): string {
+  return createHash("sha256").update(text).digest("base64url").slice(0, 16);
 }
 
 /** Says why a query has no answer for now. It has no version, because a page keeps its last answer beside it. */

@@ -16,6 +16,7 @@ import type { LiveNode } from "../http/http-live.ts";
 import { statusOf } from "../http/http-errors.ts";
 import { decodeArgumentValues, encodeArgumentValues } from "../http/http-protocol.ts";
 import type { Target } from "../http/http-request.ts";
+import { FieldCache } from "./field-cache.ts";
 import { liveAnswer, outageOf, type AnswerOf, type LiveAnswer } from "./live-answer.ts";
 import type { LiveMemory } from "./live-memory.ts";
 import { TokenBucketQueue, type ThrottledJob } from "./token-bucket-queue.ts";
@@ -117,6 +118,7 @@ export class LiveQuestions {
   runs = 0;
   slowRuns = 0;
   readonly #options: QuestionsOptions;
+  readonly #fields: FieldCache;
   readonly #questions = new Map<string, Question>();
   /** The messages that were slow lately, by name. The program's handlers bound the size of this map. */
   readonly #slowMessages = new Map<string, { atMs: number; readonly note: (note: Note) => void }>();
@@ -130,6 +132,7 @@ export class LiveQuestions {
 
   constructor(options: QuestionsOptions) {
     this.#options = options;
+    this.#fields = new FieldCache(options.answerOf, (bytes) => options.memory.hasRoom(bytes));
   }
 
   /** Whether somebody listens to this query as the same user. */
@@ -184,6 +187,7 @@ export class LiveQuestions {
     const [first] = question.users.values();
     this.#cancel(asked);
     this.#keep(asked, undefined);
+    this.#fields.forget(asked);
     this.size--;
     this.#options.memory.count(-bytesOf(asked));
     question.users.delete(asked.user);
@@ -338,9 +342,10 @@ export class LiveQuestions {
     }
   }
 
-  #answerTo({ answer: before, question }: UserQuestion, outcome: Outcome<unknown>): LiveAnswer {
+  #answerTo(asked: UserQuestion, outcome: Outcome<unknown>): LiveAnswer {
+    const { answer: before, question } = asked;
     const { answerOf, memory } = this.#options;
-    const answer = liveAnswer(answerOf(outcome), before);
+    const answer = this.#fields.answer(asked, outcome, before);
     if (memory.hasRoom(answer.text.length - (before?.text.length ?? 0))) return answer;
     const error = new MaceKenError(
       "MK_TOO_LARGE",
