@@ -77,6 +77,11 @@ export class PostgresServer {
     return server;
   }
 
+  /** Of the server's first process, while it runs. */
+  get pid(): number {
+    return this.#process!.pid!;
+  }
+
   /** For the option `connectionString` of a pool. */
   get url(): string {
     return `postgres://postgres@127.0.0.1:${this.port}/postgres`;
