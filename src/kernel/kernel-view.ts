@@ -80,7 +80,8 @@ export interface KernelView {
 
 export interface SleepView {
   readonly wokenCount: number;
-  readonly sweeper: Readonly<Pick<HeapSweeper, "sleptCount" | "stuck" | "hasMeasuredKeys">>;
+  readonly visitCount: number;
+  readonly sweeper: Readonly<Pick<HeapSweeper, "sleptCount" | "flushCount" | "stuck" | "hasMeasuredKeys">>;
   pathOfShared(stuck: StuckKeys): string;
 }
 

@@ -8,7 +8,7 @@ import type { NodeState } from "../turn/state/node-state.ts";
 import type { LogWatch } from "./kernel-loader.ts";
 import { reachableFrom } from "../turn/work/key-of-work.ts";
 
-/** A sleeping key changes only after its entry has been deleted from the sorted files. */
+/** A sleeping key changes only after its entry has been deleted from the sorted files, or with its entry in the write buffer. */
 const deletionOf = (entry: string): string => `deleted ${entry}`;
 
 export class StandbyChanges implements LogWatch {
@@ -36,7 +36,8 @@ export class StandbyChanges implements LogWatch {
     if (!this.#reads.isActive) return;
     const { keyed, sorted } = this.#state();
     if (collection === keyed) this.#reads.publish(topics.key(key as string));
-    else if (collection === sorted?.deleted) this.#reads.publish(deletionOf(key as string));
+    else if (collection === sorted?.deleted || collection === sorted?.buffer?.entries)
+      this.#reads.publish(deletionOf(key as string));
     else this.#reads.publish(collection);
   }
 

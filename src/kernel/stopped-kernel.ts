@@ -99,7 +99,7 @@ export class StoppedKernel {
       return;
     }
     kernel.lastId = result.lastId;
-    recorder.commit(kernel.executed, result.lastId, result.outputs.messages, undefined, this.#event);
+    recorder.commit(kernel.executed, result.lastId, result.outputs, undefined, this.#event);
     if (this.#event !== undefined) ledger.note(this.#event, clock.now, clock.now);
     this.#event = undefined;
   }

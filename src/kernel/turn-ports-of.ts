@@ -3,6 +3,7 @@ import type { TurnPorts } from "../turn/contract/turn-ports.ts";
 import type { KernelCore } from "./kernel-core.ts";
 
 const maxLoadedBytes = 16 * 1024 * 1024;
+const maxBufferBytes = 8 * 1024 * 1024;
 
 function warnsOnce(kernel: KernelCore): (message: string) => void {
   const given = new Set<string>();
@@ -43,7 +44,9 @@ export function turnPortsOf(kernel: KernelCore): TurnPorts {
     // could wait.
     mayDeferReads: () => kernel.sleep !== undefined && kernel.filter === undefined && kernel.queue.mayDeferReads,
     maxLoadedBytes: Math.min(maxLoadedBytes, Math.floor(limits.awakeBytes / 4)),
+    maxBufferBytes: Math.min(maxBufferBytes, Math.floor(limits.awakeBytes / 4)),
     hasRoomFor: (bytes) => options.memory?.hasRoomFor(bytes) !== false,
+    isSweeping: () => kernel.sleep?.sweeper.isSweeping !== false,
     isCrowded: () => kernel.queue.isCrowded,
   };
 }

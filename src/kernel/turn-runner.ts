@@ -6,12 +6,13 @@ import { assert } from "../base/assert.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { type Parking, parkingOf } from "../turn/parked-inputs.ts";
 import type { SystemInput, TurnInput } from "../turn/contract/turn-input.ts";
-import type { OutgoingMessage, TurnOutputs } from "../turn/contract/turn-outputs.ts";
+import type { TurnOutputs } from "../turn/contract/turn-outputs.ts";
 import type { DoneTurn, EarlierRuns, TurnResult, UndoneTurn } from "../turn/contract/turn-result.ts";
 import { hasRoomForLetter } from "../turn/state/dead-letters.ts";
 import { type Attempt, runOf } from "./contract/crash-note.ts";
 import type { KernelCore } from "./kernel-core.ts";
 import type { RunEvent } from "./records/run-ledger.ts";
+import type { RecordedOutputs } from "./records/turn-commit.ts";
 import { type Waiting, waitingFor } from "./waiting/needs.ts";
 import { failureNote, letterNote, parkingOfPoison, poisonNote, retryOf } from "./waiting/parking.ts";
 import type { NextTurn } from "./waiting/turn-queue.ts";
@@ -182,7 +183,7 @@ export class TurnRunner {
     kernel.recorder.begin();
     kernel.executed++;
     kernel.counters.records++;
-    this.#finishRecord([], undefined, event);
+    this.#finishRecord({ messages: [], earlierImages: [] }, undefined, event);
   }
 
   /** Completes the turn. A committed turn gets its record; after one that only read, its number is used again. */
@@ -192,7 +193,7 @@ export class TurnRunner {
     if (result.kind === "committed") {
       assert(result.lastId >= kernel.lastId, "the numbers of calls and timers never go back");
       kernel.lastId = result.lastId;
-      this.#finishRecord(outputs.messages, consumed, event);
+      this.#finishRecord(outputs, consumed, event);
       kernel.counters.records++;
       kernel.counters.sent += outputs.messages.length;
       if (outputs.messages.length > 0) for (const { node } of outputs.messages) kernel.peers.warnUnknown(node);
@@ -201,10 +202,10 @@ export class TurnRunner {
     if (outputs.answers.length > 0 || outputs.hasOthers) kernel.emitOutputs(outputs);
   }
 
-  #finishRecord(messages: readonly OutgoingMessage[], consumed: Channel | undefined, event?: RunEvent): void {
+  #finishRecord(outputs: RecordedOutputs, consumed: Channel | undefined, event?: RunEvent): void {
     const { recorder, executed, lastId, ledger, clock } = this.#kernel;
     const before = recorder.recorded.now;
-    recorder.commit(executed, lastId, messages, consumed, event);
+    recorder.commit(executed, lastId, outputs, consumed, event);
     if (event !== undefined) ledger.note(event, clock.now, before);
   }
 }

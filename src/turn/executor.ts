@@ -371,6 +371,7 @@ export class TurnExecutor {
     } finally {
       this.#end();
       this.#ports.watch?.ends();
+      if (turn.need === undefined && !turn.runsAgain) this.#keyed?.indexes.visits.noteUse(turn);
     }
   }
 

@@ -18,10 +18,12 @@ const { seed, accounts, heap, minutes, rate } = campaignOptions({
 console.log(`seed ${seed}: ${accounts} accounts in a heap of ${heap} MiB, ${minutes} min of load`);
 const load = { loadMs: minutes * 60_000, maxRate: rate, killEveryMs: 20_000 };
 const options = { seed, accounts, heapMiB: heap, parent: ".", ...load };
-const { violations, writes, kills, killsInFileWrites, maxWaitMs, overloads } = await runWithSleepers(options);
+const result = await runWithSleepers(options);
+const { violations, writes, visits, flushes, kills, killsInFileWrites, maxWaitMs, overloads } = result;
 console.log(
   `${writes} writes, ${kills} kills (${killsInFileWrites} while a sorted file was written), longest wait ${Math.round(maxWaitMs)} ms`,
 );
+console.log(`${visits} visits of sleeping keys, ${flushes} flushes of the write buffer`);
 console.log(`the node applied backpressure ${overloads} times, because its memory was short`);
 console.log(violations.length === 0 ? "nothing was lost, doubled or out of order" : violations.join("\n"));
 process.exitCode = violations.length === 0 ? 0 : 1;

@@ -30,6 +30,9 @@ export interface SleepRunOptions {
 export interface SleepRunResult {
   readonly violations: string[];
   readonly writes: number;
+  /** The writes that have left their key asleep, and the files that were made of them, as far as a process has lived to report them. */
+  readonly visits: number;
+  readonly flushes: number;
   readonly kills: number;
   readonly killsInFileWrites: number;
   readonly maxWaitMs: number;
@@ -59,6 +62,8 @@ export async function runWithSleepers(options: SleepRunOptions): Promise<SleepRu
 class SleepRun implements SleepRunResult {
   readonly violations: string[] = [];
   writes = 0;
+  visits = 0;
+  flushes = 0;
   kills = 0;
   killsInFileWrites = 0;
   maxWaitMs = 0;
@@ -87,9 +92,12 @@ class SleepRun implements SleepRunResult {
     const execArgv = [`--max-old-space-size=${this.#options.heapMiB}`, "--import", "maceken/register"];
     const program = fileURLToPath(new URL("sleep-node.ts", import.meta.url));
     const child = fork(program, [this.#data, this.#http, `${this.#version}`], { execArgv });
-    child.on("message", (error: string) => {
-      if (error.startsWith("MK_HELD_BACK")) this.overloads++;
-      else this.violations.push(`the node has reported ${error}`);
+    child.on("message", (news: string | Pick<SleepRunResult, "visits" | "flushes">) => {
+      if (typeof news === "object") {
+        this.visits += news.visits;
+        this.flushes += news.flushes;
+      } else if (news.startsWith("MK_HELD_BACK")) this.overloads++;
+      else this.violations.push(`the node has reported ${news}`);
     });
     child.once("exit", (code, signal) => {
       if (signal !== "SIGKILL") this.violations.push(`the node has ended by itself (${signal ?? code})`);
@@ -181,7 +189,11 @@ class SleepRun implements SleepRunResult {
     const id = below(this.#options.accounts);
     const to = below(this.#options.accounts);
     this.writes++;
-    if (below(2) === 0) {
+    const sort = below(4);
+    if (sort < 2) {
+      added[id]!++;
+      await this.#ask(`accounts/${id}/addAtOnce`);
+    } else if (sort === 2) {
       added[id]!++;
       await this.#ask(`accounts/${id}/add`, below(maxWorkMs));
     } else {

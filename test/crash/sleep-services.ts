@@ -21,6 +21,7 @@ class Account extends Service {
   static readonly messages: Messages<Account> = {
     open: { creates: true },
     add: true,
+    addAtOnce: true,
     transfer: true,
     receive: true,
     report: { readOnly: true },
@@ -45,6 +46,12 @@ class Account extends Service {
   add(remindMs: number): void {
     this.counts.added++;
     this.turn.schedule(this.remind, remindMs);
+  }
+
+  /** Starts no work, so a sleeping account sleeps on. */
+  addAtOnce(): void {
+    this.counts.added++;
+    this.remind();
   }
 
   private remind(): void {

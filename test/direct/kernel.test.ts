@@ -76,8 +76,24 @@ test("a join wakes nothing and writes no record", () => {
   assert.deepEqual([node.kernel.executed, node.kernel.state.keyed!.size], [executed, 0]);
 });
 
-test("one run finds all sleepers that have to wake, and the next gets its arguments unchanged, also from a slow disk", () => {
+test("a turn that writes to sleepers runs once, and leaves them asleep", () => {
   const node = start(100, "n#");
+  node.call("site.set", [range(50), "m#"]);
+  assert.deepEqual([seen.runs, node.kernel.state.keyed!.size], [1, 0]);
+  node.restart();
+  assert.equal(node.call("site.get", [["0", "49", "50"]]), "m0,m49,n50");
+});
+
+/** The sleepers have just been written, so the next write wakes them. */
+function startInUse(count: number) {
+  const node = start(count, "o#");
+  for (let from = 0; from < count; from += 100) node.call("site.set", [range(count).slice(from, from + 100), "n#"]);
+  seen.runs = 0;
+  return node;
+}
+
+test("one run finds all sleepers that have to wake, and the next gets its arguments unchanged, also from a slow disk", () => {
+  const node = startInUse(100);
   node.call("site.set", [range(50), "m#"]);
   assert.deepEqual([seen.runs, node.kernel.state.keyed!.size], [2, 50]);
   node.isDiskSlow = true;
@@ -86,13 +102,13 @@ test("one run finds all sleepers that have to wake, and the next gets its argume
 });
 
 test("a turn that chooses sleepers at random chooses the same ones when they have woken", () => {
-  const node = start(200, "n#");
+  const node = startInUse(200);
   node.call("site.raffle", [200]);
   assert.deepEqual([seen.runs, node.kernel.state.keyed!.size], [2, 5]);
 });
 
 test("a turn that calls another sleeper in each run fails", () => {
-  const node = start(200, "n#");
+  const node = startInUse(200);
   assert.equal(node.call("site.spin"), "MK_DIRECT_REFUSED");
   assert.ok(!String(node.call("site.get", [range(200)])).includes("spun"));
 });

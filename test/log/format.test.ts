@@ -85,6 +85,7 @@ test("newer records, and those of before the first release: by the format that t
     acknowledged: [],
     run: undefined,
     label: undefined,
+    earlierImages: [],
   };
   const encode = (format: number | undefined): Uint8Array => {
     const writer = new Writer();

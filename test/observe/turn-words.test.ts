@@ -50,10 +50,7 @@ function wordsOf(a: TestNode, first = 1): TurnDescription[] {
   });
   const loader = new KernelLoader(kernel);
   const told: TurnDescription[] = [];
-  const words = new TurnDescriber(
-    (index) => kernel.view.channels.at(index)?.peer,
-    (turn) => void (turn.turn >= first && told.push(turn)),
-  );
+  const words = new TurnDescriber(kernel.view, (turn) => void (turn.turn >= first && told.push(turn)));
   for (const chunk of a.node.snapshot?.chunks ?? []) loader.snapshotChunk(chunk);
   const root = loader.watch(words);
   if (root !== undefined) words.begin(root);

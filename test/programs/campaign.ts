@@ -41,12 +41,15 @@ async function search(): Promise<void> {
   const endsAtMs = performance.now() + options.minutes * 60_000;
   const isOver = (runs: number) => (options.minutes > 0 ? performance.now() > endsAtMs : runs >= options.seeds);
   let runs = 0;
-  let entries = 0;
-  const told = () => `${runs} programs from seed ${options.seed}, ${entries} entries in their ledgers`;
+  const met = { entries: 0, visits: 0, flushes: 0 };
+  const told = () =>
+    `${runs} programs from seed ${options.seed}, ${met.entries} entries in their ledgers, ${met.visits} visits, ${met.flushes} flushes`;
   for (; !isOver(runs); runs++) {
     const program = drawProgram(options.seed + runs);
-    const { violations, ledger } = await runProgram(program);
-    entries += ledger.entries.length;
+    const { violations, ledger, visits, flushes } = await runProgram(program);
+    met.entries += ledger.entries.length;
+    met.visits += visits;
+    met.flushes += flushes;
     for (const rule of new Set(violations.map((found) => found.rule))) {
       const seeds = seedsByRule.get(rule) ?? [];
       seedsByRule.set(rule, [...seeds, program.seed]);

@@ -38,7 +38,7 @@ const skippedFields = new Set([
     "peers",
     "outboxes",
   ],
-  ...["heap", "shape", "recorder", "strictAudit", "groups", "deletedRuns", "stuck", "reported"],
+  ...["heap", "shape", "shapes", "recorder", "strictAudit", "groups", "deletedRuns", "stuck", "reported"],
   // An effect remembers as many starts as its rate allows.
   "windows",
   // The next start removes the eras without keys, and the next long answer removes the names of expired ones.

@@ -4,6 +4,7 @@ import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
 import { everyEffect, wholeLetters } from "#maceken/sim/world/whole-state.js";
 import { isPausedFor } from "#maceken/turn/state/node-state.js";
 import type { MemoryVerdict } from "#maceken/kernel/contract/kernel-options.js";
+import type { SleepView } from "#maceken/kernel/kernel-view.js";
 import { TurnStopwatch } from "#maceken/node/watching/turn-stopwatch.js";
 import type { Watchdog } from "#maceken/node/watching/watchdog.js";
 import type { MachinePorts, SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
@@ -39,6 +40,7 @@ export class Machines {
   readonly #random: Random;
   /** What the kernels have told their watches. The real stopwatch gets it afterwards, because it reads a real clock. */
   readonly #watched: ("begins" | "ends")[] = [];
+  readonly #sleeps = new Set<SleepView | undefined>();
 
   constructor(program: Program, ledger: Ledger) {
     this.#program = program;
@@ -48,6 +50,15 @@ export class Machines {
 
   get shop(): SimulatedMachine[] {
     return this.all.filter(({ name }) => name !== "peer");
+  }
+
+  /** How many writes have left their key asleep, and how many files were made of them, in all processes. */
+  get buffered(): { visits: number; flushes: number } {
+    const all = [...this.#sleeps].filter((sleep) => sleep !== undefined);
+    return {
+      visits: all.reduce((sum, { visitCount }) => sum + visitCount, 0),
+      flushes: all.reduce((sum, { sweeper }) => sum + sweeper.flushCount, 0),
+    };
   }
 
   /** How many effects of the heavy tenant are in memory. */
@@ -128,6 +139,7 @@ export class Machines {
           this.#watched.push("begins");
         },
         ends: () => {
+          for (const { kernel } of this.all) this.#sleeps.add(kernel?.view.sleep);
           if (this.#watched.push("ends") > 2 * maxTurns) throw new Error("the nodes do not come to rest");
         },
       },

@@ -9,7 +9,7 @@ import { partOf } from "#maceken/index.js";
 import { closeTurn, turnCount } from "#maceken/heap/changes/barrier.js";
 import { systemOf, type SystemUnderTest } from "#maceken/testing/system-under-test.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
-import { waitingCalls } from "#maceken/turn/state/waiting-calls.js";
+import { awaitedEvents, waitingCalls } from "#maceken/turn/state/waiting-calls.js";
 import { changes } from "./first-writes.ts";
 import { judge, type Violation } from "./judge.ts";
 import { type Answer, type FinalState, Ledger, type Request } from "./ledger.ts";
@@ -24,6 +24,8 @@ export interface Result {
   readonly ledger: Ledger;
   /** Undefined if the run has not got that far. */
   readonly final: FinalState | undefined;
+  readonly visits: number;
+  readonly flushes: number;
 }
 
 const dayMs = 86_400_000;
@@ -46,13 +48,14 @@ export async function runProgram(program: Program, { logs = false } = {}): Promi
   servedProbes.clear();
   const run = new Run(program, ledger, logs);
   try {
-    return { violations: await run.play(), ledger, final: run.final };
+    return { violations: await run.play(), ledger, final: run.final, ...run.buffered };
   } catch (error) {
     // A real process would have ended here, with its open turn.
     closeTurn();
     const [first] = String(error).split("\n");
     const rule = `8, 9: a node has failed: ${first!.replace(/\d+/g, "N").slice(0, 120)}`;
-    return { violations: [{ rule, detail: run.failure ?? String((error as Error).stack) }], ledger, final: undefined };
+    const detail = run.failure ?? String((error as Error).stack);
+    return { violations: [{ rule, detail }], ledger, final: undefined, ...run.buffered };
   } finally {
     await run.stop();
   }
@@ -106,6 +109,10 @@ class Run {
     if (machines.seemsBusy) report("8: the watchdog takes an idle node to be in a turn", ["shop"]);
     for (const machine of machines.all) found.push(...findLeftovers(machine, secret));
     return found;
+  }
+
+  get buffered() {
+    return this.#machines.buffered;
   }
 
   get failure(): string | undefined {
@@ -233,7 +240,10 @@ class Run {
         return void machines.handleLetters("dropDeadLetter");
       case "cancelCalls":
         return machines.operate(machines.all, ({ kernel }) =>
-          Array.from(waitingCalls(kernel!.view.state), ({ promise }) => ({ kind: "cancelCall", id: idOf(promise) })),
+          Array.from(waitingCalls(kernel!.view.state, awaitedEvents(kernel!.view.state)), ({ promise }) => ({
+            kind: "cancelCall",
+            id: idOf(promise),
+          })),
         );
       case "pauseEffects":
       case "resumeEffects":

@@ -49,7 +49,7 @@ const ids = [1, 2, 3, 4, 5];
 const tasksOf = (owner: string): string[] => ids.map((id) => task(owner, id));
 const allNames = [team("a"), team("b"), ...tasksOf("a"), ...tasksOf("b")].sort();
 
-const asleepCounts = { awake: 0, asleep: 12, mixed: 8 } as const;
+const asleepCounts = { awake: 0, asleep: 12, mixed: 11 } as const;
 type Placement = keyof typeof asleepCounts;
 
 function nodeWith(placement: Placement): KernelOnFiles {

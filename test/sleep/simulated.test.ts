@@ -2,18 +2,31 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { simulate } from "#maceken/sim/sim.js";
+import { Sleepers } from "#maceken/turn/sorted/sleepers.js";
+import { SortedStore } from "#maceken/turn/sorted/sorted-store.js";
 import { sleepingWorld } from "./world.ts";
 
 const seeds = 6 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
 
 for (const parts of [1, 2])
-  test(`a world with sleeping keys in ${parts} part(s) is like one without`, async () => {
-    const seen = { wakings: 0, merges: 0 };
+  test(`a world with sleeping keys in ${parts} part(s) is like one without`, async (t) => {
+    const seen = { wakings: 0, merges: 0, visits: 0, flushes: 0 };
     const onTrace = ({ what }: { what: string }): void => {
       if (what.includes(" wakes")) seen.wakings++;
       if (what.includes("sorted files are merged")) seen.merges++;
     };
+    const visits = t.mock.method(Sleepers.prototype, "replace");
+    const { flush } = SortedStore.prototype;
+    t.mock.method(SortedStore.prototype, "flush", function (this: SortedStore) {
+      if (this.bufferUse > 0) seen.flushes++;
+      return flush.call(this);
+    });
     const { violation } = await simulate(sleepingWorld(parts), { seeds, onTrace, shrink: false });
+    seen.visits = visits.mock.callCount();
+    t.diagnostic(JSON.stringify(seen));
     assert.equal(violation && `${violation.property}: ${violation.what}, seed ${violation.seed}`, undefined);
-    assert.ok(seen.wakings > 10 * seeds && seen.merges > 0, JSON.stringify(seen));
+    assert.ok(
+      seen.wakings > 10 * seeds && seen.merges > 0 && seen.visits > 0 && seen.flushes > 0,
+      JSON.stringify(seen),
+    );
   });

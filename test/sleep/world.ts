@@ -2,6 +2,7 @@
 import {
   app,
   type Deferred,
+  direct,
   effect,
   list,
   type Messages,
@@ -35,12 +36,36 @@ class Shop extends Service<typeof effects> {
   }
   done(id: string) {
     this.finished.push(id);
+    return direct(Tally, this.name, id).add();
   }
   leave() {
     this.turn.erase();
   }
   totals() {
-    return [Order.lists.byStatus("placed").count(), Order.lists.byStatus("shipped").page().rows];
+    return [
+      Order.lists.byStatus("placed").count(),
+      Order.lists.byStatus("shipped").page().rows,
+      Tally.lists.byCount(1).count(),
+    ];
+  }
+}
+
+/** It has no work, so a write leaves it asleep. */
+class Tally extends Service {
+  static readonly messages: Messages<Tally> = { add: { creates: true } };
+  static readonly lists = { byCount: list((tally: Tally) => ({ group: [tally.count % 2], row: tally.count })) };
+  count = 0;
+  restarts = 0;
+  uses: number[] = volatile(() => []);
+  constructor(_shop: string, _id: string) {
+    super();
+  }
+  restarted() {
+    this.restarts++;
+  }
+  add() {
+    this.count++;
+    return [this.restarts, this.uses.push(0)];
   }
 }
 
@@ -70,9 +95,11 @@ class Order extends Service<typeof effects> {
     this.confirmed = confirmed;
     await this.turn.sleep(this.turn.choose([0, 5, 200]));
     this.steps.push("slept");
+    direct(Tally, this.shop, this.id).add();
     this.steps.push(await peer<Bank>("bank").teller.charge(this.shop, this.id));
     await confirmed;
     this.steps.push("confirmed");
+    await ref(Tally, this.shop, this.id).add();
     await this.turn.outside("ship");
     ticking.cancel();
     this.status = "shipped";
@@ -124,7 +151,11 @@ class Customer extends Service {
   }
 }
 
-const market = app({ version: 1 }).keyed("shops/:shop", Shop).keyed("shops/:shop/orders/:id", Order).outside(effects);
+const market = app({ version: 1 })
+  .keyed("shops/:shop", Shop)
+  .keyed("shops/:shop/orders/:id", Order)
+  .keyed("shops/:shop/tallies/:id", Tally)
+  .outside(effects);
 const bank = app({ version: 1 })
   .service("teller", () => new Teller())
   .service("customer", () => new Customer());

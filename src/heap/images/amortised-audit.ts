@@ -52,7 +52,7 @@ export class AmortisedAudit {
   }
 
   #beforeTouch(object: object): void {
-    if (!this.#mayDefer || this.#isOwnTable(object)) return;
+    if (!this.#mayDefer || this.#isOwnTable(object) || !isPersistent(object)) return;
     this.#changed.push(object);
     if (this.#turnsSinceWalk > 0 && this.#audit.differs(object)) this.suspect = object;
   }

@@ -137,8 +137,8 @@ export class PatchWriter extends ImageWriter<PatchedHeap> implements ChangeWrite
 
   #writeDirty(object: object, before: object, shape: Shape, redefined: boolean): void {
     const id = knownIdOf(object);
-    // The object was unreachable, and this patch has announced it as new, so its whole content follows.
-    if (id >= this.#firstId) return;
+    // An object of a copy has no ID, and is written only if something refers to it. One that this patch has announced follows whole.
+    if (id === 0 || id >= this.#firstId) return;
     if (this.#mayBeForgotten && !this.heap.logged.isKnown(id)) {
       // Unreachable since before the last snapshot: write no image, unless something in this patch refers to it again.
       if (!this.#writesOwner(id)) setId(object, 0);

@@ -5,6 +5,7 @@
  * in docs/internals/state-format.md.
  */
 import { MaceKenError } from "../../base/error.ts";
+import { none } from "../../base/short-list.ts";
 import { Reader } from "../../codec/reader.ts";
 import type { Writer } from "../../codec/writer.ts";
 import type { Channel } from "../../protocol/channel.ts";
@@ -33,8 +34,8 @@ export const appendingRecordFormat = 4;
  */
 export const kindsRecordFormat = 5;
 /**
- * The format of a node in which a key has fallen asleep with waiting work (`sleep.hasHadWork` of the state). The bytes are those of
- * format 4. Older versions would wake such a key without its work.
+ * The format of a node in which a key has fallen asleep with waiting work (`sleep.hasHadWork` of the state), or a turn has visited a
+ * sleeper. Older versions would wake such a key without its work, and would not read the write buffer. Only it has `earlierImages`.
  */
 export const workRecordFormat = 6;
 const newestFormat = workRecordFormat;
@@ -51,8 +52,9 @@ const flag = {
   run: 64,
   acknowledged: 128,
   label: 256,
+  earlierImages: 512,
 } as const;
-const allFlags = 511;
+const allFlags = 1023;
 
 /** Errors: MK_DIRECTORY_FORMAT. */
 export function requireKnownRecordFormat(format: number): void {
@@ -104,6 +106,8 @@ export interface RecordHead {
   readonly run: RunEvent | undefined;
   /** The name of the handler that ran, for display, if nothing else in the record shows it. */
   readonly label: string | undefined;
+  /** For display: what the sleepers that the turn has visited were before (turn/sleep/earlier-images.ts). */
+  readonly earlierImages: readonly Uint8Array[];
 }
 
 const prefixBytes = 8;
@@ -118,7 +122,7 @@ export function beginRecord(writer: Writer): number {
 
 export function endRecord(writer: Writer, start: number, head: RecordHead, names: RecordNames): void {
   writer.patchU32(start + 4, writer.length - start - prefixBytes);
-  const { format, lastId, skew, peers, consumed, sent, acknowledged, run, label } = head;
+  const { format, lastId, skew, peers, consumed, sent, acknowledged, run, label, earlierImages } = head;
   writer.uint(
     (consumed === undefined ? 0 : flag.consumed) |
       (sent.length === 0 ? 0 : flag.sent) |
@@ -128,7 +132,8 @@ export function endRecord(writer: Writer, start: number, head: RecordHead, names
       (format === undefined ? 0 : flag.format) |
       (acknowledged.length === 0 ? 0 : flag.acknowledged) |
       (run === undefined ? 0 : flag.run) |
-      (label === undefined ? 0 : flag.label),
+      (label === undefined ? 0 : flag.label) |
+      (earlierImages.length === 0 ? 0 : flag.earlierImages),
   );
   if (format !== undefined) writer.uint(format);
   writer.uint(head.turn);
@@ -147,6 +152,8 @@ export function endRecord(writer: Writer, start: number, head: RecordHead, names
   if (acknowledged.length > 0) writeAcknowledged(writer, acknowledged);
   if (run !== undefined) writeRunEvent(writer, run);
   if (label !== undefined) names.write(writer, label);
+  if (earlierImages.length > 0) writer.uint(earlierImages.length);
+  for (const image of earlierImages) writer.blob(image);
   writer.patchU32(start, writer.length - start - 4);
 }
 
@@ -228,7 +235,9 @@ function readRecordHead(reader: Reader, names: RecordNames): RecordHead {
   }
   const run = (flags & flag.run) === 0 ? undefined : readRunEvent(reader);
   const label = (flags & flag.label) === 0 ? undefined : names.read(reader);
-  return { format, turn, elapsedMs, lastId, skew, peers, consumed, sent, acknowledged, run, label };
+  const earlierImages =
+    (flags & flag.earlierImages) === 0 ? none : Array.from({ length: reader.count() }, () => reader.blob());
+  return { format, turn, elapsedMs, lastId, skew, peers, consumed, sent, acknowledged, run, label, earlierImages };
 }
 
 export function writeChannel(writer: Writer, { peer, incarnation, key, recordIndex, executed, outbox }: Channel): void {

@@ -9,7 +9,7 @@ import { Writer } from "../../codec/writer.ts";
 import type { Heap } from "../../heap/heap.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import { formatInput, type TurnInput } from "../../turn/contract/turn-input.ts";
-import type { OutgoingMessage } from "../../turn/contract/turn-outputs.ts";
+import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { ChannelTable } from "./channel-table.ts";
 import type { KernelClock } from "../time/kernel-clock.ts";
 import type { RunEvent } from "./run-ledger.ts";
@@ -28,6 +28,8 @@ import type { NodeState } from "../../turn/state/node-state.ts";
  * The *skew* is how far the wall clock is ahead of node time. A smaller change of it is noise, which is not recorded.
  */
 const skewToleranceMs = 2;
+
+export type RecordedOutputs = Pick<TurnOutputs, "messages" | "earlierImages">;
 
 export class TurnCommit {
   /** The records of this step; the turn's patch is appended here. */
@@ -70,8 +72,8 @@ export class TurnCommit {
 
   /** The format of the state as it is now. It rises with the turn that first needs a newer one. */
   get format(): number {
-    const { minFormat, sleep } = this.#heap.root as NodeState;
-    if (sleep?.hasHadWork === true) return workRecordFormat;
+    const { minFormat, sleep, sorted } = this.#heap.root as NodeState;
+    if (sleep?.hasHadWork === true || sorted?.buffer !== undefined) return workRecordFormat;
     return minFormat === undefined ? this.#baseFormat : kindsRecordFormat;
   }
 
@@ -107,7 +109,7 @@ export class TurnCommit {
   commit(
     turn: number,
     lastId: number,
-    messages: readonly OutgoingMessage[],
+    { messages, earlierImages }: RecordedOutputs,
     consumed: Channel | undefined,
     run?: RunEvent,
   ): void {
@@ -137,6 +139,7 @@ export class TurnCommit {
       acknowledged,
       run,
       label: this.#label,
+      earlierImages,
     };
     this.#namedFormat = format;
     this.#now = clock.now;

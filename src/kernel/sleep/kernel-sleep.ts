@@ -30,8 +30,8 @@ const readAhead = 64;
 export class KernelSleep {
   readonly files: SortedFileList;
   readonly sweeper: HeapSweeper;
-  /** How many keys have woken for an input in this process. */
-  wokenCount = 0;
+  /** How many keys have woken in a turn of their own. */
+  #wakingCount = 0;
   readonly #ports: SleepPorts;
   readonly #timers: SleepingTimers;
   /** Nothing is written before this turn is durable. It is the first turn of the process; 0 once it is durable. */
@@ -58,6 +58,16 @@ export class KernelSleep {
     this.#timers = new SleepingTimers(ports.executor.sorted, (error) => this.#noteDamagedTimers(error));
     this.files = new SortedFileList(ports);
     this.sweeper = new HeapSweeper(ports, this.files, () => this.#firstTimerEntry());
+  }
+
+  /** How many keys have woken for an input in this process. */
+  get wokenCount(): number {
+    return this.#wakingCount + (this.#ports.executor.keyIndexes?.visits.counts.woken ?? 0);
+  }
+
+  /** How many writes of this process have left their key asleep. */
+  get visitCount(): number {
+    return this.#ports.executor.keyIndexes?.visits.counts.stored ?? 0;
   }
 
   /** Call it after the turns of each step, unless the node has ended. Returns when it has to be called again, in node time. */
@@ -110,7 +120,7 @@ export class KernelSleep {
         this.#ports.queue.beginSystemTurn();
         this.#ports.executor.wake(name);
       },
-      committed: () => this.wokenCount++,
+      committed: () => this.#wakingCount++,
     };
   }
 

@@ -1,6 +1,6 @@
 /**
  * Decides when a sweep begins, and runs it, one slice for each tick. A *sweep* moves data from the heap into sorted files: idle keys
- * (turn/sleep/falling-asleep.ts), idempotency keys (requests/key-memory.ts), and then the tombstones of deleted entries. There is at most one at a time.
+ * (turn/sleep/falling-asleep.ts), the write buffer, idempotency keys (requests/key-memory.ts), and then the tombstones of deleted entries. There is at most one at a time.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { type AwakeReason, FallingAsleep, isPinned, type StuckKeys } from "../../turn/sleep/falling-asleep.ts";
@@ -18,7 +18,9 @@ const shortageIntervalMs = 2_000;
 const soonMs = 5_000;
 /** The entry of a timer is rounded down to this. A key whose timer is due sooner would wake again at once. */
 const timerEntryMs = 1;
-/** A deleted entry gets its tombstone after this time at the latest, so that a merge can remove its data. */
+/** The write buffer is flushed at this share of its limit, and turns use the rest meanwhile. */
+const flushedBufferUse = 0.5;
+/** A deleted or buffered entry reaches a file after this time at the latest, so that a merge can remove what it replaces. */
 const maxDeletedMs = 3_600_000;
 /** Sizes are measured as a loader needs them. With their indexes, the orders of `npm run bench -- sleep` take 1.7 times as much in a running node. */
 const memoryPerLoadByte = 2;
@@ -42,6 +44,8 @@ interface Sweep {
 export class HeapSweeper {
   /** How many keys have fallen asleep in this process. */
   sleptCount = 0;
+  /** How many files this process has made of the write buffer. */
+  flushCount = 0;
   /** Whether a sweep of this process has compared the awake keys with their limit, and moved the excess to disk. */
   hasMeasuredKeys = false;
   /** The idle keys that the last sweep could not put to sleep. */
@@ -56,9 +60,9 @@ export class HeapSweeper {
   #sweep: Sweep | undefined;
   /** The callers that wait for a sweep which has not begun. */
   #waiting: OnListed[] = [];
-  /** The next sweep is due when the kernel's `addedBytes` have reached this. */
+  /** The next sweep is due when `#addedBytes` has reached this. */
   #dueAtBytes = 0;
-  /** The kernel's `addedBytes` when the last sweep began. */
+  /** `#addedBytes` when the last sweep began. */
   #beganAtBytes = 0;
   #deletedSince = Infinity;
   #noSweepBefore = 0;
@@ -71,11 +75,16 @@ export class HeapSweeper {
     this.#files = files;
     this.#firstTimerEntry = firstTimerEntry;
     this.#notes = new StuckNotes(ports);
-    const { executor, limits, memory, options } = ports;
+    const { executor, limits, options } = ports;
     this.#maxBytes = limits.awakeBytes / memoryPerLoadByte;
     const assumedBytes = (executor.keyIndexes?.recent.size ?? 0) * assumedKeyBytes;
-    this.#dueAtBytes = memory.addedBytes + this.#maxBytes / 2 - assumedBytes;
+    this.#dueAtBytes = this.#addedBytes + this.#maxBytes / 2 - assumedBytes;
     if (options.memory?.isOverBudget === true) this.#dueAtBytes = 0;
+  }
+
+  /** The kernel's `addedBytes` without the entries of the write buffer, which has its own limit. */
+  get #addedBytes(): number {
+    return this.#ports.memory.addedBytes - this.#ports.executor.sorted.putBytes;
   }
 
   get isSweeping(): boolean {
@@ -93,10 +102,9 @@ export class HeapSweeper {
    */
   isBehind(isForRequest: boolean): boolean {
     if (this.#sweep === undefined) return false;
-    const { memory, keyMemory } = this.#ports;
-    if (keyMemory.isFull) return true;
+    if (this.#ports.keyMemory.isFull) return true;
     if (this.#sweep.keys === undefined) return false;
-    const grownBytes = memory.addedBytes - this.#beganAtBytes - this.#sweep.keys.freedBytes;
+    const grownBytes = this.#addedBytes - this.#beganAtBytes - this.#sweep.keys.freedBytes;
     return grownBytes > this.#maxBytes * (isForRequest ? 0.5 : 0.4);
   }
 
@@ -148,7 +156,7 @@ export class HeapSweeper {
       isWriting: false,
     };
     this.#waiting = [];
-    if (purpose !== "flush") this.#beganAtBytes = this.#ports.memory.addedBytes;
+    if (purpose !== "flush") this.#beganAtBytes = this.#addedBytes;
     this.#deletedSince = Infinity;
     // The first slice runs at once, so that no turn comes between the making of the sweep and its beginning.
     this.slice();
@@ -156,17 +164,19 @@ export class HeapSweeper {
 
   #purpose(): Purpose | undefined {
     const { state, clock, memory, options, executor, queue, keyMemory } = this.#ports;
-    if (this.#deletedSince === Infinity && (state.sorted?.deleted.size ?? 0) > 0) this.#deletedSince = clock.now;
+    const { bufferUse } = executor.sorted;
+    const hasChanges = bufferUse > 0 || (state.sorted?.deleted.size ?? 0) > 0;
+    if (this.#deletedSince === Infinity && hasChanges) this.#deletedSince = clock.now;
     if (this.#waiting.length > 0) return "flush";
     if (clock.now < this.#noSweepBefore) return undefined;
     const isShort = memory.verdict.shortage !== undefined;
     const isNewShortage = isShort && !this.#hasSweptForShortage;
     this.#hasSweptForShortage = isShort;
-    const hasNewData = executor.keyIndexes?.recent.hasNewUse === true || keyMemory.hasNewAnswers;
+    const hasNewData = executor.keyIndexes?.recent.hasNewUse === true || keyMemory.hasNewAnswers || bufferUse > 0;
     if (isNewShortage || clock.now >= this.#repeatAt) return "all";
     if (hasNewData && options.sleepsNow?.(!queue.hasReady) === true) return "all";
-    if (memory.addedBytes >= this.#dueAtBytes) return "memory";
-    if (keyMemory.isMoveDue) return "flush";
+    if (this.#addedBytes >= this.#dueAtBytes) return "memory";
+    if (keyMemory.isMoveDue || bufferUse >= flushedBufferUse) return "flush";
     return clock.now >= this.#deletedSince + maxDeletedMs ? "flush" : undefined;
   }
 
@@ -174,7 +184,7 @@ export class HeapSweeper {
     const { heap, executor, clock, memory, queue } = this.#ports;
     const indexes = executor.keyIndexes;
     if (indexes === undefined || indexes.recent.size === 0) {
-      this.#dueAtBytes = memory.addedBytes + this.#maxBytes / 2;
+      this.#dueAtBytes = this.#addedBytes + this.#maxBytes / 2;
       return undefined;
     }
     const awakeBytes = purpose === "all" ? 0 : this.#maxBytes;
@@ -191,6 +201,10 @@ export class HeapSweeper {
   }
 
   *#steps(keys: FallingAsleep | undefined, purpose: Purpose): Generator<SweepStep, void> {
+    for (const batch of this.#ports.executor.sorted.flush()) {
+      yield batch && { batch, tombstones: this.#fewTombstonesBeside(batch) };
+      if (batch !== undefined) this.flushCount++;
+    }
     // A key that falls asleep again replaces its deleted entries, so fewer tombstones are left afterwards.
     for (const batch of keys?.run() ?? []) yield batch && { batch, tombstones: this.#fewTombstonesBeside(batch) };
     if (purpose !== "flush") for (const batch of this.#copiedRows(purpose)) yield batch && { batch, tombstones: [] };

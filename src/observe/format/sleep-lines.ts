@@ -38,6 +38,9 @@ export interface SleepFigures {
   readonly damagedFiles?: number;
   readonly wakings?: number;
   readonly sleeps?: number;
+  /** The writes that have left their key asleep, and the files that were made of them. */
+  readonly visits?: number;
+  readonly flushes?: number;
   readonly failures?: Readonly<Record<"read" | "sweep" | "merge", number>>;
 }
 
@@ -73,6 +76,7 @@ export function sleepLines(figures: SleepFigures): [label: string, text: string]
     ["sorted files", `${files} with ${readableBytes(bytes)}; up to ${readableBytes(peakBytes)} during a merge`],
     ["wakings since start", wakings],
     ["sleeps since start", sleeps],
+    ["writes to sleeping keys since start", figures.visits],
     ...Object.entries<number>(failures).map(([work, count]): [string, number] => [`failed ${work}s`, count]),
   ];
   return lines.filter(([, value]) => value).map(([label, value]) => [label, String(value)]);

@@ -6,6 +6,8 @@
 import { DurablePromise } from "../../async/durable-promise.ts";
 import { type KeyedOperation, operation } from "../../heap/changes/keyed-changes.ts";
 import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import { bufferedRequest, describeVisits, type VisitedKeys } from "./describe-visits.ts";
 import { span } from "../../base/span.ts";
 import type { Attempt } from "../../kernel/contract/crash-note.ts";
 import { decodeAnswer } from "../../turn/state/kept-answers.ts";
@@ -32,7 +34,7 @@ import { formatValue, formatValueList } from "../format/print-view.ts";
 import { outcomeText, describePayload, requestText, type PayloadDescription } from "../state/describe-payload.ts";
 import { rhythmOf } from "../state/timers.ts";
 import { viewOf } from "../format/view.ts";
-import { allSleepers, nameInSleeperKey } from "../../turn/sorted/sleeper-format.ts";
+import { allSleepers, nameInSleeperKey, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
 
 export interface TurnDescription {
   readonly turn: number;
@@ -82,7 +84,7 @@ type Entries = Parameters<Parameters<PatchDescriber["take"]>[0]>[1];
 export class TurnDescriber extends PatchDescriber implements LogWatch {
   readonly #peers = new Map<number, string>();
   readonly #onTurn: (turn: TurnDescription) => void;
-  readonly #peerAt: (index: number) => string | undefined;
+  readonly #view: Pick<KernelView, "channels" | "heap">;
   #state: NodeState | undefined;
   #erasing: object | undefined;
   /** The list of sorted files after the last turn. */
@@ -90,14 +92,14 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
   /** The keys that the present turn has taken out of the sorted files, because they wake or are erased. */
   #takenKeys = new Set<string>();
 
-  /** `peerAt` returns the peer of a channel that a snapshot introduced: later records do not name it. */
+  /** `view`: of the kernel that is being loaded. It knows the channels that a snapshot introduced, which later records do not name. */
   constructor(
-    peerAt: (index: number) => string | undefined,
+    view: Pick<KernelView, "channels" | "heap">,
     report: (turn: TurnDescription) => void,
     maxPerShape?: number,
   ) {
     super(maxPerShape);
-    this.#peerAt = peerAt;
+    this.#view = view;
     this.#onTurn = report;
   }
 
@@ -109,7 +111,8 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
 
   override entry(collection: object, kind: KeyedOperation, key: unknown): void {
     super.entry(collection, kind, key);
-    if (collection !== this.#state?.sorted?.deleted || kind !== operation.set) return;
+    const { deleted, buffer } = this.#state?.sorted ?? {};
+    if (collection !== (kind === operation.set ? deleted : buffer?.entries)) return;
     if ((key as string).startsWith(allSleepers.from)) this.#takenKeys.add(nameInSleeperKey(key as string));
   }
 
@@ -123,9 +126,11 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     const listsFile = files !== this.#files && head.run === undefined;
     this.#files = files;
     if (listsFile) return this.#fileTurn(head, now, patchBytes);
-    const system = new SystemDescriber(this.paths, root as NodeState, now, this.#erasing, takenKeys);
+    const visited = describeVisits(this.#view.heap, root as NodeState, head.earlierImages);
+    const system = new SystemDescriber(this.paths, root as NodeState, now, this.#erasing, takenKeys, visited);
     this.#erasing = (root as NodeState).erasing;
     const changes = this.take((object, entries, before) => system.take(object, entries, before));
+    changes.push(...visited.changes);
     // A summary is about the objects that existed before the turn.
     if (!this.isSummary) for (const [name, service] of system.born) changes.push(...initialFields(name, service));
     for (const [name, service] of allServices({ services: (root as NodeState).services }))
@@ -201,7 +206,7 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
   }
 
   #peer(index: number): string {
-    return this.#peers.get(index) ?? this.#peerAt(index) ?? `channel ${index}`;
+    return this.#peers.get(index) ?? this.#view.channels.at(index)?.peer ?? `channel ${index}`;
   }
 
   #nameRoot(root: NodeState): void {
@@ -258,6 +263,7 @@ class SystemDescriber {
   /** The keys that wake in this turn. Their timers, calls, rows and idempotency keys only move into the heap. */
   readonly #woken: ReadonlySet<string>;
   readonly #takenKeys: ReadonlySet<string>;
+  readonly #earlierTimerIds: ReadonlySet<number>;
 
   /** `takenKeys` has the keys that this turn has removed from the sorted files. */
   constructor(
@@ -266,9 +272,14 @@ class SystemDescriber {
     now: number,
     erasingBefore: object | undefined,
     takenKeys: ReadonlySet<string>,
+    visited: VisitedKeys,
   ) {
-    this.#woken = new Set([...takenKeys].filter((name) => state.keyed!.has(name)));
-    for (const name of takenKeys) this.#keep(`service ${name} ${this.#woken.has(name) ? "wakes" : "ended"}`, name);
+    this.#woken = new Set([...takenKeys].filter((name) => state.keyed!.has(name) && !visited.names.has(name)));
+    for (const name of takenKeys) {
+      if (state.sorted!.buffer?.entries.has(sleeperKey(name)) === true) continue;
+      this.#keep(`service ${name} ${state.keyed!.has(name) ? "wakes" : "ended"}`, name);
+    }
+    this.#earlierTimerIds = visited.timerIds;
     this.#takenKeys = takenKeys;
     this.#erasing = [erasingBefore, state.erasing];
     this.#paths = paths;
@@ -301,6 +312,8 @@ class SystemDescriber {
       [sorted, sorted.deleted, sleep, sleep?.counts, sleep?.pass, sleep?.eras].includes(object as never)
     )
       return true;
+    if (object === sorted?.buffer) return true;
+    if (object === sorted?.buffer?.entries) return this.#buffered(entries);
     if (sleep?.shared !== undefined && [sleep.shared.objects, sleep.shared.holders].includes(object as never))
       return true;
     if (this.#woken.size > 0 && [state.timers, state.calls, state.dead, state.keys].includes(object as never))
@@ -322,6 +335,14 @@ class SystemDescriber {
       if (value === undefined && !hasServices) continue;
       if (kind === operation.delete) report("gone", key, value);
       else if (kind === operation.set) report("new", key, value, had);
+    }
+    return true;
+  }
+
+  #buffered(entries: Entries): boolean {
+    for (const { kind, key } of entries ?? []) {
+      const request = kind === operation.set ? bufferedRequest(this.#state, key as string) : undefined;
+      if (request !== undefined) this.#tables.get(this.#state.keys)!("new", request.key, request.known);
     }
     return true;
   }
@@ -433,6 +454,7 @@ class SystemDescriber {
   }
 
   #timer(what: "new" | "gone", timer: TimerState): void {
+    if (this.#earlierTimerIds.has(timer.id)) return;
     const promise = promiseOfTimer(timer);
     if (promise !== undefined) {
       if (what === "new")

@@ -55,7 +55,7 @@ export function describeTurns(
   for (const chunk of log.chunks()) loader.snapshotChunk(chunk);
   const described: TurnDescription[] = [];
   const describer = new TurnDescriber(
-    (index) => kernel.view.channels.at(index)?.peer,
+    kernel.view,
     (turn) => {
       if (turn.turn >= first && turn.turn <= upTo) described.push(turn);
     },

@@ -49,7 +49,12 @@ export interface ChangedObjects {
 /** Changes are described lazily, because that takes longer than finding them, and only the first few are shown. */
 type DescribeChange = () => Change;
 
-type Entry = { readonly kind: KeyedOperation; readonly key: unknown; readonly had: boolean; readonly before: unknown };
+export type EntryChange = {
+  readonly kind: KeyedOperation;
+  readonly key: unknown;
+  readonly had: boolean;
+  readonly before: unknown;
+};
 
 /** At most this many changes of one object in one turn are listed one by one. */
 const maxPerObject = 50;
@@ -67,7 +72,7 @@ export class PatchDescriber implements LoaderWatch {
   readonly #maxPerShape: number;
   readonly #alike = new Map<Shape, { count: number; readonly one: object }>();
   readonly #before = new Map<object, unknown>();
-  readonly #entries = new Map<object, Entry[]>();
+  readonly #entries = new Map<object, EntryChange[]>();
   readonly #made: object[] = [];
 
   /** `maxPerShape` limits the objects of one shape whose changes are described for one patch. */
@@ -131,7 +136,7 @@ export class PatchDescriber implements LoaderWatch {
    * Returns the changes of this patch. Objects for which `isTaken` returns true are left out; for a Map or Set it also
    * receives the entries that changed.
    */
-  take(isTaken: (object: object, entries: readonly Entry[] | undefined, before: unknown) => boolean): Change[] {
+  take(isTaken: (object: object, entries: readonly EntryChange[] | undefined, before: unknown) => boolean): Change[] {
     const changed = [...this.#before];
     this.changed = new Map();
     // Paths are updated first, so that a new object is described by its current path.
@@ -142,13 +147,9 @@ export class PatchDescriber implements LoaderWatch {
       const entries = this.#entries.get(object);
       if (isTaken(object, entries, before)) continue;
       const { path, name } = this.paths.locate(object);
-      const own: Change[] = [];
-      let found = 0;
-      for (const report of this.#changesOf(path, object, before, entries))
-        if (++found <= maxPerObject) own.push(report());
-      if (found > 0) this.#countChanged(object, own);
-      if (found > maxPerObject) own.push(moreChanges(path, found - maxPerObject));
-      changes.push(...inService(name, own));
+      const own = describeChanges(name, path, object, before, entries);
+      if (own.length > 0) this.#countChanged(object, own);
+      changes.push(...own);
     }
     for (const { count, one } of this.#alike.values()) {
       const known = this.changed.get(kindOf(one));
@@ -173,32 +174,44 @@ export class PatchDescriber implements LoaderWatch {
       this.paths.note(object, object instanceof Map ? { kind: "keyOf", key } : { kind: "item", key: "" }, key);
     }
   }
+}
 
-  *#changesOf(
-    path: string,
-    object: object,
-    before: unknown,
-    entries: readonly Entry[] | undefined,
-  ): Iterable<DescribeChange> {
-    if (object instanceof Map || object instanceof Set) yield* entryChanges(path, object, entries ?? []);
-    else if (Array.isArray(object)) yield* arrayChanges(path, before as ArrayContent, arrayContent(object));
-    else if (before instanceof Map)
-      yield* fieldChanges(path, before as Map<string, unknown>, new Map(fieldsOf(object)));
-    else {
-      const after = contentOf(object) as string;
-      if (after !== before)
-        yield () =>
-          changeOf(path, "content", phrase`${path}: ${long(before as string)} -> ${long(after)}`, before, after);
-    }
+function* changesOf(
+  path: string,
+  object: object,
+  before: unknown,
+  entries: readonly EntryChange[] | undefined,
+): Iterable<DescribeChange> {
+  if (object instanceof Map || object instanceof Set) yield* entryChanges(path, object, entries ?? []);
+  else if (Array.isArray(object)) yield* arrayChanges(path, before as ArrayContent, arrayContent(object));
+  else if (before instanceof Map) yield* fieldChanges(path, before as Map<string, unknown>, new Map(fieldsOf(object)));
+  else {
+    const after = contentOf(object) as string;
+    if (after !== before)
+      yield () =>
+        changeOf(path, "content", phrase`${path}: ${long(before as string)} -> ${long(after)}`, before, after);
   }
+}
+
+/** The changes of one object of the service `name`. `before` is its earlier `contentOf`, and `entries` are for a Map or Set. */
+export function describeChanges(
+  name: string | undefined,
+  path: string,
+  object: object,
+  before: unknown,
+  entries: readonly EntryChange[] | undefined,
+): Change[] {
+  const changes: Change[] = [];
+  let found = 0;
+  for (const describe of changesOf(path, object, before, entries))
+    if (++found <= maxPerObject) changes.push(describe());
+  if (found > maxPerObject) changes.push(moreChanges(path, found - maxPerObject));
+  return inService(name, changes);
 }
 
 /** The fields with which a new service is first stored, each as a change. */
 export function initialFields(name: string, service: object): Change[] {
-  const all = [...fieldChanges(name, new Map(), new Map(fieldsOf(service)))];
-  const changes = all.slice(0, maxPerObject).map((describe) => describe());
-  if (all.length > maxPerObject) changes.push(moreChanges(name, all.length - maxPerObject));
-  return inService(name, changes);
+  return describeChanges(name, name, service, new Map(), undefined);
 }
 
 /** The name with which the paths into the system's own tables begin. */
@@ -243,7 +256,7 @@ function allFields({ items, fields }: ArrayContent): Map<string, unknown> {
 /**
  * An object's content, to find later what changed. Undefined for Maps and Sets: their entries are noted as they change.
  */
-function contentOf(object: object): unknown {
+export function contentOf(object: object): unknown {
   if (object instanceof Map || object instanceof Set) return undefined;
   if (Array.isArray(object)) return arrayContent(object);
   if (object instanceof ArrayBuffer) return bytesText(new Uint8Array(object));
@@ -370,7 +383,7 @@ function* itemChanges(path: string, before: readonly unknown[], after: readonly 
 function* entryChanges(
   path: string,
   collection: Map<unknown, unknown> | Set<unknown>,
-  entries: readonly Entry[],
+  entries: readonly EntryChange[],
 ): Iterable<DescribeChange> {
   const isMap = collection instanceof Map;
   for (const { kind, key, had, before } of entries) {

@@ -283,6 +283,8 @@ export function sleepMetricsText(figures: SleepFigures, isMemoryShort: boolean):
       wakings,
     ],
     ["counter", "key_sleeps", "How often a key fell asleep.", sleeps],
+    ["counter", "key_visits", "How often a turn changed a sleeping key without waking it.", figures.visits ?? 0],
+    ["counter", "buffer_flushes", "Sorted files that were made of the write buffer.", figures.flushes ?? 0],
     ["gauge", "idempotency_keys_on_disk", "Idempotency keys that are in the sorted files.", figures.idempotencyKeys],
     ["gauge", "sorted_files", "Sorted files that belong to the state.", figures.files],
     ["gauge", "sorted_bytes", "Bytes of the sorted files.", figures.bytes],

@@ -35,6 +35,8 @@ export function sleepFigures({ state, sleep, keys }: KernelView): SleepFigures {
     stuck: Array.from(sleep.sweeper.stuck, ([reason, stuck]) => stuckFigures(sleep, reason, stuck)),
     wakings: sleep.wokenCount,
     sleeps: sleep.sweeper.sleptCount,
+    visits: sleep.visitCount,
+    flushes: sleep.sweeper.flushCount,
     failures: { ...keys.asleep.failures.counts },
     ...(damagedFiles > 0 && { damagedFiles }),
   };

@@ -9,7 +9,8 @@
 import type { KeyRange, SortedEntry } from "../../base/sorted-files.ts";
 import { completeGroup, watchGroup } from "../../heap/loading/group-reader.ts";
 import { workTablesOf } from "../../turn/sleep/sleeper-work.ts";
-import { allRowEntries } from "../../turn/lists/row-entries.ts";
+import { bytesOfText } from "../../turn/sorted/write-buffer.ts";
+import { allRowEntries, isRowKey } from "../../turn/lists/row-entries.ts";
 import {
   allSleepers,
   decodeSleeper,
@@ -46,9 +47,14 @@ export function findSleeper(state: NodeState, name: string): MirroredKey | undef
   return state.sleep === undefined ? undefined : mirrors.get(state)?.find(name);
 }
 
-/** The entries of lists in the state's sorted files, in no particular order. Those in `deleted` are left out. */
+/** The entries of lists in the state's sorted files and its write buffer, in no particular order. Those in `deleted` are left out. */
 export function* rowEntriesOf(state: NodeState): Iterable<[key: string, value: Uint8Array]> {
   for (const entry of mirrors.get(state)?.rowEntries ?? []) if (!state.sorted!.deleted.has(entry[0])) yield entry;
+  for (const [key, text] of state.sorted?.buffer?.entries ?? []) if (isRowKey(key)) yield [key, bytesOfText(text)];
+}
+
+function isIn({ from, below }: KeyRange, key: string): boolean {
+  return from <= key && key < below;
 }
 
 export class SleeperMirror {
@@ -59,6 +65,7 @@ export class SleeperMirror {
   readonly #entries = new Map<string, Uint8Array>();
   /** The entries of the files that are not listed yet. */
   readonly #unlisted = new Map<number, readonly SortedEntry[]>();
+  readonly #lastBuffered = new Map<string, { readonly text: string; readonly bytes: Uint8Array }>();
   #made = new WeakMap<Uint8Array, MirroredKey>();
   /** The changes of the clock that the timers in `#made` have followed. */
   #shifts = 0;
@@ -67,9 +74,10 @@ export class SleeperMirror {
   constructor(state: NodeState, sleepers: Sleepers) {
     this.#state = state;
     this.#sleepers = sleepers;
-    for (const [key, value] of sleepers.store.scan(allSleepers)) this.#entries.set(key, value);
-    for (const range of allRowEntries)
-      for (const [key, value] of sleepers.store.scan(range)) this.rowEntries.set(key, value);
+    const inFiles = (range: KeyRange): [string, Uint8Array][] =>
+      [...sleepers.store.scan(range)].filter(([key]) => state.sorted!.buffer?.entries.has(key) !== true);
+    for (const [key, value] of inFiles(allSleepers)) this.#entries.set(key, value);
+    for (const [key, value] of allRowEntries.flatMap(inFiles)) this.rowEntries.set(key, value);
     mirrors.set(state, this);
   }
 
@@ -83,8 +91,8 @@ export class SleeperMirror {
   follow(): void {
     const newest = this.#state.sorted?.files[0]?.number ?? 0;
     for (const [key, value] of this.#unlisted.get(newest) ?? []) {
-      const isIn = ({ from, below }: KeyRange): boolean => from <= key && key < below;
-      const entries = isIn(allSleepers) ? this.#entries : allRowEntries.some(isIn) ? this.rowEntries : undefined;
+      const isOfList = allRowEntries.some((range) => isIn(range, key));
+      const entries = isIn(allSleepers, key) ? this.#entries : isOfList ? this.rowEntries : undefined;
       if (value === null) entries?.delete(key);
       else entries?.set(key, value);
     }
@@ -93,7 +101,7 @@ export class SleeperMirror {
 
   find(name: string): MirroredKey | undefined {
     const key = sleeperKey(name);
-    const bytes = this.#state.sorted!.deleted.has(key) ? undefined : this.#entries.get(key);
+    const bytes = this.#buffered(key) ?? (this.#state.sorted!.deleted.has(key) ? undefined : this.#entries.get(key));
     if (bytes === undefined) return undefined;
     const shifts = this.#state.sleep!.shifts.length;
     if (shifts !== this.#shifts) this.#made = new WeakMap();
@@ -102,8 +110,17 @@ export class SleeperMirror {
     return this.#made.get(bytes);
   }
 
+  /** The same bytes for as long as the entry stays, so that its objects are made once. */
+  #buffered(key: string): Uint8Array | undefined {
+    const text = this.#state.sorted!.buffer?.entries.get(key);
+    if (text === undefined) return undefined;
+    if (this.#lastBuffered.get(key)?.text !== text) this.#lastBuffered.set(key, { text, bytes: bytesOfText(text) });
+    return this.#lastBuffered.get(key)!.bytes;
+  }
+
   *all(): Iterable<MirroredKey> {
-    for (const key of this.#entries.keys()) {
+    const buffered = [...(this.#state.sorted!.buffer?.entries.keys() ?? [])].filter((key) => isIn(allSleepers, key));
+    for (const key of new Set([...this.#entries.keys(), ...buffered])) {
       const found = this.find(nameInSleeperKey(key));
       if (found !== undefined) yield found;
     }

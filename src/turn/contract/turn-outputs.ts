@@ -52,6 +52,8 @@ export class TurnOutputs {
   /** The calls whose replies have left the table without an outcome. */
   droppedCalls: readonly number[] = none;
   notes: readonly TurnNote[] = none;
+  /** For the record: what the keys that the turn has visited were before (sleep/earlier-images.ts). */
+  earlierImages: readonly Uint8Array[] = none;
   /** The erasures and rebuilds that this turn has ended. The inputs that wait for them may run now (needs.ts). */
   signals: readonly { readonly kind: "list" | "erasure"; readonly topic: string }[] = none;
 

@@ -13,7 +13,8 @@ import type { Heap } from "../../heap/heap.ts";
 import { GroupEditor } from "../../heap/loading/group-editor.ts";
 import { callingServiceOf, type ServiceOrigin } from "../work/open-answers.ts";
 import { encodeCount } from "../lists/row-counts.ts";
-import { isRowKey, rowInEntry, tableInKey } from "../lists/row-entries.ts";
+import { withBuffered, WriteBuffer } from "../sorted/write-buffer.ts";
+import { countKeyOf, isRowKey, rowInEntry, tableInKey } from "../lists/row-entries.ts";
 import { groupOfRow, positionOfRow, splitPosition } from "../lists/row-format.ts";
 import { decodeSequence } from "../lists/sortable.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
@@ -44,6 +45,7 @@ export class OldEntries {
   readonly #onRead: (bytes: number) => void;
   readonly #files: readonly SortedFileId[];
   readonly #deleted: ReadonlySet<string>;
+  readonly #buffer: WriteBuffer;
   readonly #counts: ReadonlyMap<string, number>;
   readonly #index: number;
   readonly #plan: DivisionPlan;
@@ -54,6 +56,10 @@ export class OldEntries {
     this.#onRead = onRead;
     this.#files = Array.from(state.sorted?.files ?? [], ({ number, salt }) => ({ number, salt }));
     this.#deleted = new Set(state.sorted?.deleted);
+    const entries = new Map(state.sorted?.buffer?.entries);
+    // The count of a group marks its end, and a group may have rows only in the buffer.
+    for (const key of [...entries.keys()]) if (isRowKey(key)) entries.set(countKeyOf(key), "");
+    this.#buffer = new WriteBuffer({ entries, bytes: 0, changes: 0 });
     this.#counts = new Map(state.sleep?.counts);
     this.#index = state.part?.index ?? 0;
     this.#plan = plan;
@@ -69,10 +75,14 @@ export class OldEntries {
   }
 
   *scan(range: KeyRange): Iterable<[key: string, value: Uint8Array]> {
+    const isDeleted = (key: string): boolean => this.#deleted.has(key) || this.#buffer.state.entries.has(key);
+    yield* withBuffered(this.#inFiles(range), range, { buffer: this.#buffer, isDeleted });
+  }
+
+  *#inFiles(range: KeyRange): Iterable<[key: string, value: Uint8Array]> {
     for (const entry of this.#reader.scan(this.#files, range, false)) {
-      const [key, value] = entry;
-      this.#onRead(key.length + value.length);
-      if (!this.#deleted.has(key)) yield entry;
+      this.#onRead(entry[0].length + entry[1].length);
+      yield entry;
     }
   }
 
@@ -150,7 +160,6 @@ export class EntryDivider {
   readonly #whole: NodeState;
   readonly #files: NewFiles;
   readonly #editor: GroupEditor;
-  /** Whether each list is global, by the number of its table. */
   /** By table: how many parameters of their keys the positions of a global list have. 0 for the list of an owner. */
   readonly #paramCounts: ReadonlyMap<number, number>;
   readonly #tags = new PartCounts<string>();
@@ -273,7 +282,14 @@ export class EntryDivider {
     if (sorted === undefined) return;
     const file = this.#files.finish(part);
     const files = file === undefined ? [] : [{ ...file, since: now }];
-    touch(state).sorted = { ...sorted, files, lastFile: file?.number ?? sorted.lastFile, deleted: new Set() };
+    const buffer = sorted.buffer && { buffer: { entries: new Map(), bytes: 0, changes: 0 } };
+    touch(state).sorted = {
+      ...sorted,
+      ...buffer,
+      files,
+      lastFile: file?.number ?? sorted.lastFile,
+      deleted: new Set(),
+    };
     for (const list of state.lists?.values() ?? [])
       touch(list).rowsOnDisk = this.#rowsByTable.of(part).get(list.table) ?? 0;
     this.#shareOf(part).applyTo(state);

@@ -1,15 +1,15 @@
 /**
- * Finds the keys that one turn calls directly. A sleeper is given as a copy. If the call may write, the turn is also marked as waiting for that
- * key. It still runs to its end on the copy, so that one run finds all sleepers that have to wake.
+ * Finds the keys that one turn calls directly. A sleeper is given as a copy, and a call that may write visits it. If that key has to wake
+ * instead, the turn is marked as waiting for it. It still runs to its end on the copy, so that one run finds all sleepers that have to wake.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Rejection } from "../../base/rejection.ts";
 import { formatName } from "../../base/service-key.ts";
 import type { MessageEntry } from "../../service/messages.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { EnteredKey } from "../running/entered-keys.ts";
+import type { EnteredKey, KeyCopy } from "../running/entered-keys.ts";
 import { waitFor, waitForDisk, waitForKey } from "../running/needs.ts";
-import type { CopyForReading } from "../sleep/read-copies.ts";
+import { canVisit, visitOf } from "../sleep/visits.ts";
 import { erasureOf, formatErasure } from "../state/erasures.ts";
 import type { RequestMessage } from "../state/node-state.ts";
 import { asRejection, directLimits, overLimit, tooMuchLoaded, unrepeatable } from "./direct-rules.ts";
@@ -19,8 +19,8 @@ import { requireOwner } from "./required-owners.ts";
 /** What a turn needs of keyed-services.ts to enter a callee. */
 export interface CalleeSource {
   readonly indexes: KeyIndexes;
-  /** A copy of the key; undefined if it does not sleep. `isOutdated`: an upgrade has to run code for the key. */
-  copyOfCallee(turn: ActiveTurn, name: string): (CopyForReading & { readonly isOutdated?: true }) | undefined;
+  /** A copy of the key; undefined if it does not sleep. */
+  copyOfCallee(turn: ActiveTurn, name: string): KeyCopy | undefined;
   /** Constructs the key, puts it into the table, and runs `born()`. */
   makeCallee(turn: ActiveTurn, name: string): EnteredKey;
   hasPendingRestart(key: EnteredKey): boolean;
@@ -46,7 +46,7 @@ export class Callees {
     // A turn that waited for room after a waking could find those keys asleep again, for ever.
     this.#mayWaitForRoom = turn.reruns.wakings === 0;
     for (const key of turn.entered.all) {
-      if (key.origin.kind === "new" || key.origin.kind === "copy") this.#unlisted.set(key.name!, key);
+      if (key.origin.kind === "new" || "copy" in key.origin) this.#unlisted.set(key.name!, key);
       this.#called.add(key.name!);
     }
   }
@@ -65,8 +65,15 @@ export class Callees {
     const key = erasure === undefined ? this.#existing(name, what) : undefined;
     if (key === undefined ? !creates : key.fate !== "kept") throw noSuchKey(name);
     if (key === undefined) this.#requireBirth(request, erasure);
-    else if (writes && key.origin.kind === "copy") this.wake(key, what);
+    else if (writes && key.origin.kind === "copy") this.#visitOrWake(key, key.origin.copy, what);
     return key;
+  }
+
+  #visitOrWake(key: EnteredKey, copy: KeyCopy, what: string): void {
+    const mayVisit = !this.#waking.has(key) && canVisit(copy);
+    if (!mayVisit || !this.#source.indexes.visits.admits(this.#turn, copy.sleeper)) return this.wake(key, what);
+    this.#requireRoom();
+    key.origin = visitOf(copy);
   }
 
   #count(name: string, what: string): void {
@@ -84,11 +91,11 @@ export class Callees {
     if (unlisted !== undefined) return unlisted;
     const copy = this.#source.copyOfCallee(turn, name);
     if (copy === undefined) return undefined;
-    this.#countBytes(copy.imageBytes, what);
+    this.#countBytes(copy.sleeper.image.length, what);
     const key = turn.entered.getOrAdd(copy.service, "read");
-    key.origin = { kind: "copy", imageBytes: copy.imageBytes, isLocked: copy.isLocked };
+    key.origin = { kind: "copy", copy };
     this.#unlisted.set(name, key);
-    if (copy.isOutdated === true) this.wake(key, what);
+    if (copy.isOutdated) this.wake(key, what);
     return key;
   }
 
@@ -109,7 +116,7 @@ export class Callees {
     }
     this.#requireRoom();
     if (this.#waking.size === 0) reruns.wakings++;
-    reruns.wokenBytes += key.origin.imageBytes;
+    reruns.wokenBytes += key.origin.copy.sleeper.image.length;
     this.#waking.add(key);
     waitForKey(turn, key.name!, reruns);
   }

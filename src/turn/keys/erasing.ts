@@ -42,6 +42,7 @@ import { senderWithin } from "../work/key-work.ts";
 import { markLastEffects } from "./last-effects.ts";
 import { openAnswersAmong } from "../work/open-answers.ts";
 import { requireRestorable, restoreKey } from "../sleep/waking.ts";
+import { mayHaveWork } from "../sleep/sleeper-work.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
 import { keyOfInput, serviceOfInput } from "../work/key-of-work.ts";
 
@@ -172,7 +173,8 @@ class KeyErasure {
     const { work, lists } = this.#indexes;
     const name = this.#name;
     const state = this.#state;
-    this.#restoreIfAsleep(damaged);
+    this.#takeIfAsleep(damaged);
+    this.#indexes.visits.forget(name);
     const live = state.keyed!.get(name);
     // Keys of this name that have ended may still have calls.
     const ended = this.#counted(work.ended.of(name)).map(([service]) => service);
@@ -189,9 +191,9 @@ class KeyErasure {
     return this.#entries;
   }
 
-  /** Puts a sleeping key back into the tables as it was stored, so that it is erased like any other. None of its code runs. */
-  #restoreIfAsleep(damaged: ((error: MaceKenError) => void) | undefined): void {
-    const { sleepers, work } = this.#indexes;
+  /** A sleeping key with work is put back into the tables as it was stored, so that it is erased like any other. None of its code runs. */
+  #takeIfAsleep(damaged: ((error: MaceKenError) => void) | undefined): void {
+    const { sleepers, work, lists } = this.#indexes;
     if (this.#state.keyed!.has(this.#name)) return;
     let sleeper: Sleeper | undefined;
     try {
@@ -201,6 +203,11 @@ class KeyErasure {
     } catch (error) {
       if (damaged === undefined || !isDamage(error)) throw error;
       return damaged(error);
+    }
+    if (!mayHaveWork(sleepers.heap, sleeper)) {
+      sleepers.remove(sleeper);
+      this.#entries += 1 + lists.removeAsleep(this.#turn, sleeper);
+      return;
     }
     const { roots } = restoreKey(this.#turn, sleepers, sleeper, { decodes: false });
     if (roots.length > 1 || sleeper.entries.length > 0) work.addUncommitted();

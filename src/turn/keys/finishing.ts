@@ -1,4 +1,4 @@
-/** What the end of a turn does for each key that the turn has entered: keeps a new key, ends or erases keys, and writes their rows. */
+/** What the end of a turn does for each key that the turn has entered: keeps a new key, ends or erases keys, writes their rows, and stores visited ones. */
 import type { Rejection } from "../../base/rejection.ts";
 import { appended } from "../../base/short-list.ts";
 import type { Heap } from "../../heap/heap.ts";
@@ -40,8 +40,12 @@ export function findDuplicate(
 ): Rejection | undefined {
   if (!kinds.hasUniqueLists || !isLive || heap.dirtyCount === 0) return undefined;
   const own = turn.entered.all.find((key) => key.role === "own" && isToBlame(turn, key));
-  const isKept = own?.fate === "kept" && turn.state.keyed!.get(own.name!) === own.service;
+  const isKept = own?.fate === "kept" && exists(turn, own);
   return isKept && !turn.entered.isErasing(own.name!, kinds) ? lists.findDuplicate(turn, own) : undefined;
+}
+
+function exists({ state }: ActiveTurn, { name, service, visit }: EnteredKey): boolean {
+  return state.keyed!.get(name!) === service || visit !== undefined;
 }
 
 /** Whether the turn fails if the key's rows are not in order. It does not if it has only woken the key, or read it. */
@@ -62,13 +66,16 @@ export function finishEntered(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap)
 
 function finishEach(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap): void {
   const { entered, outputs } = turn;
+  if (turn.state.sleep !== undefined)
+    for (const { visit } of entered.all) if (visit !== undefined) indexes.visits.settle(turn, visit);
   if (entered.hasRemovals) removeKeys(turn, indexes);
   settleEndedKeys(turn, indexes);
-  if (heap.dirtyCount === 0 || indexes.kinds.all.size === 0) return;
+  if ((heap.dirtyCount === 0 && outputs.earlierImages.length === 0) || indexes.kinds.all.size === 0) return;
   for (const key of entered.all) {
     const name = key.mayHaveChanged ? key.name : undefined;
     if (name === undefined) continue;
     if (indexes.kinds.lists.size > 0) updateRows(turn, indexes, heap, key, name);
+    if (key.visit !== undefined) indexes.visits.store(turn, key.visit);
     // The guards of the key's deferred messages may hold now.
     if (indexes.work.deferred.has(name)) outputs.unlocked = appended(outputs.unlocked, name);
   }
@@ -110,9 +117,12 @@ export function settleEndedKeys(turn: ActiveTurn, indexes: KeyIndexes): void {
 function updateRows(turn: ActiveTurn, { kinds, lists }: KeyIndexes, heap: Heap, key: EnteredKey, name: string): void {
   const { service } = key;
   const path = kinds.keyOf(name);
-  if (path === undefined || path.kind.lists.length === 0 || turn.state.keyed!.get(name) !== service) return;
+  const image = key.visit?.image;
+  if (path === undefined || path.kind.lists.length === 0) return;
+  if (image === undefined && turn.state.keyed!.get(name) !== service) return;
   const listed = { name, params: path.params, service };
-  const before = hasUnstoredObjects(service) ? new UnstoredImage(heap, service) : undefined;
+  const hasUnwatched = image?.hasNewObjects ?? hasUnstoredObjects(service);
+  const before = hasUnwatched ? new UnstoredImage(heap, service) : undefined;
   const isStrict = isToBlame(turn, key);
   for (const list of path.kind.lists) {
     if (isStrict) lists.update(turn, list, listed);

@@ -11,6 +11,7 @@ import { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import { RecentKeys } from "../sleep/recent-keys.ts";
 import { UpgradePassRunner } from "../sleep/upgrade-pass.ts";
+import { Visits } from "../sleep/visits.ts";
 
 export class KeyIndexes {
   readonly kinds: Kinds;
@@ -23,6 +24,7 @@ export class KeyIndexes {
   readonly sleepers: Sleepers;
   readonly pass: UpgradePassRunner;
   readonly recent = new RecentKeys();
+  readonly visits: Visits;
   /** False on a standby, whose state changes without turns. Its indexes stay empty. */
   readonly isLive: boolean;
   readonly #heap: Heap;
@@ -38,6 +40,7 @@ export class KeyIndexes {
   constructor(heap: Heap, kinds: Kinds, sleepers: Sleepers, isLive: boolean) {
     this.sleepers = sleepers;
     this.pass = new UpgradePassRunner(sleepers);
+    this.visits = new Visits(heap, sleepers);
     this.#heap = heap;
     this.kinds = kinds;
     this.isLive = isLive;

@@ -1,6 +1,6 @@
 /**
- * How a turn *enters* the key that its input is for. A key that does not exist is made. For a key that sleeps, a message that only reads
- * runs on a copy; any other input waits until the kernel has woken the key in a turn of its own. From then on the work that the turn
+ * How a turn *enters* the key that its input is for. A key that does not exist is made. For a key that sleeps, most messages
+ * run on a copy; any other input waits until the kernel has woken the key in a turn of its own. From then on the work that the turn
  * starts belongs to that key. All that concerns one turn is in that turn (running/entered-keys.ts), and finishing.ts ends it.
  */
 import type { DurablePromise } from "../../async/durable-promise.ts";
@@ -17,7 +17,7 @@ import type { Lists } from "../lists/lists.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { watchedBy } from "../running/aspects.ts";
 import { callHook } from "../running/call-handler.ts";
-import type { EnteredKey } from "../running/entered-keys.ts";
+import type { EnteredKey, KeyCopy } from "../running/entered-keys.ts";
 import { waitFor, waitForDisk } from "../running/needs.ts";
 import { validateService } from "../running/service-check.ts";
 import type { TurnKeys } from "../running/turn-keys.ts";
@@ -38,13 +38,8 @@ import { eraseKey } from "./erasing.ts";
 import { KeyIndexes } from "./key-indexes.ts";
 import { addKey, Newborn, requireCreating } from "./newborn.ts";
 import { adoptPromises, serviceOfCall } from "../work/key-of-work.ts";
-import {
-  copyBeforeUpgrade,
-  makeReadCopy,
-  ReadCopies,
-  requireNoCopy,
-  type CopyForReading,
-} from "../sleep/read-copies.ts";
+import { copyBeforeUpgrade, makeReadCopy, ReadCopies } from "../sleep/read-copies.ts";
+import { canVisit, visitOf } from "../sleep/visits.ts";
 import { requireOwner } from "./required-owners.ts";
 import { upgradeLater } from "./upkeep.ts";
 import { wakeKey, type WakingPorts } from "../sleep/waking.ts";
@@ -138,7 +133,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn>, CalleeSource {
     const known = turn.state.keyed!.get(name);
     if (known === undefined) {
       if (turn.ports.isCrowded?.() === true) throw waitForDisk(turn, { kind: "room" });
-      return this.#readCopy(turn, request) ?? this.#make(turn, request);
+      return this.#enterCopy(turn, request) ?? this.#make(turn, request);
     }
     if (!this.indexes.isLive) noteKeyed(known, name);
     const key = turn.entered.enter(known);
@@ -148,24 +143,36 @@ export class KeyedServices implements TurnKeys<ActiveTurn>, CalleeSource {
   }
 
   /** Undefined if the key does not sleep. Has the turn wait if the key must wake. */
-  #readCopy(turn: ActiveTurn, { service: name, method }: RequestMessage): object | undefined {
+  #enterCopy(turn: ActiveTurn, { service: name, method }: RequestMessage): object | undefined {
     if (turn.state.sleep === undefined) return undefined;
+    const kept = this.#copies.take(name);
+    const sleeper = kept?.sleeper ?? this.#sleepers.find(name, turn);
+    if (sleeper === undefined) return undefined;
     const onlyReads = (type: ServiceClass): boolean => entryOf(type, method)?.readOnly === true;
+    // The class of a key without a kind is known only from its copy, and such a key may share objects through its factory.
     const declared = this.kinds.keyOf(name)?.kind.type;
-    const mayRead = declared === undefined || onlyReads(declared);
-    let copy = mayRead ? this.#copies.take(name) : undefined;
-    if (copy === undefined) {
-      const sleeper = this.#sleepers.find(name, turn);
-      if (sleeper === undefined) return undefined;
-      if (mayRead) copy = makeReadCopy(turn.state, this.#waking, sleeper);
-    }
-    const type = copy && classOfService(copy.service);
-    if (copy === undefined || !onlyReads(type!) || (copy.isLocked && isInGroup(type!, method)))
-      throw waitForDisk(turn, { kind: "keys", names: [name] });
+    const writes = declared !== undefined && !onlyReads(declared);
+    const mustWake = (): object => waitForDisk(turn, { kind: "keys", names: [name] });
+    if (writes && !(this.indexes.isLive && this.indexes.visits.admits(turn, sleeper))) throw mustWake();
+    const copy = kept ?? (writes ? this.#tryCopy(turn, sleeper) : makeReadCopy(turn.state, this.#waking, sleeper));
+    if (copy === undefined) throw mustWake();
+    const type = classOfService(copy.service);
+    const isLocked = sleeper.tags.includes(sleeperTag.locked) && isInGroup(type, method);
+    if (writes ? !canVisit(copy) : isLocked || !onlyReads(type)) throw mustWake();
     const key = turn.entered.enter(copy.service);
-    key.origin = { kind: "copy", imageBytes: copy.imageBytes, isLocked: copy.isLocked };
+    key.origin = writes ? visitOf(copy) : { kind: "copy", copy };
     this.prepare(turn, key);
     return copy.service;
+  }
+
+  /** Undefined if the key has to wake. The turn that wakes it succeeds, or reports the true cause. */
+  #tryCopy({ state }: ActiveTurn, sleeper: Sleeper): KeyCopy | undefined {
+    try {
+      return makeReadCopy(state, this.#waking, sleeper);
+    } catch (error) {
+      if (error instanceof AssertionFailure) throw error;
+      return undefined;
+    }
   }
 
   #make(turn: ActiveTurn, request: RequestMessage): object | undefined {
@@ -246,21 +253,15 @@ export class KeyedServices implements TurnKeys<ActiveTurn>, CalleeSource {
     return !isPrepared && methodOf(service, "restarted") !== undefined && !this.#started.has(service);
   }
 
-  copyOfCallee(turn: ActiveTurn, name: string): ReturnType<CalleeSource["copyOfCallee"]> {
+  copyOfCallee(turn: ActiveTurn, name: string): KeyCopy | undefined {
     if (turn.state.sleep === undefined) return undefined;
     const kept = this.#copies.take(name);
     const sleeper = kept === undefined ? this.#sleepers.find(name, turn) : undefined;
     if (sleeper === undefined) return kept;
-    const copy = makeReadCopy(turn.state, this.#waking, sleeper);
+    const copy = this.#tryCopy(turn, sleeper);
     if (copy !== undefined) return copy;
     try {
-      return {
-        name,
-        service: this.copyOf(sleeper),
-        imageBytes: sleeper.image.length,
-        isLocked: false,
-        isOutdated: true,
-      };
+      return copyBeforeUpgrade(this.#sleepers, sleeper);
     } catch (error) {
       if (error instanceof AssertionFailure) throw error;
       // The turn that wakes the key succeeds, or reports the true cause.
@@ -326,6 +327,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn>, CalleeSource {
     if (sleeper === undefined) return;
     turn.ports.watch?.begins(name, "waking");
     this.#copies.take(name);
+    this.indexes.visits.forget(name);
     wakeKey(turn, this.#waking, sleeper);
   }
 
@@ -334,13 +336,12 @@ export class KeyedServices implements TurnKeys<ActiveTurn>, CalleeSource {
   }
 
   copyOf(sleeper: Sleeper): object {
-    return copyBeforeUpgrade(this.#sleepers, sleeper);
+    return copyBeforeUpgrade(this.#sleepers, sleeper).service;
   }
 
   // ---- while the program runs
 
-  timersOf(turn: ActiveTurn, name: string): readonly TimerState[] | undefined {
-    requireNoCopy(turn, name);
+  timersOf(name: string): readonly TimerState[] | undefined {
     return this.indexes.isLive ? this.indexes.work.timers.of(name).map(([, timer]) => timer) : undefined;
   }
 
@@ -365,7 +366,8 @@ export class KeyedServices implements TurnKeys<ActiveTurn>, CalleeSource {
     this.indexes.didCommit();
     // No copy is made of a key while it is being erased.
     if (entered.erasedNames !== undefined) this.#copies = new ReadCopies();
-    for (const { origin } of entered.all) {
+    for (const { origin, visit } of entered.all) {
+      if (visit !== undefined) this.indexes.visits.didCommit(visit);
       if (origin.kind === "woken") for (const reply of origin.replies) replies.loaded(reply);
     }
   }
@@ -377,21 +379,15 @@ export class KeyedServices implements TurnKeys<ActiveTurn>, CalleeSource {
     for (const key of entered.all) {
       const { service, origin } = key;
       if (key.hasStarted) this.#started.add(service);
-      if (origin.kind === "copy" && entered.erasedNames === undefined) this.#keepCopy(key, origin);
+      // On a standby, something other than a turn can make a copy outdated.
+      const keepsCopy = origin.kind === "copy" && entered.erasedNames === undefined && this.indexes.isLive;
+      if (keepsCopy) this.#copies.keep(origin.copy);
       else if (isUse) this.#noteUseOf(key, state);
     }
   }
 
   #noteUseOf({ name }: EnteredKey, { keyed }: NodeState): void {
     if (name !== undefined && keyed!.has(name)) this.#noteUse(name);
-  }
-
-  /** On a standby, something other than a turn can make a copy outdated. */
-  #keepCopy(
-    { name, service }: EnteredKey,
-    { imageBytes, isLocked }: Pick<CopyForReading, "imageBytes" | "isLocked">,
-  ): void {
-    if (this.indexes.isLive) this.#copies.keep({ name: name!, service, imageBytes, isLocked });
   }
 }
 

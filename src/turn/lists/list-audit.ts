@@ -7,7 +7,7 @@ import { decodeTexts } from "../sorted/sleeper-format.ts";
 import type { NumberedRows, RowTable, Sleeper, StoredList, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
-import { decodeCount, type DeletedRows } from "./row-counts.ts";
+import { decodeCount, type RowCounts } from "./row-counts.ts";
 import { copiedRowsKey, countKeyOf, isRowKey, rowInEntry, rowKey, rowPrefix } from "./row-entries.ts";
 import { areSameRows, groupOfRow, rowsIn, storedRowsOf } from "./row-format.ts";
 import type { StoredLists } from "./stored-lists.ts";
@@ -27,7 +27,7 @@ export interface TableOnNode {
 export function findWrongList(state: NodeState, stored: StoredLists, disk: DiskContents): string | undefined {
   for (const [id, list] of state.lists ?? []) {
     const isRight = (table: NumberedRows): boolean =>
-      isIndexOf(table.rows, stored.indexOf(table.rows)) && hasRightEntries(disk, table, stored.counts.deleted);
+      isIndexOf(table.rows, stored.indexOf(table.rows)) && hasRightEntries(disk, table, stored.counts);
     if (![list, ...(list.copies?.values() ?? [])].every(isRight))
       return `readers of the list ${id} get other rows or counts than are stored`;
   }
@@ -46,7 +46,7 @@ function isIndexOf(table: RowTable, index: RowSource): boolean {
  * Whether the entries of a table in the sorted files match the rows that are stored there with the keys, and the counts
  * match the entries.
  */
-function hasRightEntries(disk: DiskContents, table: NumberedRows, deleted: DeletedRows): boolean {
+function hasRightEntries(disk: DiskContents, table: NumberedRows, stored: RowCounts): boolean {
   const prefix = rowPrefix(table.table);
   const found: string[] = [];
   const counts = new Map<string, number>();
@@ -56,11 +56,12 @@ function hasRightEntries(disk: DiskContents, table: NumberedRows, deleted: Delet
     if (isRowKey(key)) {
       found.push(rowInEntry(key, value));
       addToCount(countKeyOf(key), -1);
-    } else addToCount(key, (decodeCount(value) ?? Number.NaN) - deleted.count(key));
+    } else addToCount(key, decodeCount(value) ?? Number.NaN);
   }
-  const stored = [...rowsOnDisk(disk, table).values()].flatMap(rowsIn).sort();
+  for (const key of counts.keys()) addToCount(key, stored.changeOf(key));
+  const rows = [...rowsOnDisk(disk, table).values()].flatMap(rowsIn).sort();
   const areCountsRight = [...counts.values()].every((difference) => difference === 0 || Number.isNaN(difference));
-  return areCountsRight && stored.length === (table.rowsOnDisk ?? 0) && areSameRows(stored, found.sort());
+  return areCountsRight && rows.length === (table.rowsOnDisk ?? 0) && areSameRows(rows, found.sort());
 }
 
 /** The rows that sleepers, or in a copy the keys of another part, have in the sorted files. */

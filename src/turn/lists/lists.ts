@@ -96,7 +96,11 @@ export class Lists implements TurnLists<ActiveTurn> {
   update(turn: ActiveTurn, list: DeclaredList, key: ListedKey): void {
     const entered = turn.entered.find(key.service)!;
     if (this.#movedAtEntry.get(entered)?.includes(list) === true) this.#noteMoveAhead(turn, list, key);
-    this.stored.write(turn, list, key.name, computeRows(turn, list, key));
+    const rows = computeRows(turn, list, key);
+    const { visit } = entered;
+    if (visit?.image === undefined) return this.stored.write(turn, list, key.name, rows);
+    this.stored.writeAsleep(turn, list, visit.copy.sleeper, rows);
+    if (rows !== undefined) visit.rows.set(storedList(turn.state, list.id).table, rows);
   }
 
   /**
@@ -127,27 +131,28 @@ export class Lists implements TurnLists<ActiveTurn> {
     for (const list of kind.lists) {
       const rows = isKept ? computeRows(turn, list, key) : undefined;
       const staged = this.#stagedRows(turn, list);
-      if (list.definition.isUnique && this.#entersOccupied(turn, list, key, staged.rowsOf(name), rows))
+      const stored = rowsBeforeTurn(turn, list, entered);
+      if (list.definition.isUnique && this.#entersOccupied(turn, list, key, staged.rowsOf(name, stored), rows))
         throw notUnique(list);
-      staged.set(name, rows);
+      staged.set(name, stored, rows);
     }
   }
 
   #stagedRows(turn: ActiveTurn, list: DeclaredList): StagedRows {
     const ofTurn = this.#staged.get(turn) ?? new Map<DeclaredList, StagedRows>();
     this.#staged.set(turn, ofTurn);
-    const { rows } = storedList(turn.state, list.id);
-    const staged = ofTurn.get(list) ?? new StagedRows(rows, this.stored.indexOf(rows));
+    const staged = ofTurn.get(list) ?? new StagedRows();
     ofTurn.set(list, staged);
     return staged;
   }
 
   /** At the end of the turn, for its own key. Errors: MK_LIST_FAILED. */
-  findDuplicate(turn: ActiveTurn, { name, service }: EnteredKey): Rejection | undefined {
+  findDuplicate(turn: ActiveTurn, entered: EnteredKey): Rejection | undefined {
+    const { name, service } = entered;
     for (const list of this.#kinds.keyOf(name!)?.kind.lists ?? []) {
       if (!list.definition.isUnique) continue;
       const key = this.stored.listedKey(name!, service);
-      const before = storedList(turn.state, list.id).rows.get(name!);
+      const before = rowsBeforeTurn(turn, list, entered);
       if (this.#entersOccupied(turn, list, key, before, computeRows(turn, list, key))) return notUnique(list);
     }
     return undefined;
@@ -174,6 +179,14 @@ export class Lists implements TurnLists<ActiveTurn> {
       count += rowsIn(storedList(turn.state, list.id).rows.get(name)).length;
       this.stored.write(turn, list, name, undefined);
     }
+    return count;
+  }
+
+  /** Like `remove`, for a sleeper. */
+  removeAsleep(turn: ActiveTurn, sleeper: Sleeper): number {
+    let count = 0;
+    for (const list of this.#kinds.keyOf(sleeper.name)?.kind.lists ?? [])
+      count += rowsIn(this.stored.writeAsleep(turn, list, sleeper, undefined)).length;
     return count;
   }
 
@@ -308,7 +321,7 @@ export class Lists implements TurnLists<ActiveTurn> {
     if (part !== undefined) throw waitFor(turn, awaited, `the list ${id} waits for the rows of part ${part}`);
     const sources = this.stored.sourcesOf(turn, [stored, ...copies]);
     const staged = this.#staged.get(turn)?.get(list);
-    return staged === undefined ? sources : sources.with(0, staged);
+    return staged === undefined ? sources : staged.over(sources);
   }
 
   #sourcesAtStart(turn: ActiveTurn, list: DeclaredList, prefix: string): RowSource[] {
@@ -366,6 +379,15 @@ export class Lists implements TurnLists<ActiveTurn> {
       else if (turn.sender.kind === "birth" && this.rebuild.isEdited(list)) throw rows;
     }
   }
+}
+
+function rowsBeforeTurn(
+  { state }: ActiveTurn,
+  { id }: DeclaredList,
+  { name, origin }: EnteredKey,
+): StoredRows | undefined {
+  const { table, rows } = storedList(state, id);
+  return "copy" in origin ? origin.copy.sleeper.rows.get(table) : rows.get(name!);
 }
 
 /** The name of the key whose code runs, if this turn has woken it. */

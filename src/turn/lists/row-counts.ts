@@ -1,7 +1,7 @@
 /**
  * Counts the rows that each group of a list has in the sorted files. The files have a count for each group, which
- * includes the rows that are in `state.sorted.deleted` and have no tombstone yet. A reader subtracts those. So a turn
- * never changes a count: each new file brings the counts of the groups that it changes, and the name of a group leaves
+ * includes the rows that are in `state.sorted.deleted` and have no tombstone yet. A reader subtracts those, and adds the rows
+ * in the write buffer. So a turn never changes a count: each new file brings the counts of the groups that it changes, and the name of a group leaves
  * the files together with its last row.
  */
 import { MaceKenError } from "../../base/error.ts";
@@ -37,8 +37,8 @@ export function decodeCount(bytes: Uint8Array): number | undefined {
   return bytes.length === 0 ? undefined : new Reader(bytes).uint();
 }
 
-/** An index of `deleted`, in memory. */
-export class DeletedRows implements TableIndex<string, string> {
+/** An index of `deleted` or of the write buffer, in memory. */
+class RowsByGroup implements TableIndex<string, string> {
   readonly #byCountKey = new Map<string, Set<string>>();
 
   add(key: string): void {
@@ -62,18 +62,24 @@ export class DeletedRows implements TableIndex<string, string> {
 }
 
 export class RowCounts {
-  readonly deleted = new DeletedRows();
+  readonly deleted = new RowsByGroup();
+  readonly buffered = new RowsByGroup();
   readonly #store: SortedStore;
 
   constructor(store: SortedStore) {
     this.#store = store;
   }
 
+  /** By how much the number of a group's rows differs from the count in the files. */
+  changeOf(key: string): number {
+    return this.buffered.count(key) - this.deleted.count(key);
+  }
+
   /** The number of a group's rows on disk. Errors: MK_LOG_DAMAGED. */
   count(key: string, turn?: MayWait): number {
     const bytes = turn === undefined ? this.#store.get(key) : this.#store.getInTurn(turn, key);
     const stored = bytes === undefined ? 0 : decodeCount(bytes);
-    if (stored !== undefined) return stored - this.deleted.count(key);
+    if (stored !== undefined) return stored + this.changeOf(key);
     let count = 0;
     // Damage near the count is met first in this direction.
     for (const _ of this.#store.scan({ from: key.slice(0, -1), below: key, reverse: true })) count++;
@@ -115,7 +121,7 @@ export class RowCounts {
   /** A damaged block must not stop sweeps. */
   #tryStoredCount(key: string): number | undefined {
     try {
-      return this.count(key) + this.deleted.count(key);
+      return this.count(key) - this.changeOf(key);
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
       return undefined;

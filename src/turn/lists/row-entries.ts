@@ -110,6 +110,22 @@ export function removeFromDisk(store: SortedStore, table: NumberedRows, rows: St
   touch(table).rowsOnDisk = table.rowsOnDisk! - rowsIn(rows).length;
 }
 
+/** Writes only the entries that differ. */
+export function replaceOnDisk(
+  store: SortedStore,
+  table: NumberedRows,
+  before: StoredRows | undefined,
+  after: StoredRows | undefined,
+): void {
+  const gone = new Set(rowsIn(before));
+  const added = rowsIn(after).filter((row) => !gone.delete(row));
+  deleteRowEntries(store, table.table, [...gone]);
+  const entries = new Map<string, Uint8Array>();
+  packRows(table.table, added, entries);
+  for (const [key, value] of entries) store.put(key, value);
+  if (added.length !== gone.size) touch(table).rowsOnDisk = (table.rowsOnDisk ?? 0) + added.length - gone.size;
+}
+
 export function moveToHeap(store: SortedStore, table: NumberedRows, name: string, rows: StoredRows): void {
   removeFromDisk(store, table, rows);
   table.rows.set(name, rows);

@@ -1,15 +1,13 @@
 /**
- * The rows that the callees of a turn's direct calls have in one list, as an overlay over the index. The index changes only after a
- * commit, so an undone turn leaves nothing behind.
+ * The rows that the callees of a turn's direct calls have in one list, as an overlay over the index and the sorted files. Those change only
+ * at the end of the turn.
  */
 import type { RowSource } from "../running/turn-keys.ts";
-import type { RowTable, StoredRows } from "../state/key-tables.ts";
+import type { StoredRows } from "../state/key-tables.ts";
 import { areSameRows, rowsIn } from "./row-format.ts";
 import { RowIndex } from "./row-index.ts";
 
-export class StagedRows implements RowSource {
-  readonly #stored: RowTable;
-  readonly #index: RowSource;
+export class StagedRows {
   /** By the names of their keys. Only keys whose rows have changed are here. */
   readonly #staged = new Map<string, StoredRows | undefined>();
   readonly #added = new RowIndex();
@@ -17,18 +15,13 @@ export class StagedRows implements RowSource {
   readonly #hidden = new RowIndex();
   readonly #hiddenRows = new Set<string>();
 
-  /** `index`: that of the `stored` rows. */
-  constructor(stored: RowTable, index: RowSource) {
-    this.#stored = stored;
-    this.#index = index;
+  /** `stored`: the rows that the key had before the turn. */
+  rowsOf(name: string, stored: StoredRows | undefined): StoredRows | undefined {
+    return this.#staged.has(name) ? this.#staged.get(name) : stored;
   }
 
-  rowsOf(name: string): StoredRows | undefined {
-    return (this.#staged.has(name) ? this.#staged : this.#stored).get(name);
-  }
-
-  set(name: string, rows: StoredRows | undefined): void {
-    const before = this.rowsOf(name);
+  set(name: string, stored: StoredRows | undefined, rows: StoredRows | undefined): void {
+    const before = this.rowsOf(name, stored);
     if (areSameRows(before, rows)) return;
     if (this.#staged.has(name)) this.#added.remove(name, before ?? []);
     else this.#hide(name, before ?? []);
@@ -41,21 +34,27 @@ export class StagedRows implements RowSource {
     for (const row of rowsIn(rows)) this.#hiddenRows.add(row);
   }
 
-  count(group: string): number {
-    return this.#index.count(group) - this.#hidden.count(group) + this.#added.count(group);
+  /** The sources of the list as the rest of the turn sees them. The first one corrects the counts of the others. */
+  over(sources: readonly RowSource[]): RowSource[] {
+    const added = this.#added;
+    const changes: RowSource = {
+      count: (group) => added.count(group) - this.#hidden.count(group),
+      first: added.first.bind(added),
+      last: added.last.bind(added),
+    };
+    return [changes, ...sources.map((source) => this.#withoutHidden(source))];
   }
 
-  first(limit: number, from: string, below: string): string[] {
-    return this.#read("first", limit, from, below).slice(0, limit);
-  }
-
-  last(limit: number, from: string, below: string): string[] {
-    return this.#read("last", limit, from, below).reverse().slice(0, limit);
-  }
-
-  #read(end: "first" | "last", limit: number, from: string, below: string): string[] {
-    const hiddenCount = this.#hidden.first(Infinity, from, below).length;
-    const kept = this.#index[end](limit + hiddenCount, from, below).filter((row) => !this.#hiddenRows.has(row));
-    return [...kept, ...this.#added[end](limit, from, below)].sort();
+  #withoutHidden(source: RowSource): RowSource {
+    const read = (end: "first" | "last", limit: number, from: string, below: string): string[] => {
+      const hiddenCount = this.#hidden.first(Infinity, from, below).length;
+      const rows = source[end](limit + hiddenCount, from, below);
+      return rows.filter((row) => !this.#hiddenRows.has(row)).slice(0, limit);
+    };
+    return {
+      count: (group) => source.count(group),
+      first: (...range) => read("first", ...range),
+      last: (...range) => read("last", ...range),
+    };
   }
 }

@@ -18,9 +18,11 @@ import { isInFoundGroup, searchFrom } from "./duplicates.ts";
 import { replicateRows } from "./global-rows.ts";
 import { publishRows } from "./live-rows.ts";
 import { RowCounts } from "./row-counts.ts";
+import { replaceOnDisk } from "./row-entries.ts";
 import { areSameRows, computeRows, type ListedKey } from "./row-format.ts";
 import { RowIndex } from "./row-index.ts";
 import { RowsOnDisk } from "./rows-on-disk.ts";
+import { rowsOfSleeper } from "./sleeper-rows.ts";
 
 export class StoredLists {
   readonly kinds: Kinds;
@@ -43,6 +45,9 @@ export class StoredLists {
     if (lists === undefined) return;
     if (sorted !== undefined && this.#watcher.indexOf(sorted.deleted) === undefined)
       this.#watcher.watch(sorted.deleted, this.counts.deleted);
+    const buffered = sorted?.buffer?.entries;
+    if (buffered !== undefined && this.#watcher.indexOf(buffered) === undefined)
+      this.#watcher.watch(buffered, this.counts.buffered);
     for (const { rows, copies } of lists.values()) {
       this.indexOf(rows);
       for (const copy of copies?.values() ?? []) this.indexOf(copy.rows);
@@ -100,12 +105,40 @@ export class StoredLists {
   /** Stores the rows of a key if they differ. `resends`: part 0 gets them in any case. */
   write(turn: ActiveTurn, { id }: DeclaredList, name: string, rows: StoredRows | undefined, resends = false): void {
     const list = storedList(turn.state, id);
-    const isChanged = !areSameRows(list.rows.get(name), rows);
-    if (isChanged && isInFoundGroup(list, list.rows.get(name))) this.search(list, list.duplicates!.from);
-    if (isChanged) publishRows(turn, id, list.rows.get(name), rows);
-    if (isChanged && rows === undefined) list.rows.delete(name);
-    else if (isChanged) list.rows.set(name, rows!);
-    if (isChanged || (resends && rows !== undefined)) replicateRows(turn, id, list, name, rows);
+    const before = list.rows.get(name);
+    if (!areSameRows(before, rows)) {
+      if (rows === undefined) list.rows.delete(name);
+      else list.rows.set(name, rows);
+      this.#announce(turn, id, name, before, rows);
+    } else if (resends && rows !== undefined) replicateRows(turn, id, list, name, rows);
+  }
+
+  /** Like `write`, for a key that sleeps. Returns the rows that it had. Its header is left to the caller. */
+  writeAsleep(
+    turn: ActiveTurn,
+    { id }: DeclaredList,
+    sleeper: Sleeper,
+    rows: StoredRows | undefined,
+  ): StoredRows | undefined {
+    const list = storedList(turn.state, id);
+    const before = rowsOfSleeper(this.sleepers.store, list, sleeper.rows);
+    if (areSameRows(before, rows)) return before;
+    replaceOnDisk(this.sleepers.store, list, before, rows);
+    this.#announce(turn, id, sleeper.name, before, rows);
+    return before;
+  }
+
+  #announce(
+    turn: ActiveTurn,
+    id: string,
+    name: string,
+    before: StoredRows | undefined,
+    rows: StoredRows | undefined,
+  ): void {
+    const list = storedList(turn.state, id);
+    if (isInFoundGroup(list, before)) this.search(list, list.duplicates!.from);
+    publishRows(turn, id, before, rows);
+    replicateRows(turn, id, list, name, rows);
   }
 
   /** Has a unique list searched for duplicates, from this group on. */

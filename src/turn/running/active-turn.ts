@@ -434,11 +434,18 @@ export class ActiveTurn implements RunningTurn, StateTurn {
 
   namedTimer(service: object, name: string): TimerState | undefined {
     const { timers } = this.state;
+    const ofCopy = this.entered.find(service)?.timersOfCopy;
+    const isSet = (timer: TimerState): boolean => timers.get(timer.id) === timer || ofCopy?.includes(timer) === true;
     const isMeant = (timer: TimerState): boolean =>
-      timer.service === service && timer.timetable?.name === name && timers.get(timer.id) === timer;
-    const committed = this.keys?.timersOf(this, this.knownName(service) ?? "") ?? timers.values();
+      timer.service === service && timer.timetable?.name === name && isSet(timer);
+    const committed = ofCopy ?? this.keys?.timersOf(this.knownName(service) ?? "") ?? timers.values();
     for (const timer of committed) if (isMeant(timer)) return timer;
     return this.#namedTimers?.get(service)?.find(isMeant);
+  }
+
+  cancelTimer(timer: TimerState): void {
+    this.state.timers.delete(timer.id);
+    this.entered.find(timer.service)?.cancelTimerOfCopy(timer);
   }
 
   /** The data of an app without keys store no owners. */

@@ -3,10 +3,13 @@
  * an undone turn leaves nothing behind. keys/keyed-services.ts enters keys, and keys/finishing.ts acts on them at the end of the turn.
  */
 import { appended, none } from "../../base/short-list.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { CopyImage } from "../../heap/images/copy-image.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import type { Watch } from "../../service/aspect.ts";
 import type { Kinds } from "../../service/kinds.ts";
-import type { ReplyState } from "../state/node-state.ts";
+import type { Sleeper, StoredRows } from "../state/key-tables.ts";
+import { type ReplyState, TimerState } from "../state/node-state.ts";
 import { lastNameOf } from "../state/service-table.ts";
 
 /** Where the turn has got a key's service from. */
@@ -16,9 +19,31 @@ export type KeyOrigin =
   /** A direct call has made the key, which is in the table already. */
   | { readonly kind: "made" }
   /** A copy of a sleeper. Nothing that is written to it counts. */
-  | { readonly kind: "copy"; readonly imageBytes: number; readonly isLocked: boolean }
+  | { readonly kind: "copy"; readonly copy: KeyCopy }
+  | Visit
   /** The turn wakes the key. `runsCode`: an upgrade runs code of the program for it. */
   | { readonly kind: "woken"; readonly replies: readonly ReplyState[]; readonly runsCode: boolean };
+
+/** New objects that were made from the image of a sleeper. They are in no table, and the log knows nothing of them. */
+export interface KeyCopy {
+  readonly name: string;
+  readonly service: object;
+  readonly sleeper: Sleeper;
+  readonly group: StoredGroup;
+  /** An upgrade has yet to run code for the key. */
+  readonly isOutdated: boolean;
+}
+
+/** A copy whose changes count (sleep/visits.ts). */
+export interface Visit {
+  readonly kind: "visited";
+  readonly copy: KeyCopy;
+  /** The timers of the copy that the turn has cancelled. */
+  readonly cancelled: object[];
+  /** At the end of the turn, if the key sleeps on: its new image, and its new rows by the numbers of their tables. */
+  image: CopyImage | undefined;
+  readonly rows: Map<number, StoredRows>;
+}
 
 /** A keyed service that the turn has made. The heap does not notice changes of new objects (keys/newborn.ts). */
 export interface NewKey {
@@ -89,6 +114,26 @@ export class EnteredKey {
     const { origin } = this;
     if (this.role === "read" && !this.hasStarted) return false;
     return origin.kind === "woken" ? origin.runsCode : origin.kind !== "copy";
+  }
+
+  /** Given if the turn has a copy of the key, and may have changed it. */
+  get visit(): Visit | undefined {
+    return this.origin.kind === "visited" && this.mayHaveChanged ? this.origin : undefined;
+  }
+
+  /** The timers of a copy are in no table. Undefined for any other key. */
+  get timersOfCopy(): TimerState[] | undefined {
+    const { origin } = this;
+    if (!("copy" in origin)) return undefined;
+    const timers = origin.copy.group.roots.filter((root) => root instanceof TimerState);
+    return origin.kind === "copy" ? timers : timers.filter((timer) => !origin.cancelled.includes(timer));
+  }
+
+  cancelTimerOfCopy(timer: TimerState): void {
+    if (this.timersOfCopy?.includes(timer) !== true) return;
+    // Whoever asks whether the turn has changed anything looks at the dirty objects.
+    touch(timer);
+    if (this.origin.kind === "visited") this.origin.cancelled.push(timer);
   }
 }
 
@@ -196,7 +241,7 @@ export class EnteredKeys {
   /** The name of the sleeping key, if this service is a copy of it. */
   nameOfCopy(service: object): string | undefined {
     const key = this.find(service);
-    return key?.origin.kind === "copy" ? key.name : undefined;
+    return key !== undefined && "copy" in key.origin ? key.name : undefined;
   }
 
   end(service: object): void {

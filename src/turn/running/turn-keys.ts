@@ -19,7 +19,7 @@ export interface TurnKeys<Turn> {
   /** Makes what runs the direct calls of this turn. */
   directCallsOf(turn: Turn): { call(call: DirectCall): unknown };
   /** The committed timers of a key, or those with a name of a named service. Undefined on a standby, which has no index of them. */
-  timersOf(turn: Turn, name: string): readonly TimerState[] | undefined;
+  timersOf(name: string): readonly TimerState[] | undefined;
   /** Has the turn undone and run again with this key awake, if the key sleeps. */
   requireAwake(turn: Turn, name: string): void;
   /** Wakes a key in this turn, if it sleeps. The rest of the turn must run no code of the key. */

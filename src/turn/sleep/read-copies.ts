@@ -7,8 +7,9 @@ import type { Heap } from "../../heap/heap.ts";
 import { type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import type { KeyCopy } from "../running/entered-keys.ts";
 import { waitForDisk } from "../running/needs.ts";
-import { type Sleeper, sleeperTag } from "../sorted/sleeper-format.ts";
+import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
@@ -18,55 +19,35 @@ import { completeKey, upgradeCopy } from "./woken-upgrade.ts";
 /** The limit for the images of the kept copies. Their objects take a few times as much. */
 const maxImageBytes = 2 * 1024 * 1024;
 
-export interface CopyForReading {
-  readonly name: string;
-  readonly service: object;
-  readonly imageBytes: number;
-  /** Whether a call has locked the key's `exclusive` group. */
-  readonly isLocked: boolean;
-}
-
 /** Undefined if the key has to wake, because an upgrade has to run code for it. */
-export function makeReadCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper): CopyForReading | undefined {
+export function makeReadCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper): KeyCopy | undefined {
   const group = ports.sleepers.load(sleeper, { decodes: true });
-  if (!upgradeCopy(state, ports, sleeper, group)) return undefined;
-  const { name, image, tags } = sleeper;
-  return {
-    name,
-    service: completeCopy(sleeper, group),
-    imageBytes: image.length,
-    isLocked: tags.includes(sleeperTag.locked),
-  };
+  return upgradeCopy(state, ports, sleeper, group) ? completeCopy(sleeper, group, false) : undefined;
 }
 
 /** Also copies a key that an upgrade has yet to wake. It has its new fields, but `upgraded` has not run. */
-export function copyBeforeUpgrade(sleepers: Sleepers, sleeper: Sleeper): object {
+export function copyBeforeUpgrade(sleepers: Sleepers, sleeper: Sleeper): KeyCopy {
   const group = sleepers.load(sleeper, { decodes: true });
   const outdated = sleepers.findOutdated(sleeper, group);
   // An initialiser must not start work for a copy.
   if (outdated !== undefined) whileReading("a copy of a sleeping key", () => outdated.bringUpToDate());
-  return completeCopy(sleeper, group);
+  return completeCopy(sleeper, group, true);
 }
 
-function completeCopy({ name }: Sleeper, group: StoredGroup): object {
+function completeCopy(sleeper: Sleeper, group: StoredGroup, isOutdated: boolean): KeyCopy {
+  const { name } = sleeper;
   const service = group.roots[0]!;
   noteKeyed(service, name);
   completeKey(name, group);
   watchGroup(group);
-  return service;
-}
-
-/** Has the turn run again with this key awake, if it has a copy of the key. */
-export function requireNoCopy(turn: ActiveTurn, name: string): void {
-  const isCopy = turn.entered.all.some((key) => key.origin.kind === "copy" && key.name === name);
-  if (isCopy) throw waitForDisk(turn, { kind: "keys", names: [name] });
+  return { name, service, sleeper, group, isOutdated };
 }
 
 /** At the end of a turn whose own key is a copy. Its `restarted()` may have done something, or its request may have to wait. */
 export function requireOnlyRead(turn: ActiveTurn, heap: Heap, name: string): void {
   const startedCount = turn.sends.length + turn.effects.length + turn.outputs.timers.length;
   const hasWritten = turn.entered.hasRemovals || startedCount > 0 || hasTouchedCopy(heap);
-  if (hasWritten || turn.givenOutcome === undefined) requireNoCopy(turn, name);
+  if (hasWritten || turn.givenOutcome === undefined) throw waitForDisk(turn, { kind: "keys", names: [name] });
 }
 
 function hasTouchedCopy({ dirty }: Heap): boolean {
@@ -76,21 +57,21 @@ function hasTouchedCopy({ dirty }: Heap): boolean {
 
 export class ReadCopies {
   /** The least recently used first. */
-  readonly #copies = new Map<string, CopyForReading>();
+  readonly #copies = new Map<string, KeyCopy>();
   #imageBytes = 0;
 
   /** Removes and returns a copy. */
-  take(name: string): CopyForReading | undefined {
+  take(name: string): KeyCopy | undefined {
     const copy = this.#copies.get(name);
     if (copy === undefined) return undefined;
     this.#copies.delete(name);
-    this.#imageBytes -= copy.imageBytes;
+    this.#imageBytes -= copy.sleeper.image.length;
     return copy;
   }
 
   /** The latest copy is kept however large it is. */
-  keep(copy: CopyForReading): void {
-    this.#imageBytes += copy.imageBytes;
+  keep(copy: KeyCopy): void {
+    this.#imageBytes += copy.sleeper.image.length;
     for (const name of this.#copies.keys()) {
       if (this.#imageBytes <= maxImageBytes) break;
       this.take(name);

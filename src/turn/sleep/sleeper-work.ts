@@ -1,6 +1,7 @@
 /** The timers, calls and effects of keys that are not in the heap: their tables, and the tags by which the state counts them. */
-import { sleeperTag, workTag } from "../sorted/sleeper-format.ts";
-import { EffectState, EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
+import type { Heap } from "../../heap/heap.ts";
+import { type SleeperHeader, sleeperTag, workTag } from "../sorted/sleeper-format.ts";
+import { DeferredState, EffectState, EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
 import { promiseOfEvent, waitingCalls } from "../state/waiting-calls.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
@@ -23,6 +24,12 @@ export {
   sleepingEffectGroups,
   sleepingEffectsIn,
 } from "../sorted/effect-entries.ts";
+
+/** The tags of a key that has other work than the timers of `schedule` and `every`. */
+export const tagsOfWork: ReadonlySet<string> = new Set([
+  ...[sleeperTag.calls, sleeperTag.suspended, sleeperTag.unfinishedRequest, sleeperTag.callers, sleeperTag.work],
+  ...[workTag.awaitedTimer, workTag.continuation, workTag.awaitedReply],
+]);
 
 export type WorkTables = Required<Pick<NodeState, "timers" | "calls" | "suspended" | "effects">>;
 
@@ -53,6 +60,19 @@ export function workTagsOf(roots: readonly object[], objects: readonly object[])
   if (tables.effects.size > 0) tags.push(sleeperTag.work);
   return tags;
 }
+
+/** Tells from its header whether erasing a sleeper has to end or answer anything. No tag shows a deferred reply to a client. */
+export function mayHaveWork({ shapes }: Heap, { entries, tags }: SleeperHeader): boolean {
+  if (entries.length > 0 || tags.some((tag) => tagsOfWork.has(tag))) return true;
+  const known = deferredShapes.get(shapes);
+  if (known?.size === shapes.size) return known.exists;
+  const exists = shapes.all.some(({ record }) => record?.type === DeferredState);
+  deferredShapes.set(shapes, { size: shapes.size, exists });
+  return exists;
+}
+
+/** Whether the log has ever stored a deferred reply, and how many shapes it had when that was found out. */
+const deferredShapes = new WeakMap<object, { readonly size: number; readonly exists: boolean }>();
 
 /** The sizes of the node's tables as they would be if all keys were awake. */
 export function totalsOf(

@@ -46,6 +46,7 @@ export function flushedEntries(state: NodeState, store: SortedStore): SortedEntr
   const deleted = [...(state.sorted?.deleted ?? [])];
   const counts = new RowCounts(store);
   for (const key of deleted) counts.deleted.add(key);
+  for (const key of state.sorted?.buffer?.entries.keys() ?? []) counts.buffered.add(key);
   const values = new Map<string, Uint8Array>();
   const steps = counts.addTo(state, values, deleted);
   let step = steps.next();

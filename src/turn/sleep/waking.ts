@@ -63,13 +63,18 @@ export function restoreKey(
   options: { readonly decodes: boolean },
 ): StoredGroup {
   const group = sleepers.load(sleeper, options);
+  addToTables(turn, sleepers, sleeper, group);
+  return group;
+}
+
+/** Like `restoreKey`, for objects that are loaded already. */
+export function addToTables(turn: ActiveTurn, sleepers: Sleepers, sleeper: Sleeper, group: StoredGroup): void {
   const service = group.roots[0]!;
   sleepers.remove(sleeper);
   rowsWake(turn.state, sleepers.store, sleeper.name, sleeper.rows);
   noteKeyed(service, sleeper.name);
   turn.state.keyed!.set(sleeper.name, service);
   restoreWork(turn.state, sleepers.heap, sleeper, group);
-  return group;
 }
 
 function restoreWork(state: NodeState, heap: Heap, sleeper: Sleeper, { roots, objects }: StoredGroup): void {

@@ -86,6 +86,10 @@ function frameTag(frame: object, isHeld: boolean): string {
   return [isHeld ? "H" : "F", number, $at, shapeOfThis ?? 0, ...notKept].join(" ");
 }
 
+export function isShapeTag(tag: string): boolean {
+  return tag.startsWith("S ") || tag.startsWith("C ");
+}
+
 /** Whether the tag is that of a suspended function that is not held. */
 export function isFrameTag(tag: string): boolean {
   return tag.startsWith("F ");

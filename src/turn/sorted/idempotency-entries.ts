@@ -1,7 +1,7 @@
 /**
  * Moves idempotency keys between `state.keys` and the sorted files, and finds them there (K10). A key is in one of the two, and the heap is asked first.
  *
- * A key with a final answer moves in a batch, and comes back only as the tombstone of an erasure (keys/erased-answers.ts). A key without
+ * A key with a final answer moves in a batch or with a visit, and comes back only as the tombstone of an erasure (keys/erased-answers.ts). A key without
  * an answer moves with the sleeper in which its request waits, and comes back with it. So a turn that answers finds the key in the heap.
  */
 import { assert } from "../../base/assert.ts";
@@ -87,6 +87,18 @@ export class IdempotencyBatch implements SortedBatch {
       } else for (const [entryKey] of packed.entries) this.#store.delete(entryKey);
     }
   }
+}
+
+/**
+ * In the turn that has answered its request: moves a key with a short, final answer into the write buffer. No sweep may be under way,
+ * because its files could have the key too, and every sweep begins by flushing the buffer.
+ */
+export function moveToBuffer(state: NodeState, store: SortedStore, key: string): void {
+  const known = state.keys.get(key);
+  if (known?.outcome?.ok !== true || known.answer !== undefined || mustStayInMemory(state, key)) return;
+  const packed = pack(state, key, known);
+  for (const [entryKey, value] of packed.entries) store.put(entryKey, value);
+  leaveHeap(state, packed);
 }
 
 /** The keys of the requests with these origins, which wait in the service `name`. */

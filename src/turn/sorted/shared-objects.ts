@@ -19,8 +19,12 @@ export function sharedTag(number: number): string {
   return `${tagPrefix}${number}`;
 }
 
+export function isSharedTag(tag: string): boolean {
+  return tag.startsWith(tagPrefix);
+}
+
 function numberInTag(tag: string): number | undefined {
-  return tag.startsWith(tagPrefix) ? Number(tag.slice(tagPrefix.length)) : undefined;
+  return isSharedTag(tag) ? Number(tag.slice(tagPrefix.length)) : undefined;
 }
 
 /** Gives numbers to the shared objects during one sweep. */

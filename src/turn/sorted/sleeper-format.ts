@@ -52,7 +52,10 @@ export const workTag = {
 } as const;
 
 export function spaceOf(name: string): string {
-  return isPathName(name) ? name.split(pathSeparator).at(-2)! : "";
+  if (!isPathName(name)) return "";
+  const end = name.lastIndexOf(pathSeparator);
+  const before = name.lastIndexOf(pathSeparator, end - 1);
+  return name.slice(before < 0 ? 0 : before + pathSeparator.length, end);
 }
 
 export function sleeperKey(name: string): string {

@@ -21,6 +21,7 @@ import {
   callEntryKey,
   decodeSleeper,
   decodeTexts,
+  encodeSleeper,
   nameInSleeperKey,
   type Sleeper,
   type SleeperHeader,
@@ -149,6 +150,21 @@ export class Sleepers {
     this.#addToCounts(sleeper, -1);
   }
 
+  /** Gives a key that sleeps on a new image and new rows. Its work and its classes must be the same. */
+  replace(sleeper: Sleeper, rows: Sleeper["rows"], image: Uint8Array): void {
+    const { version } = this.heap.root as NodeState;
+    let { tags } = sleeper;
+    if (version !== sleeper.version) {
+      const [before, after] = [sleeperTag.version(sleeper.version), sleeperTag.version(version)];
+      tags = tags.map((tag) => (tag === before ? after : tag));
+      this.#addToCounts({ tags: [before] }, -1);
+      this.#addToCounts({ tags: [after] }, 1);
+    }
+    const key = sleeperKey(sleeper.name);
+    this.store.delete(key);
+    this.store.put(key, encodeSleeper({ ...sleeper, version, tags, rows }, image));
+  }
+
   /** Deletes the entries of a key that is not counted. */
   deleteEntries(name: string, { entries }: SleeperHeader): void {
     this.store.delete(sleeperKey(name));
@@ -168,7 +184,7 @@ export class Sleepers {
     this.#addToCounts(header, 1);
   }
 
-  #addToCounts({ tags }: SleeperHeader, change: number): void {
+  #addToCounts({ tags }: Pick<SleeperHeader, "tags">, change: number): void {
     const { counts } = this.#state!;
     for (const tag of tags) {
       if (countHolder(this.#state!, tag, change)) continue;

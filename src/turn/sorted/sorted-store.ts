@@ -1,6 +1,6 @@
 /**
  * The entries of the node's sorted files (base/sorted-files.ts), as the state defines them: those of the listed files, without the keys in
- * `deleted`. A turn only deletes entries. New ones come with a whole file, which a sweep has written (kernel/sleep/).
+ * `deleted`, and those of the write buffer. A turn changes only these two tables, and a sweep writes them into a file (kernel/sleep/).
  *
  * The first character of an entry's key says what it is. docs/internals/sleep.md lists them.
  */
@@ -27,8 +27,9 @@ import { type NodeState, raiseFormat } from "../state/node-state.ts";
 import { SortedFailures } from "./sorted-failures.ts";
 import { currentTurn } from "../../service/turn-context.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import { behind, bytesOfText, type Entry, type Overlay, withBuffered, WriteBuffer } from "./write-buffer.ts";
 
-type Entry = [key: string, value: Uint8Array];
+type StorePorts = Pick<TurnPorts, "sorted" | "mayDeferReads" | "maxBufferBytes">;
 
 /** Gets the error of a damaged block, and the key from which on entries may be left out. */
 export type OnDamage = (error: MaceKenError, from: string) => void;
@@ -55,13 +56,19 @@ export interface SortedBatch {
 /** A batch is full at either limit, so that its turn stays short. */
 export const maxBatch = { entries: 8_000, bytes: 8 * 1024 * 1024 } as const;
 
-export class SortedStore {
+/** A slice of a flush converts this many entries. */
+const entriesPerSlice = 1_000;
+
+export class SortedStore implements Overlay {
   readonly failures = new SortedFailures();
+  /** The memory of all entries that this process has put into the buffer. */
+  putBytes = 0;
   readonly #heap: Heap;
-  readonly #ports: Pick<TurnPorts, "sorted" | "mayDeferReads">;
+  readonly #ports: StorePorts;
+  #buffer: WriteBuffer | undefined;
   #deletedRuns: DeletedRuns | undefined;
 
-  constructor(heap: Heap, ports: Pick<TurnPorts, "sorted" | "mayDeferReads">) {
+  constructor(heap: Heap, ports: StorePorts) {
     this.#heap = heap;
     this.#ports = ports;
   }
@@ -78,6 +85,26 @@ export class SortedStore {
   get #reader(): SortedReader {
     assert(this.#ports.sorted !== undefined, "whoever reads a state with sorted files provides them");
     return this.#ports.sorted;
+  }
+
+  /** Undefined until a turn has opened it. */
+  get buffer(): WriteBuffer | undefined {
+    const state = this.#state?.buffer;
+    if (state !== this.#buffer?.state) this.#buffer = state && new WriteBuffer(state);
+    return this.#buffer;
+  }
+
+  /** The share of its limit that the buffer uses. */
+  get bufferUse(): number {
+    return (this.#state?.buffer?.bytes ?? 0) / Math.max(1, this.#ports.maxBufferBytes ?? 0);
+  }
+
+  get hasBufferRoom(): boolean {
+    return this.bufferUse < 1;
+  }
+
+  isDeleted(key: string): boolean {
+    return this.#state!.deleted.has(key);
   }
 
   // ---- reading
@@ -104,7 +131,8 @@ export class SortedStore {
 
   #get(key: string, mayDefer: boolean): Uint8Array | undefined {
     const sorted = this.#state;
-    if (sorted === undefined || sorted.deleted.has(key)) return undefined;
+    const buffered = this.buffer?.get(key);
+    if (sorted === undefined || buffered !== undefined || sorted.deleted.has(key)) return buffered;
     try {
       return this.#reader.get(sorted.files, key, mayDefer);
     } catch (error) {
@@ -119,15 +147,20 @@ export class SortedStore {
    * it reads only the newer files, because the block may hide entries of the older ones.
    */
   scan(range: KeyRange, damaged?: OnDamage): Iterable<Entry> {
-    return damaged === undefined ? this.#scan(range, false) : this.#scanPastDamage(range, false, damaged);
+    return this.#scanAll(range, false, damaged);
+  }
+
+  #scanAll(range: KeyRange, mayDefer: boolean, damaged: OnDamage | undefined): Iterable<Entry> {
+    const inFiles =
+      damaged === undefined ? this.#scan(range, mayDefer) : this.#scanPastDamage(range, mayDefer, damaged);
+    return withBuffered(inFiles, range, this);
   }
 
   /** The first entries of a range. The turn may be undone, as with `getInTurn`. `damaged`: see `scan`. */
   readInTurn(turn: MayWait, range: KeyRange, limit: number, damaged?: OnDamage): Entry[] {
     return this.#orWait(turn, { ...range, limit }, (mayDefer) => {
-      const all = damaged === undefined ? this.#scan(range, mayDefer) : this.#scanPastDamage(range, mayDefer, damaged);
       const entries: Entry[] = [];
-      for (const entry of all) if (entries.push(entry) === limit) break;
+      for (const entry of this.#scanAll(range, mayDefer, damaged)) if (entries.push(entry) === limit) break;
       return entries;
     });
   }
@@ -225,7 +258,49 @@ export class SortedStore {
 
   /** Call it only for an entry that exists. */
   delete(key: string): void {
-    this.#state!.deleted.add(key);
+    if (this.buffer?.delete(key) !== true) this.#state!.deleted.add(key);
+  }
+
+  /** Call it only for an entry that does not exist, has expired, or was deleted. */
+  put(key: string, value: Uint8Array): void {
+    this.putBytes += this.buffer!.put(key, value);
+  }
+
+  /** Call it before `put`. The first call closes the data to releases before 0.5.0. */
+  openBuffer(): void {
+    const sorted = this.#state!;
+    if (sorted.buffer !== undefined) return;
+    touch(sorted).buffer = { entries: new Map(), bytes: 0, changes: 0 };
+    this.#heap.declareUnordered(sorted.buffer!.entries);
+  }
+
+  /** For a sweep: moves the entries that the buffer has now into files. Yields undefined after each slice, and otherwise a batch. */
+  *flush(): Generator<SortedBatch | undefined, void> {
+    const buffered = this.#state?.buffer?.entries;
+    const keys = [...(buffered?.keys() ?? [])];
+    for (let start = 0; start < keys.length; start += maxBatch.entries) {
+      const texts = new Map<string, string>();
+      const entries = new Map<string, Uint8Array>();
+      for (const key of keys.slice(start, start + maxBatch.entries))
+        if (buffered!.has(key)) texts.set(key, buffered!.get(key)!);
+      const values = new Uint8Array([...texts.values()].reduce((sum, { length }) => sum + length, 0));
+      let end = 0;
+      for (const [key, text] of texts) {
+        end += text.length;
+        entries.set(key, bytesOfText(text, values.subarray(end - text.length, end)));
+        if (entries.size % entriesPerSlice === 0) yield;
+      }
+      if (entries.size > 0) yield { entries, commit: () => this.#dropFlushed(texts) };
+    }
+  }
+
+  /** In the turn that lists the file. An entry that has changed meanwhile is outdated in that file. */
+  #dropFlushed(texts: ReadonlyMap<string, string>): void {
+    const buffer = this.buffer!;
+    for (const [key, text] of texts) {
+      if (buffer.state.entries.get(key) === text) buffer.delete(key);
+      else this.#state!.deleted.add(key);
+    }
   }
 
   /** Lists a new file as the newest one. `keys`: those of all its entries, which replace earlier deletions. */
@@ -247,9 +322,4 @@ export class SortedStore {
     sorted.files = sorted.files.toSpliced(at, sources.length, ...(merged.entries > 0 ? [merged] : []));
     sorted.lastFile = Math.max(sorted.lastFile, merged.number);
   }
-}
-
-/** The rest of the range behind a key, in the direction of reading. */
-function behind(range: KeyRange, key: string): KeyRange {
-  return range.reverse === true ? { ...range, below: key } : { ...range, from: `${key}\0` };
 }

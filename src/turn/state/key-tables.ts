@@ -96,8 +96,19 @@ export interface SortedState {
    * which writes a new file, adds their tombstones.
    */
   readonly deleted: Set<string>;
+  /** Absent until a turn has visited a sleeper. Releases before 0.5.0 must not open the data from then on. */
+  buffer?: BufferState;
   /** The erased keys of which only data in damaged blocks are left. Their erasures go on at the next start. */
   stalledErasures?: Set<string>;
+}
+
+/** The entries that turns have written, and that no file has yet (sorted/write-buffer.ts). */
+export interface BufferState {
+  readonly entries: Map<string, string>;
+  /** About how much memory they take. */
+  bytes: number;
+  /** Rises with each change. */
+  changes: number;
 }
 
 /**

@@ -328,7 +328,7 @@ export class TimerState {
   }
 
   cancel(): void {
-    turnOf("a timer").state.timers.delete(this.id);
+    turnOf("a timer").cancelTimer(this);
   }
 
   /** Whether the timer calls this method with these arguments on this schedule. */
@@ -542,7 +542,8 @@ export function declareTables(heap: Heap, state: NodeState): void {
   ])
     heap.declareUnordered(table);
   const { counts, shared } = state.sleep ?? {};
-  for (const table of [state.suspended, state.sorted?.deleted, counts, shared?.objects, shared?.holders])
+  const { deleted, buffer } = state.sorted ?? {};
+  for (const table of [state.suspended, deleted, buffer?.entries, counts, shared?.objects, shared?.holders])
     if (table !== undefined) heap.declareUnordered(table);
 }
 
@@ -552,6 +553,7 @@ export interface StateTurn {
   readonly work: { ended(call: SuspendedCall, ok: boolean, value: unknown): void };
   readonly outputs: { dropEffect(effect: EffectState): void };
   effects: readonly PendingEffect[];
+  cancelTimer(timer: TimerState): void;
   awaitReply(reply: ReplyState): DurablePromise;
   settleDeferred(deferred: DeferredState, outcome: Outcome<unknown>): void;
   settleEvent(event: EventState, outcome: Outcome<unknown>): void;

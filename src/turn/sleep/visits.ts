@@ -1,0 +1,134 @@
+/**
+ * A *visit* is a turn that writes to a copy of a sleeper. At its end the copy is serialised again, and its new entries go into the write
+ * buffer, so the key never enters the heap and no sweep has to take it out. If the key cannot sleep on, the copy enters the heap in that
+ * same turn. So a handler runs once either way.
+ */
+import { appended } from "../../base/short-list.ts";
+import type { Heap } from "../../heap/heap.ts";
+import { CopyImageWriter, markCopyAsleep } from "../../heap/images/copy-image.ts";
+import type { Shape } from "../../heap/objects/shapes.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import type { KeyCopy, Visit } from "../running/entered-keys.ts";
+import { eraOf, isOfFrame, isShapeOfProgram, isShapeTag } from "../sorted/code-tags.ts";
+import { moveToBuffer } from "../sorted/idempotency-entries.ts";
+import { type Sleeper, sleeperTag } from "../sorted/sleeper-format.ts";
+import { isSharedTag } from "../sorted/shared-objects.ts";
+import type { Sleepers } from "../sorted/sleepers.ts";
+import { type NodeState, TimerState } from "../state/node-state.ts";
+import { encodeEarlierImage } from "./earlier-images.ts";
+import { tagsOfWork } from "./sleeper-work.ts";
+import { addToTables } from "./waking.ts";
+
+/** Each visit logs the whole image, while an awake key logs only its changes. */
+const maxImageBytes = 16 * 1024;
+/** A key wakes if it is written again within at least this many visits. */
+const recentVisits = 2_048;
+
+export class Visits {
+  /** How many visits of this process have left their key asleep, and how many have woken it. */
+  readonly counts = { stored: 0, woken: 0 };
+  readonly #sleepers: Sleepers;
+  readonly #images: CopyImageWriter;
+  /** The names of the latest visits, in two generations. */
+  #recent = new Set<string>();
+  #earlier = new Set<string>();
+
+  constructor(heap: Heap, sleepers: Sleepers) {
+    this.#sleepers = sleepers;
+    this.#images = new CopyImageWriter(heap);
+  }
+
+  /** Whether a write to this sleeper should be a visit. A key that is in use wakes, so that it is not decoded for each message. */
+  admits({ state }: ActiveTurn, sleeper: Sleeper): boolean {
+    const { name, image, tags, shifts } = sleeper;
+    if (image.length > maxImageBytes || tags.some((tag) => tagsOfWork.has(tag) || isSharedTag(tag))) return false;
+    if (tags.includes(sleeperTag.timers) && shifts !== state.sleep!.shifts.length) return false;
+    // An era is dropped only when its last key has woken.
+    if (eraOf(state, sleeper) !== undefined || hasUnsettledLists(state)) return false;
+    return !this.#recent.has(name) && !this.#earlier.has(name);
+  }
+
+  /** Call it when a turn is over, also if it was rejected or has failed. */
+  noteUse({ entered, state }: ActiveTurn): void {
+    for (const { origin } of entered.all) {
+      if (origin.kind !== "visited" || entered.hasRemovals || state.keyed!.has(origin.copy.name)) continue;
+      if (this.#recent.size === recentVisits) [this.#earlier, this.#recent] = [this.#recent, new Set()];
+      this.#recent.add(origin.copy.name);
+    }
+  }
+
+  /** Call it when a key wakes or is erased. It can be visited again after its next sleep. */
+  forget(name: string): void {
+    this.#recent.delete(name);
+    this.#earlier.delete(name);
+  }
+
+  /** After the turn's code has run: serialises the key, or moves it into the heap. */
+  settle(turn: ActiveTurn, visit: Visit): void {
+    const { name, sleeper, group } = visit.copy;
+    this.#sleepers.store.openBuffer();
+    const maySleep = !startsWork(turn) && visit.cancelled.length === 0 && this.#sleepers.store.hasBufferRoom;
+    const image = maySleep ? this.#images.write(group.roots, maxImageBytes) : undefined;
+    if (image !== undefined && keepsTags(visit.copy, image.shapes)) visit.image = image;
+    else this.#wake(turn, visit);
+    const earlier = encodeEarlierImage(name, sleeper.image, visit.image?.bytes);
+    turn.outputs.earlierImages = appended(turn.outputs.earlierImages, earlier);
+  }
+
+  #wake(turn: ActiveTurn, { copy, cancelled }: Visit): void {
+    const roots = copy.group.roots.filter((root) => !cancelled.includes(root));
+    addToTables(turn, this.#sleepers, copy.sleeper, { ...copy.group, roots });
+    const { outputs } = turn;
+    for (const root of roots) if (root instanceof TimerState) outputs.timers = appended(outputs.timers, root);
+  }
+
+  /** When the rows of the key are written: replaces its entry, if it sleeps on. The idempotency key of the request goes with it. */
+  store({ state, origin, ports }: ActiveTurn, { copy, rows, image }: Visit): void {
+    if (image === undefined) return;
+    this.#sleepers.replace(copy.sleeper, rows, image.bytes);
+    const key = origin?.kind === "external" ? origin.key : null;
+    if (key !== null && ports.isSweeping?.() === false) moveToBuffer(state, this.#sleepers.store, key);
+  }
+
+  didCommit({ image }: Visit): void {
+    if (image !== undefined) markCopyAsleep(image);
+    this.counts[image === undefined ? "woken" : "stored"]++;
+  }
+}
+
+/** For the copy of a key that was admitted. */
+export function canVisit({ group, isOutdated }: KeyCopy): boolean {
+  return !isOutdated && !group.shapes.some(isOfWork);
+}
+
+export function visitOf(copy: KeyCopy): Visit {
+  return { kind: "visited", copy, cancelled: [], image: undefined, rows: new Map() };
+}
+
+/** A rebuild relies on the rows in the heap. */
+function hasUnsettledLists({ lists }: NodeState): boolean {
+  for (const { rebuild, hasWithdrawnRows } of lists?.values() ?? [])
+    if (rebuild !== undefined || hasWithdrawnRows === true) return true;
+  return false;
+}
+
+/** Replies, events and promises tell by their marks whether they are stored, and a copy has none. */
+function isOfWork(shape: Shape): boolean {
+  const { record } = shape;
+  return record !== undefined && record.type !== TimerState && (record.name.startsWith("maceken#") || isOfFrame(shape));
+}
+
+/** Whether the turn leaves anything in the node's tables that may refer to one of its keys. A message is a copy, and does not. */
+function startsWork(turn: ActiveTurn): boolean {
+  const { entered, outputs, effects, sends } = turn;
+  if (entered.hasRemovals || turn.hasWork || turn.originTaken) return true;
+  const startedCount = outputs.timers.length + outputs.deferredIds.length + effects.length;
+  return startedCount > 0 || sends.some(({ reply }) => reply.claimed);
+}
+
+/** The header keeps its tags, of which there is one for each class and constant of the program that the key has. */
+function keepsTags({ sleeper, group }: KeyCopy, shapes: readonly Shape[]): boolean {
+  const ofClasses = [...new Set(shapes.filter(({ record }) => record !== undefined))];
+  if (!ofClasses.every((shape) => group.shapes.includes(shape))) return false;
+  return ofClasses.filter(isShapeOfProgram).length === sleeper.tags.filter(isShapeTag).length;
+}

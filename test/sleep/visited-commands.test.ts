@@ -1,0 +1,52 @@
+/**
+ * Goal: commands and a start see what is only in the write buffer. Method: the kept directory
+ * (test/fixtures/formats/make-write-buffer.ts).
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { startNode } from "#maceken/index.js";
+import { Folder } from "../cli/harness.ts";
+import { cartsApp, keptData } from "../fixtures/formats/write-buffer-app.ts";
+import { unpackData } from "../fixtures/releases.ts";
+
+const folder = new Folder();
+const data = join(folder.path, "data");
+unpackData(keptData, data);
+
+async function output(...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await folder.run(...args);
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
+test("the log says what a visit has changed", async () => {
+  const lines = (await output("log", data, "--service", "carts/1", "--json")).trim().split("\n");
+  const { input, changes } = JSON.parse(lines.at(-1)!);
+  assert.match(input, /change with idempotency key "once"/);
+  assert.deepEqual(
+    changes.map(({ text }: { text: string }) => text.replace(/^carts.(--)?1/, "")),
+    ['.state: "open" -> "paid"', '.items at 0: 1 out ({ sku: "a" })', '.tags.add("new")', '.prices["a"].cents: 1 -> 2'],
+  );
+  const woken = await output("log", data, "--service", "carts/2");
+  assert.match(woken, /state: "open" -> "late"[^]*timer carts\/2\.change/);
+});
+
+test("a backup and the parts of a division have the buffered keys and rows", async () => {
+  await output("backup", data, "copy");
+  await output("restore", "copy", "parts", "--parts", "2");
+  for (const directory of [data, "copy", "parts"]) {
+    await output("verify", directory);
+    assert.match(await output("sql", directory, "SELECT count(*) FROM carts WHERE state = 'paid'", "--csv"), /\b2\b/);
+    assert.match(await output("inspect", directory, "carts/1"), /paid/);
+    const { rows } = JSON.parse(await output("list", directory, "carts.byState", "--group", "paid", "--json"));
+    assert.equal(rows.length, 2, directory);
+  }
+});
+
+test("a node starts on it", async () => {
+  await using node: any = await startNode({ app: cartsApp() as never, name: "shop", data, keepAnswers: "36500 d" });
+  await node.client("carts", { idempotencyKey: "once" })("1").change();
+  const reports = ["0", "1", "2", "3"].map((id) => node.client("carts")(id).read());
+  assert.equal((await Promise.all(reports)).join(" "), "paid,1 paid,1 late,2 open,2");
+});
