@@ -95,7 +95,9 @@ class ShownOrders extends Service {
   readonly orders = new Map<string, number>();
   total() { return this.orders.size; }
 }
-export default app({ version: 1 }).service("bank", () => new ShownBank()).service("orders", () => new ShownOrders());
+class ShownKey extends Service {}
+export default app({ version: 1 }).service("bank", () => new ShownBank()).service("orders", () => new ShownOrders())
+  .keyed("orgs/:org", ShownKey).keyed("orgs/:org/tickets/:id", ShownKey).keyed("line-items/:id", ShownKey);
 `;
 
 test("those that look at data find them", async () => {

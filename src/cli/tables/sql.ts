@@ -34,7 +34,7 @@ export const command: CommandSpec = {
     csv: { type: "boolean", help: "print CSV; strings that a spreadsheet would run get a leading apostrophe" },
     json: { type: "boolean", help: "print a JSON array of rows: dates, bigints and refs as strings" },
   },
-  example: 'maceken sql ./desk-data "SELECT plan, sum(minutes) FROM tickets JOIN orgs USING (org) GROUP BY 1"',
+  example: 'maceken sql ./desk-data "SELECT org, sum(minutes) FROM tickets GROUP BY 1"',
   run,
 };
 
