@@ -37,7 +37,7 @@ class Ticket extends Service {
   approval: Deferred<void> | undefined;
   state = "new";
 
-  constructor(_org = "", _id = "") {
+  constructor(_org: string, _id: string) {
     super();
   }
   file(): void {
@@ -85,7 +85,7 @@ class Inbox extends Ticket {
 
 const desk = (version = 1) =>
   app({ version })
-    .service("inbox", () => new Inbox())
+    .service("inbox", () => new Inbox("", ""))
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/tickets/:id", Ticket);
 type DeskApp = ReturnType<typeof desk>;
