@@ -9,7 +9,7 @@ import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
 import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
-import { awaitedEvents, waitingCalls, type WaitingCall } from "../../turn/state/waiting-calls.ts";
+import { waitingCalls, type WaitingCall } from "../../turn/state/waiting-calls.ts";
 import { callTitle, type JoinProgress, waitText } from "../format/phrase.ts";
 import { formatValue } from "../format/print-view.ts";
 import { firstItems } from "../../base/first-items.ts";
@@ -55,7 +55,7 @@ const maxNamedOperands = 3;
 
 /** The first `max` suspended calls with an ID greater than `after`. */
 export function suspendedCallReports(state: NodeState, after: number, max: number): SuspendedCallReports {
-  const calls = waitingCalls(state, awaitedEvents(state));
+  const calls = waitingCalls(state);
   const byId = (a: WaitingCall, b: WaitingCall): number => idOf(a.promise) - idOf(b.promise);
   const { first, count } = firstItems(calls, max, byId, ({ promise }) => idOf(promise) > after);
   return { calls: first.map((call) => suspendedCallReport(call, state)), count, more: count > max };

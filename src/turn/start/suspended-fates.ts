@@ -20,7 +20,7 @@ import type { NodeState } from "../state/node-state.ts";
 import { fateOf, keptArguments } from "../work/outdated-frames.ts";
 import { entriesFor, functionOf, resumeEntriesOf } from "../work/resume-entries.ts";
 import { allServices } from "../state/service-table.ts";
-import { awaitedEvents, waitingCalls } from "../state/waiting-calls.ts";
+import { waitingCalls } from "../state/waiting-calls.ts";
 
 export interface SuspendedFate {
   /** `Bank.transfer` */
@@ -48,7 +48,7 @@ interface CountedFrame {
 }
 
 function* framesOf(state: NodeState, isMeant: (frame: object) => boolean): Iterable<CountedFrame> {
-  for (const { promise } of waitingCalls(state, awaitedEvents(state)))
+  for (const { promise } of waitingCalls(state))
     for (const frame of framesBelow(promise)) if (isMeant(frame)) yield { frame, count: 1 };
 }
 

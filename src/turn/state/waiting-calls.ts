@@ -24,15 +24,17 @@ type Events = Iterable<DurablePromise | undefined>;
 
 /**
  * Every suspended call: those of handlers, and the *jobs*, which no code awaits, such as a loop that `born` has started. Of the jobs that
- * await only events, it finds those that await one of `events`.
+ * await only events, it finds those that await one of `events`, if that is given.
  */
-export function* waitingCalls(state: CallTables, events: Events): Iterable<WaitingCall> {
+export function waitingCalls(state: NodeState): Iterable<WaitingCall>;
+export function waitingCalls(tables: CallTables, events: Events): Iterable<WaitingCall>;
+export function* waitingCalls(state: CallTables, events = awaitedEvents(state as NodeState)): Iterable<WaitingCall> {
   for (const found of callsByStep(state, events)) if (found !== undefined) yield found;
 }
 
 /** The call whose promise has this ID. */
 export function findWaitingCall(state: NodeState, id: number): WaitingCall | undefined {
-  for (const found of waitingCalls(state, awaitedEvents(state))) if (idOf(found.promise) === id) return found;
+  for (const found of waitingCalls(state)) if (idOf(found.promise) === id) return found;
   return undefined;
 }
 
