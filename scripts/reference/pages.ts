@@ -110,6 +110,7 @@ const exitCodes: Readonly<Record<keyof typeof exitCode, readonly [meaning: strin
     "the result is incomplete: `check` or `simulate` left something open, or a command did not reach every node or part",
     "",
   ],
+  rowsRefused: ["`import` has read its whole file, but some rows were refused", ""],
   bug: ["a bug in MaceKen", "yes, and report it"],
 };
 

@@ -337,6 +337,17 @@ export const errorCodes = {
   MK_QUERY_FAILED: code(
     "Correct the expression; `maceken inspect DIR` lists services and fields. Methods and getters need the app: add --app FILE.",
   ),
+  MK_IMPORT_INVALID: code("Correct the line that the message names, and repeat the command. Nothing was sent."),
+  MK_IMPORT_STOPPED: code(
+    "Remove the cause that the message names, and repeat the command: it continues where it has stopped.",
+    true,
+    false,
+  ),
+  MK_IMPORT_UNSAFE: code(
+    "Rows could run twice. Add --skip-uncertain to leave out the rows that may have run, or --again to send all rows anew.",
+    false,
+    false,
+  ),
   MK_UNCAUGHT: code("Handle the error where it occurs, and start the node again: its data are intact.", false, false),
 } as const satisfies Record<`MK_${string}`, CodeEntry>;
 

@@ -14,6 +14,7 @@ export const commands: Readonly<Record<string, () => Promise<{ readonly command:
   query: () => import("./operate/query.ts"),
   sql: () => import("./tables/sql.ts"),
   export: () => import("./tables/export.ts"),
+  import: () => import("./import/import.ts"),
   find: () => import("./operate/find.ts"),
   log: () => import("./operate/log.ts"),
   verify: () => import("./data/verify.ts"),

@@ -69,6 +69,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   // The public interface, by its name: the library is a program like any other.
   maceken: ["library"],
   "magic-string": ["compile"],
+  papaparse: ["cli"],
   pg: ["database"],
   preact: ["dashboard"],
   "oxc-parser": ["compile"],

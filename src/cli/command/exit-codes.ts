@@ -23,6 +23,8 @@ export const exitCode = {
   violated: 10,
   /** `check` found nothing wrong, but did not look at every reachable state; `find` did not search everything. */
   incomplete: 11,
+  /** `import` has come to the end of its file, but some rows were refused. */
+  rowsRefused: 12,
   /** A bug in maceken: an assertion failed, and the node ended because it was not safe to continue. */
   bug: 70,
   // 128 + N: the process was ended immediately by a second signal N, or by a signal that it does not catch.
@@ -33,6 +35,7 @@ const byCode: Partial<Record<ErrorCode, number>> = {
   MK_FILE_NOT_FOUND: exitCode.usage,
   MK_CODE_UNKNOWN: exitCode.usage,
   MK_TRACE_INVALID: exitCode.usage,
+  MK_IMPORT_INVALID: exitCode.usage,
   MK_DIRECTORY_LOCKED: exitCode.directoryLocked,
   MK_LOG_TAKEN_OVER: exitCode.directoryLocked,
   MK_LOG_DAMAGED: exitCode.logDamaged,

@@ -1,0 +1,230 @@
+/**
+ * Finds the delimiter and the header of a CSV file from its first rows (dialect detection). Each delimiter is tried, and the one
+ * under which most rows are as wide as the header wins. Where two readings are equally good, it throws and names the option that decides.
+ */
+import { nearestName } from "../../base/near-names.ts";
+import { type CsvRecord, csvRecords, isFilled } from "./csv-records.ts";
+import type { SourceText } from "./source-text.ts";
+
+export interface CsvOptions {
+  readonly delimiter?: string | undefined;
+  readonly headerLine?: number | undefined;
+}
+
+export interface CsvLayout {
+  /** It ends with a space in a file that has one after each delimiter. */
+  readonly delimiter: string;
+  readonly header: CsvRecord;
+  /** By position. A column without a name must be empty. */
+  readonly names: readonly string[];
+  /** The number of cells in each row. */
+  readonly width: number;
+  /** Whether text above the header is left out. */
+  readonly hasTitle: boolean;
+}
+
+export const delimiterNames: Readonly<Record<string, string>> = {
+  ",": "commas",
+  ";": "semicolons",
+  "\t": "tabs",
+  "|": "bars",
+};
+
+const maxTitleLines = 30;
+const sampleRows = 200;
+const sampleLength = 256 * 1024;
+/** The line with which Excel is told the delimiter. */
+const delimiterLine = /^"?sep=(.)"?[,;\t ]*(?:\n|$)/i;
+
+interface Reading extends CsvLayout {
+  readonly rows: readonly CsvRecord[];
+  /** The number of sampled records that fit, with the header. */
+  readonly fitting: number;
+  readonly isConsistent: boolean;
+}
+
+/** `required` are the columns that the URL names. Errors: MK_IMPORT_INVALID. */
+export function findCsvLayout(source: SourceText, required: readonly string[], options: CsvOptions): CsvLayout {
+  const sample = new Sample(source, options);
+  const reading = sample.bestReading(required) ?? sample.bestReading([]);
+  if (reading === undefined) throw sample.withoutHeader();
+  const { names, header } = reading;
+  const missing = required.find((name) => !names.includes(name));
+  if (missing !== undefined) {
+    const near = names.find((name) => name.toLowerCase() === missing.toLowerCase()) ?? nearestName(missing, names);
+    const listed = names.filter(isFilled).map((name) => JSON.stringify(name.slice(0, 40)));
+    throw source.invalid(
+      header.line,
+      `the URL has {${missing}}, but the header has only ${listed.slice(0, 20).join(", ")}`,
+      near === undefined
+        ? "Name a column in the URL. If the header is in another line, add --header-line N."
+        : `Did you mean {${near}}?`,
+    );
+  }
+  const twice = names.find((name, i) => name !== "" && names.indexOf(name) < i);
+  if (twice !== undefined)
+    throw source.invalid(header.line, `two columns are called ${JSON.stringify(twice)}`, "Rename one of them.");
+  const doubt = options.headerLine === undefined && required.length === 0 ? doubtAboutHeader(reading) : undefined;
+  if (doubt !== undefined)
+    throw source.invalid(
+      header.line,
+      `it is not clear whether this line is the header, because ${doubt}`,
+      "Give the line of the header with --header-line N, or add a header if the file has none.",
+    );
+  return reading;
+}
+
+class Sample {
+  readonly #source: SourceText;
+  readonly #text: string;
+  readonly #isWholeFile: boolean;
+  readonly #firstLine: number;
+  readonly #isHeaderGiven: boolean;
+  readonly #delimiters: readonly string[];
+
+  constructor(source: SourceText, { delimiter, headerLine }: CsvOptions) {
+    let text = "";
+    let isWholeFile = true;
+    for (const chunk of source.chunks()) {
+      text += chunk;
+      isWholeFile = text.length < sampleLength;
+      if (!isWholeFile) break;
+    }
+    const declared = delimiterLine.exec(text)?.[1];
+    const known = delimiter ?? declared;
+    this.#source = source;
+    this.#text = text;
+    this.#isWholeFile = isWholeFile;
+    this.#firstLine = headerLine ?? (declared === undefined ? 1 : 2);
+    this.#isHeaderGiven = headerLine !== undefined;
+    this.#delimiters = known === undefined ? Object.keys(delimiterNames) : [known];
+  }
+
+  /** Undefined if no line can be a header with these columns. */
+  bestReading(required: readonly string[]): Reading | undefined {
+    const readings = this.#delimiters.flatMap((delimiter) => this.#spacedOrPlain(delimiter, required) ?? []);
+    readings.sort((a, b) => b.fitting - a.fitting || a.header.line - b.header.line);
+    const [best, second] = readings;
+    const single = this.#singleColumn(required);
+    if (best === undefined) return single;
+    const hasRows = best.isConsistent && best.rows.length > 0;
+    if (single !== undefined && !hasRows && single.fitting > best.fitting) return single;
+    if (second?.fitting !== best.fitting || second.header.line !== best.header.line) return best;
+    const both = [best, second].map(({ delimiter }) => delimiterNames[delimiter[0]!]).join(" or by ");
+    const remedy = "Name the delimiter, as in --delimiter ';' or --delimiter tab.";
+    throw this.#source.invalid(best.header.line, `the columns may be separated by ${both}`, remedy);
+  }
+
+  withoutHeader(): Error {
+    const broken = this.#records(this.#delimiters[0]!, this.#firstLine).find(({ fault }) => fault !== undefined);
+    if (broken !== undefined) return this.#source.invalid(broken.line, broken.fault!, "Correct the line.");
+    return this.#source.invalid(this.#firstLine, "the file has no header", "Begin it with the names of the columns.");
+  }
+
+  #records(delimiter: string, firstLine: number): CsvRecord[] {
+    const records: CsvRecord[] = [];
+    for (const record of csvRecords([this.#text], delimiter, firstLine)) {
+      records.push(record);
+      if (records.length === sampleRows) return records;
+    }
+    // The end of the sample may have cut the last record.
+    return this.#isWholeFile || records.length === 1 ? records : records.slice(0, -1);
+  }
+
+  /** A space after each delimiter belongs to the delimiter if the header and all rows have it. */
+  #spacedOrPlain(delimiter: string, required: readonly string[]): Reading | undefined {
+    const plain = this.#severalColumns(delimiter, required);
+    const spaced = this.#severalColumns(`${delimiter} `, required);
+    if (spaced === undefined || !spaced.isConsistent) return plain;
+    const isSameHeader = spaced.header.line === plain?.header.line && spaced.names.length === plain.names.length;
+    return plain === undefined || isSameHeader ? spaced : plain;
+  }
+
+  #severalColumns(delimiter: string, required: readonly string[]): Reading | undefined {
+    const above: CsvRecord[] = [];
+    const lines = this.#text.split("\n", this.#firstLine + maxTitleLines);
+    let candidate: Reading | undefined;
+    for (let line = this.#firstLine; line <= lines.length; line++) {
+      // A title is not CSV and may have any quotes, so each line is parsed alone.
+      const [record] = csvRecords([lines[line - 1]!], delimiter);
+      if (record === undefined) continue;
+      const mayBeHeader = record.fault !== undefined || filledIn(record) > 1;
+      const reading = mayBeHeader ? this.#readingFrom(line, delimiter, above.length > 0) : undefined;
+      if (reading !== undefined && filledIn(reading.header) > 1 && hasAll(reading, required)) {
+        const isBelowTitles = above.every((title) => isTitle(title, reading, above, required.length > 0));
+        if (isBelowTitles && (reading.isConsistent || required.length > 0)) return reading;
+        if (isBelowTitles) candidate ??= reading;
+      }
+      if (this.#isHeaderGiven) break;
+      above.push({ ...record, line });
+    }
+    return candidate;
+  }
+
+  /** The header of a single column is the first line, or the line with the name that the URL has. */
+  #singleColumn(required: readonly string[]): Reading | undefined {
+    for (const [i, { line }] of this.#records(this.#delimiters[0]!, this.#firstLine)
+      .slice(0, required.length === 0 || this.#isHeaderGiven ? 1 : maxTitleLines)
+      .entries()) {
+      const text = this.#text.split("\n", line).at(-1)!;
+      const delimiter = this.#delimiters.find((each) => text.endsWith(each)) ?? this.#delimiters[0]!;
+      const reading = this.#readingFrom(line, delimiter, i > 0);
+      if (reading === undefined || filledIn(reading.header) > 1 || !hasAll(reading, required)) continue;
+      const isPlain = ({ cells }: CsvRecord): boolean =>
+        cells.filter(isFilled).length === 1 && !this.#delimiters.some((each) => cells[0]!.includes(each));
+      return { ...reading, fitting: [reading.header, ...reading.rows].filter(isPlain).length };
+    }
+    return undefined;
+  }
+
+  #readingFrom(line: number, delimiter: string, hasTitle: boolean): Reading | undefined {
+    const [header, ...rows] = this.#records(delimiter, line);
+    if (header === undefined || header.fault !== undefined) return undefined;
+    const names = header.cells.map((cell) => cell.trim());
+    const named = names.findLastIndex(isFilled) + 1;
+    // Some programs end only the header, or only the rows, with a delimiter.
+    const first = rows[0]?.cells.length ?? 0;
+    const areAlike = rows.every(({ cells }) => cells.length === first && !cells.slice(named).some(isFilled));
+    const width = first >= named && areAlike ? first : names.length;
+    const fitting = 1 + rows.filter(({ cells }) => cells.length === width).length;
+    return { delimiter, header, names, width, hasTitle, rows, fitting, isConsistent: fitting > rows.length };
+  }
+}
+
+function filledIn({ cells }: CsvRecord): number {
+  return cells.filter(isFilled).length;
+}
+
+function hasAll({ names }: CsvLayout, required: readonly string[]): boolean {
+  return required.every((name) => names.includes(name));
+}
+
+/** Whether each delimiter is followed by a space, as in a sentence. */
+function isProse({ cells }: CsvRecord): boolean {
+  const [, ...later] = cells.filter(isFilled);
+  return later.length > 0 && later.every((cell) => cell.startsWith(" "));
+}
+
+/**
+ * Whether a line above the header can be left out without losing a row or the true header. `isCertain` says that the header has
+ * the columns of the URL.
+ */
+function isTitle(record: CsvRecord, { header }: Reading, above: readonly CsvRecord[], isCertain: boolean): boolean {
+  if (filledIn(record) <= 1 || record.cells[0]!.startsWith("# ")) return true;
+  if (isProse(record) && !isProse(header) && filledIn(record) !== filledIn(header)) return true;
+  const isNarrower = filledIn(record) < filledIn(header);
+  const isSetOff = above.at(-1)!.line < header.line - 1;
+  return isCertain ? isNarrower || isSetOff || isProse(record) : isNarrower && isSetOff;
+}
+
+/** Without a placeholder, nothing proves that a line is the header. Returns the reason if it may be a title or a row. */
+function doubtAboutHeader({ header, names, rows, delimiter, hasTitle }: Reading): string | undefined {
+  const value = names.find((name) => /^[-+]?\d[\d\s.,:/TZ+-]*$/.test(name));
+  if (value !== undefined) return `${JSON.stringify(value)} looks like a value`;
+  const [first, second] = rows;
+  if (first === undefined) return undefined;
+  const isSpaced = delimiter.length > 1;
+  if (isSpaced ? hasTitle && names.length === 2 : isProse(header) && !isProse(first)) return "it reads like a sentence";
+  const isSetOff = first.line > header.line + 1 && second?.line === first.line + 1;
+  return isSetOff && filledIn(header) === 1 ? "an empty line follows it" : undefined;
+}

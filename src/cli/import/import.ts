@@ -1,0 +1,277 @@
+/**
+ * `maceken import`: sends each row of a file as a message over HTTP, exactly once (K10). It is an ordinary client, so the app's rights and
+ * rules apply. The file is read twice: once to check all of it (plan.ts), and once to send it (sender.ts).
+ */
+import { dirname, join } from "node:path";
+import { performance } from "node:perf_hooks";
+import { TextDecoder } from "node:util";
+import { MaceKenError } from "../../base/error.ts";
+import { clearInterval, setInterval, wallMs } from "../../base/timers-node.ts";
+import { visibleLine } from "../../base/visible-text.ts";
+import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { exitCode } from "../command/exit-codes.ts";
+import { print, printJson } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
+import { progressLine } from "../command/progress-line.ts";
+import { csvSource } from "./csv-rows.ts";
+import { firstCharacter, jsonSource } from "./json-rows.ts";
+import { defaultProgressPath, type ImportPlan, planImport, type PlanOptions } from "./plan.ts";
+import { type RefusedRow, RefusedRows, unusedRefusedName } from "./refused-rows.ts";
+import { importHeaders } from "./request-headers.ts";
+import type { SourceRow } from "./row-source.ts";
+import { continueRemedy, refusalOfRow, RowSender } from "./sender.ts";
+import { SourceText } from "./source-text.ts";
+import { UrlTemplate } from "./url-template.ts";
+
+export const command: CommandSpec = {
+  name: "import",
+  summary: "send each row of a CSV, JSON or JSON Lines file as a message",
+  description: [
+    "Each row is the one argument of a message, with all its columns. The cells of a CSV file arrive as text.",
+    "Rows for one URL keep their order. If either side is killed, repeat the command: each row runs once.",
+    "A broken or ambiguous file sends nothing. Refused rows are written to a file that you can correct and import.",
+  ].join("\n"),
+  arguments: [
+    { name: "FILE", help: "a CSV file with a header, a JSON array of objects, or JSON Lines" },
+    { name: "URL", help: "the URL of the message, in which {column} stands for the row's value" },
+  ],
+  options: {
+    header: {
+      type: "string",
+      value: "HEADER",
+      multiple: true,
+      help: "send this header, such as 'authorization: Bearer TOKEN'; @FILE reads headers from a file",
+    },
+    "dry-run": { type: "boolean", help: "check the file and show the first calls, but send and write nothing" },
+    again: { type: "boolean", help: "send all rows anew, although they were imported before" },
+    "keep-answers": {
+      type: "number",
+      unit: "ms",
+      value: "TIME",
+      help: 'how long the node keeps answers to idempotency keys, such as "7 d"; default "24 h"',
+    },
+    "skip-uncertain": {
+      type: "boolean",
+      help: "continue although answers have expired, and put the rows that may have run with the refused ones",
+    },
+    progress: { type: "string", value: "FILE", help: "keep the progress here, and refused rows beside it; default: beside FILE" },
+    concurrency: { type: "number", value: "N", max: 1_000, help: "send to this many URLs at once; default 64" },
+    timeout: { type: "number", unit: "s", value: "TIME", help: 'stop if the node takes no row for this long; default "30 s"' },
+    format: { type: "string", value: "FORMAT", choices: ["csv", "json", "jsonl"], help: "the format, if it is not recognised" },
+    encoding: { type: "string", value: "NAME", help: "the encoding of a file that is not Unicode, such as windows-1252" },
+    delimiter: { type: "string", value: "CHARACTER", help: "the delimiter of a CSV file, or `tab`, if it is not recognised" },
+    "header-line": { type: "number", value: "N", help: "the line of a CSV file's header, if it is not recognised" },
+    json: { type: "boolean", help: "print JSON: `rows`, `accepted`, `refused`, `refusedFile` and `wasFinished`" },
+  },
+  example: "maceken import tickets.csv 'http://localhost:8080/orgs/{org}/add'",
+  run,
+};
+
+const shownCalls = 5;
+const barWidth = 20;
+
+async function run(input: CommandInput): Promise<number> {
+  const { values, flags, numbers } = input;
+  const file = input.arguments["FILE"]!;
+  const url = new UrlTemplate(input.arguments["URL"]!);
+  const headers = importHeaders(input.lists["header"]!, url.origin);
+  const delimiter = delimiterIn(values["delimiter"]);
+  const text = new SourceText(file, encodingIn(values["encoding"]));
+  try {
+    const source = isJson(text, values["format"])
+      ? jsonSource(text, url.columns)
+      : csvSource(text, url.columns, { delimiter, headerLine: numbers["header-line"] });
+    const options = {
+      text,
+      source,
+      url,
+      progressPath: values["progress"] ?? defaultProgressPath(file, url),
+      keepMs: numbers["keep-answers"],
+      isAgain: flags["again"] === true,
+      skipsUncertain: flags["skip-uncertain"] === true,
+    };
+    return await (flags["dry-run"] === true ? dryRun(input, options) : importRows(input, options, headers));
+  } catch (error) {
+    throw isFileError(error) ? fileFailure(error) : error;
+  } finally {
+    text.close();
+  }
+}
+
+function delimiterIn(given: string | undefined): string | undefined {
+  if (given === "tab" || given === "\\t") return "\t";
+  if (given === undefined || /^[^"\r\n]$/.test(given)) return given;
+  throw usage(command, "--delimiter must be one character, or `tab`");
+}
+
+function encodingIn(given: string | undefined): string | undefined {
+  try {
+    return given && new TextDecoder(given).encoding;
+  } catch {
+    throw usage(command, `--encoding knows no ${JSON.stringify(given)}; it takes names such as windows-1252`);
+  }
+}
+
+function isJson(text: SourceText, format: string | undefined): boolean {
+  if (format !== undefined) return format !== "csv";
+  if (/\.(?:jsonl?|ndjson)$/i.test(text.path)) return true;
+  const first = firstCharacter(text);
+  return first === "{" || (first === "[" && !/\.[ct]sv$/i.test(text.path));
+}
+
+function isFileError(error: unknown): error is NodeJS.ErrnoException {
+  return error instanceof Error && "syscall" in error;
+}
+
+function fileFailure(cause: Error): MaceKenError {
+  return new MaceKenError("MK_IMPORT_STOPPED", `a file of the import cannot be used: ${cause.message}`, {
+    cause,
+    remedy: `Check the disk's space and the permissions, or name a place for a new import with --progress FILE. Then ${continueRemedy}`,
+  });
+}
+
+type Options = Omit<PlanOptions, "visit">;
+
+/** Shows a progress bar on stderr. */
+class Bar {
+  readonly #line = progressLine(process.stderr);
+  readonly #beganMs = performance.now();
+
+  show(share: number, text: string): void {
+    const bar = "#".repeat(Math.round(share * barWidth)).padEnd(barWidth, "-");
+    this.#line.show((performance.now() - this.#beganMs) / 1_000, `[${bar}] ${Math.floor(100 * share)} %  ${text}`);
+  }
+
+  clear(): void {
+    this.#line.clear();
+  }
+}
+
+function checkFile(options: Options, visit: (row: SourceRow) => void = () => {}): ImportPlan {
+  const { text } = options;
+  const bar = new Bar();
+  let shownAt = 0;
+  try {
+    return planImport({
+      ...options,
+      visit(row) {
+        visit(row);
+        if (text.bytesRead === shownAt) return;
+        shownAt = text.bytesRead;
+        bar.show(shownAt / text.bytes, "checking the file");
+      },
+    });
+  } finally {
+    bar.clear();
+  }
+}
+
+function printNote(text: string): Promise<void> {
+  return new Promise((resolve) => process.stderr.write(`${visibleLine(text)}\n`, () => resolve()));
+}
+
+function printRefusal(file: string, { line, reason }: Pick<RefusedRow, "line" | "reason">): Promise<void> {
+  return printNote(`${file}, line ${line}: ${reason}`);
+}
+
+function formatRows(count: number): string {
+  return `${count} ${count === 1 ? "row" : "rows"}`;
+}
+
+async function dryRun(input: CommandInput, options: Options): Promise<number> {
+  const { text, source, url } = options;
+  const calls: { readonly line: number; readonly url: string; readonly argument: unknown }[] = [];
+  let refused = 0;
+  const { rows, isFinished, note } = checkFile(options, (row) => {
+    if (refusalOfRow(row, url) !== undefined) refused++;
+    else if (calls.length < shownCalls)
+      calls.push({ line: row.line, url: url.origin.origin + url.fill(row.placeholders), argument: JSON.parse(row.json) });
+  });
+  for (const row of refused === 0 ? [] : source.rows()) {
+    const reason = refusalOfRow(row, url);
+    if (reason !== undefined) await printRefusal(text.path, { line: row.line, reason });
+  }
+  const lines = [
+    `${text.path} is ${source.description}, in ${text.encoding.toUpperCase()}`,
+    ...calls.map((call) => `line ${call.line}: POST ${call.url} ${JSON.stringify([call.argument]).slice(0, 500)}`),
+    ...(note === undefined ? [] : [note]),
+    ...(isFinished ? ["this import is already finished; --again would send it anew"] : []),
+    `dry run: ${formatRows(rows)}, of which ${refused} cannot be sent; the app has not been asked, and may refuse more`,
+  ];
+  if (input.flags["json"] === true) await printJson({ rows, refused, wasFinished: isFinished, calls });
+  else await print(lines.map((line) => `${visibleLine(line)}\n`).join(""));
+  return refused > 0 ? exitCode.rowsRefused : exitCode.ok;
+}
+
+async function importRows(input: CommandInput, options: Options, headers: string): Promise<number> {
+  const { text, source } = options;
+  // An import must not end because nobody reads its messages any more.
+  process.stderr.on("error", () => {});
+  const plan = checkFile(options);
+  const { progress, isFinished, rows } = plan;
+  const { facts, counts } = progress;
+  const refused = new RefusedRows(progress);
+  if (!isFinished) {
+    for (const note of [source.note, plan.note]) if (note !== undefined) await printNote(`${text.path}: ${note}`);
+    await sendRows(input, options, headers, plan, refused);
+  }
+  await refused.publish(source, (each) => printRefusal(text.path, each));
+  const refusedFile = facts.refusedFile === undefined ? null : join(dirname(progress.path), facts.refusedFile);
+  const lines = [
+    isFinished
+      ? `this import is already finished (${new Date(facts.finishedAtMs!).toISOString()}), so nothing was sent; --again sends it anew`
+      : `the import is finished: ${formatRows(counts.accepted)} accepted, ${counts.refused} refused`,
+    ...(refusedFile === null ? [] : [`correct the ${formatRows(counts.refused)} in ${refusedFile}, and import that file`]),
+  ];
+  const summary = { rows, accepted: counts.accepted, refused: counts.refused, refusedFile, wasFinished: isFinished };
+  await (input.flags["json"] === true ? printJson(summary) : print(`${lines.join("\n")}\n`));
+  return counts.refused > 0 ? exitCode.rowsRefused : exitCode.ok;
+}
+
+async function sendRows(
+  { numbers }: CommandInput,
+  { text, source, url, skipsUncertain }: Options,
+  headers: string,
+  { progress, rows }: ImportPlan,
+  refused: RefusedRows,
+): Promise<void> {
+  const { facts, counts } = progress;
+  facts.pid = process.pid;
+  progress.save();
+  if (!refused.recover()) await printNote(`the ${formatRows(counts.refused)} that were refused earlier are no longer listed`);
+  const concurrency = numbers["concurrency"] ?? 64;
+  const timeoutMs = 1_000 * (numbers["timeout"] ?? 30);
+  const settings = { url, headers, concurrency, timeoutMs, skipsUncertain };
+  const sender = new RowSender({ ...settings, rows: source.rows(), progress, refused });
+  const interrupt = (): void =>
+    sender.stop(new MaceKenError("MK_IMPORT_STOPPED", "the import was interrupted", { remedy: `To go on, ${continueRemedy}` }));
+  for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, interrupt);
+  const bar = new Bar();
+  const showProgress = (): void => {
+    const settled = Math.max(progress.done, counts.accepted + counts.refused);
+    bar.show(settled / Math.max(1, rows), `${settled} of ${formatRows(rows)}, ${counts.refused} refused`);
+  };
+  const timer = setInterval(showProgress, 100);
+  const failure = await sender.run().then(
+    () => undefined,
+    (error: unknown) => ({ error }),
+  );
+  clearInterval(timer);
+  bar.clear();
+  for (const signal of ["SIGINT", "SIGTERM"]) process.off(signal, interrupt);
+  // After a failed write the files may end in a torn line, which the next run drops.
+  if (isFileError(failure?.error)) throw failure.error;
+  refused.flush();
+  refused.close();
+  facts.pid = undefined;
+  if (failure === undefined) {
+    facts.finishedAtMs = wallMs();
+    if (counts.refusedBytes > 0) facts.refusedFile = unusedRefusedName(text.path, source.extension, progress.path);
+  }
+  progress.save();
+  progress.close();
+  if (failure === undefined) return;
+  for await (const each of refused.inOrder()) await printRefusal(text.path, each);
+  await printNote(`the import is incomplete: ${counts.accepted} of ${formatRows(rows)} accepted, ${counts.refused} refused`);
+  throw failure.error;
+}
