@@ -12,6 +12,8 @@ export type Command =
       readonly skip: number;
       readonly pending: false;
       readonly turn?: number;
+      /** Overrides the part that the view shows. */
+      readonly part?: number;
     }
   | {
       readonly command: "dead ls" | "frames ls" | "deferred ls" | "timers ls" | "effects ls";
@@ -65,8 +67,9 @@ export function rememberToken(token: string): void {
 /** In a node with parts: the part that the current view shows. All requests are sent to it. */
 export const viewed: { part: number | undefined } = { part: undefined };
 
-export function linkToView(view: string, query: Readonly<Record<string, string>> = {}, part = viewed.part): string {
-  const text = String(new URLSearchParams({ ...query, ...(part === undefined ? {} : { part: String(part) }) }));
+/** With null as `part`, the link names no part. */
+export function linkToView(view: string, query: Readonly<Record<string, string>> = {}, part: number | null | undefined = viewed.part): string {
+  const text = String(new URLSearchParams({ ...query, ...(part === undefined || part === null ? {} : { part: String(part) }) }));
   return text === "" ? `#${view}` : `#${view}?${text}`;
 }
 
@@ -76,7 +79,7 @@ export async function askNode<T>(question: Question): Promise<T> {
   const response = await fetch(`${address}/ask`, {
     method: "POST",
     headers: { "content-type": "application/json", ...(token === null ? {} : { authorization: `Bearer ${token}` }) },
-    body: JSON.stringify({ ...question, part: viewed.part }),
+    body: JSON.stringify({ part: viewed.part, ...question }),
   });
   const answer = (await response.json().catch(() => undefined)) as unknown;
   if (response.ok && answer !== undefined) return answer as T;

@@ -70,8 +70,8 @@ export function Table({
       <table aria-label={name}>
         <thead>
           <tr>
-            {heads.map((head) => (
-              <th key={head} scope="col" class={head.startsWith(" ") ? "number" : ""}>
+            {heads.map((head, i) => (
+              <th key={i} scope="col" class={head.startsWith(" ") ? "number" : ""}>
                 {head === "" ? <span class="unseen">Actions</span> : head.trim()}
               </th>
             ))}

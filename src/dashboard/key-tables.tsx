@@ -7,6 +7,7 @@
 import { formatName } from "../base/service-key.ts";
 import { formatListState } from "../observe/format/list-state.ts";
 import type { KeyFigures } from "../observe/state/key-figures.ts";
+import { linkToData } from "./data-view.tsx";
 import { shown } from "./format.ts";
 import { Table } from "./components.tsx";
 import { sleepLines } from "../observe/format/sleep-lines.ts";
@@ -17,10 +18,10 @@ export function KeyTables({ figures: { kinds = [], lists = [], erasing = [] } }:
     <section aria-labelledby="kinds">
       <h2 id="kinds">{lists.length === 0 ? "Kinds" : "Kinds and lists"}</h2>
       <Table name="Kinds" heads={["Kind", " Keys"]}>
-        {kinds.map(({ path, keys }) => (
+        {kinds.map(({ name, path, keys }) => (
           <tr key={path}>
             <th scope="row">
-              <code>{shown(path)}</code>
+              <a href={linkToData({ kind: name })}><code>{shown(path)}</code></a>
             </th>
             <td class="number">{keys.toLocaleString("en")}</td>
           </tr>
@@ -32,7 +33,7 @@ export function KeyTables({ figures: { kinds = [], lists = [], erasing = [] } }:
           {lists.map((list) => (
             <tr key={list.name}>
               <th scope="row">
-                <code>{shown(list.name)}</code> {list.global && <span class="soft">global</span>}
+                <a href={linkToData({ list: list.name })}><code>{shown(list.name)}</code></a> {list.global && <span class="soft">global</span>}
               </th>
               <td>{formatListState(list) ?? "complete"}</td>
               <td class="number">{list.rows.toLocaleString("en")}</td>

@@ -1,12 +1,12 @@
 /** The first view: problems that need an operator, the current load, and the handlers that take the most time. */
-import type { Attention, Overview, TimesOf } from "../node/operators/dashboard-data.ts";
+import type { Attention, LoadPoint, Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 import { linkToView } from "./ask.ts";
 import { KeyTables, SleepTable } from "./key-tables.tsx";
 import { MachineList, PartList } from "./node-parts.tsx";
 import { Table } from "./components.tsx";
 import { PeerDashboard } from "./peer-dashboard.tsx";
-import { minSeconds, Plot } from "./plot.tsx";
-import { added, beforeLast, countOf, mean, p99, rate, together } from "./samples.ts";
+import { type Line, Plot } from "./plot.tsx";
+import { added, beforeLast, countOf, mean, p99 } from "./samples.ts";
 import { bytesText, counted, figure, secondsText, shown, shownWithKeys, spanText } from "./format.ts";
 
 const maxHandlers = 20;
@@ -33,7 +33,7 @@ export function OverviewView({ samples, isOld }: { readonly samples: readonly Ov
       </section>
       {parts !== undefined && <PartList parts={parts} />}
       {machines !== undefined && <MachineList machines={machines} />}
-      <Plots samples={samples} />
+      <Plots points={last.history ?? []} />
       <Handlers samples={samples} />
       <KeyTables figures={last} />
       <SleepTable figures={last} />
@@ -98,80 +98,35 @@ function Notice({
   );
 }
 
-/** Maps each pair of consecutive samples to a value. */
-function changes<T>(samples: readonly Overview[], visit: (from: Overview, to: Overview) => T): T[] {
-  return samples.slice(1).map((to, i) => visit(samples[i]!, to));
-}
-
-function Plots({ samples }: { readonly samples: readonly Overview[] }) {
-  const first = samples[0]!;
-  // Rates need two samples. Until then, the figures are the means since the start.
-  const isFirst = samples.length === 1;
-  const span = { firstAt: first.atMs / 1_000, startedAt: (first.atMs - first.uptimeMs) / 1_000 };
-  const meanRate = (count: number): number => (count * 1_000) / Math.max(1, first.uptimeMs);
-  const earlier = {
-    turns: meanRate(first.counters.turns),
-    sent: meanRate(first.counters.sent),
-    received: meanRate(first.counters.received),
-    turnTime: mean(together(first.turnTimes)) ?? null,
-    syncTime: mean(first.syncTimes) ?? null,
-  };
-  const times = changes(samples, (_, { atMs }) => atMs / 1_000);
-  const rates = (valueOf: (sample: Overview) => number): number[] =>
-    changes(samples, (from, to) => rate(from, to, valueOf));
-  const turns = rates(({ counters }) => counters.turns);
-  const sent = rates(({ counters }) => counters.sent);
-  const received = rates(({ counters }) => counters.received);
-  const turnTimes = changes(
-    samples,
-    (from, to) => mean(added(together(from.turnTimes), together(to.turnTimes))) ?? null,
-  );
-  const syncTimes = changes(samples, (from, to) => mean(added(from.syncTimes, to.syncTimes)) ?? null);
-  const perSecond = (values: readonly number[], before: number): string => figure(values.at(-1) ?? before);
-  const taken = (values: readonly (number | null)[], before: number | null): string => {
-    const value = isFirst ? before : values.at(-1)!;
+function Plots({ points }: { readonly points: readonly LoadPoint[] }) {
+  const times = points.map(({ atMs }) => atMs / 1_000);
+  const line = (name: string, valueOf: (point: LoadPoint) => number | null, colour = "--one"): Line => ({
+    name,
+    colour,
+    values: points.map(valueOf),
+  });
+  const turns = line("turns", (point) => point.turns);
+  const sent = line("out", (point) => point.sent);
+  const received = line("in", (point) => point.received, "--two");
+  const turnTime = line("turn", ({ timedTurns, turnSeconds }) => (timedTurns === 0 ? null : turnSeconds / timedTurns));
+  const syncTime = line("sync", ({ syncs, syncSeconds }) => (syncs === 0 ? null : syncSeconds / syncs));
+  const perSecond = ({ values }: Line): string => figure(values.at(-1) ?? 0);
+  const taken = ({ values }: Line): string => {
+    const value = values.at(-1) ?? null;
     return value === null ? "none now" : secondsText(value);
   };
   return (
     <section class="plots" aria-label="Now">
-      <Plot
-        title="Turns per second"
-        now={perSecond(turns, earlier.turns)}
-        times={times}
-        {...span}
-        lines={[{ name: "turns", colour: "--one", values: turns, earlier: earlier.turns }]}
-        write={figure}
-      />
-      <Plot
-        title="Time for a turn"
-        now={taken(turnTimes, earlier.turnTime)}
-        times={times}
-        {...span}
-        lines={[{ name: "turn", colour: "--one", values: turnTimes, earlier: earlier.turnTime }]}
-        write={secondsText}
-      />
+      <Plot title="Turns per second" now={perSecond(turns)} times={times} lines={[turns]} write={figure} />
+      <Plot title="Time for a turn" now={taken(turnTime)} times={times} lines={[turnTime]} write={secondsText} />
       <Plot
         title="Messages per second"
-        now={`${perSecond(sent, earlier.sent)} out, ${perSecond(received, earlier.received)} in`}
+        now={`${perSecond(sent)} out, ${perSecond(received)} in`}
         times={times}
-        {...span}
-        lines={[
-          { name: "out", colour: "--one", values: sent, earlier: earlier.sent },
-          { name: "in", colour: "--two", values: received, earlier: earlier.received },
-        ]}
+        lines={[sent, received]}
         write={figure}
       />
-      <Plot
-        title="Time for a sync of the disk"
-        now={taken(syncTimes, earlier.syncTime)}
-        times={times}
-        {...span}
-        lines={[{ name: "sync", colour: "--one", values: syncTimes, earlier: earlier.syncTime }]}
-        write={secondsText}
-      />
-      {samples.at(-1)!.atMs - first.atMs < minSeconds * 1_000 && (
-        <p>A dashed line is the mean from the start of the process until you opened this page.</p>
-      )}
+      <Plot title="Time for a sync of the disk" now={taken(syncTime)} times={times} lines={[syncTime]} write={secondsText} />
     </section>
   );
 }

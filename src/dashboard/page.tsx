@@ -8,6 +8,8 @@ import type { Overview } from "../node/operators/dashboard-data.ts";
 import { AnsweredError, linkToView, rememberToken, viewed } from "./ask.ts";
 import { focusTitle, announce, useKeptFocus } from "./announce.ts";
 import { BacklogView } from "./backlog-view.tsx";
+import { DataView } from "./data-view.tsx";
+import { OneKeyView } from "./key-view.tsx";
 import { FindView } from "./find-view.tsx";
 import { type CountOf, PartChoice, partForView } from "./node-parts.tsx";
 import { levels, OverviewView } from "./overview-view.tsx";
@@ -36,6 +38,7 @@ function addressNow(): Address {
 
 const titles: readonly (readonly [view: string, title: string, count?: CountOf])[] = [
   ["overview", "Overview"],
+  ["data", "Data"],
   ["find", "Find"],
   ["turns", "Turns"],
   ["state", "State"],
@@ -48,7 +51,7 @@ const titles: readonly (readonly [view: string, title: string, count?: CountOf])
 ];
 
 /** The other views show one part at a time. */
-const ofWholeNode = ["overview", "find", "backlog"];
+const ofWholeNode = ["overview", "data", "find", "backlog"];
 
 function Page() {
   const [{ view, query }, setAddress] = useState(addressNow);
@@ -88,6 +91,7 @@ function Page() {
   if (answer === undefined)
     return <main>{error === undefined ? <p class="soft">Asking the node …</p> : <ErrorMessage error={error} />}</main>;
   const turn = query.get("turn");
+  const key = query.get("key");
   const { parts } = answer;
   const isOfPart = parts !== undefined && title !== undefined && !ofWholeNode.includes(view);
   const chosen = parts?.[Number(query.get("part"))]?.part ?? 0;
@@ -107,6 +111,8 @@ function Page() {
           : "refuses requests";
   const views: Readonly<Record<string, () => ComponentChildren>> = {
     overview: () => <OverviewView samples={samples.current} isOld={silence !== undefined} />,
+    data: () =>
+      key === null ? <DataView overview={answer} query={Object.fromEntries(query)} /> : <OneKeyView key={key} overview={answer} service={key} />,
     find: () => <FindView word={query.get("word") ?? ""} overview={answer} />,
     turns: () => <TurnsView />,
     state: () => (

@@ -8,12 +8,12 @@ export interface Line {
   /** The name of a CSS variable in page.css. */
   readonly colour: string;
   readonly values: readonly (number | null)[];
-  /** The mean from the start of the process until the first sample. */
-  readonly earlier: number | null;
 }
 
 const height = 130;
-export const minSeconds = 60;
+const minSeconds = 60;
+/** Each value is the mean of this many seconds before its time. */
+const intervalSeconds = 2;
 
 /** The time axis spans at least `minSeconds`, so that its scale does not change with each of the first samples. */
 function rangeOf(from: number | null, to: number | null): [number, number] {
@@ -25,8 +25,6 @@ export function Plot({
   title,
   now,
   times,
-  firstAt,
-  startedAt,
   lines,
   write,
 }: {
@@ -35,9 +33,6 @@ export function Plot({
   readonly now: string;
   /** In seconds since 1970. */
   readonly times: readonly number[];
-  /** When the first sample was taken, and when the process started, in the same unit. */
-  readonly firstAt: number;
-  readonly startedAt: number;
   readonly lines: readonly Line[];
   write(value: number): string;
 }) {
@@ -72,16 +67,15 @@ export function Plot({
         ],
         series: [
           {},
-          ...lines.flatMap((line) => {
-            const series = { label: line.name, stroke: () => colour(line.colour), points: { show: false } };
-            return [
-              { ...series, width: 2 },
-              { ...series, width: 1, dash: [4, 4] },
-            ];
-          }),
+          ...lines.map((line) => ({
+            label: line.name,
+            stroke: () => colour(line.colour),
+            width: 2,
+            points: { show: false },
+          })),
         ],
       },
-      [[], ...lines.flatMap(() => [[], []])],
+      [[], ...lines.map(() => [])],
       element,
     );
     plot.current = made;
@@ -97,14 +91,9 @@ export function Plot({
     };
   }, []);
   useEffect(() => {
-    // The node keeps no history, so the mean since its start fills the time before the first sample.
-    const from = Math.min(firstAt, Math.max(startedAt, (times.at(-1) ?? firstAt) - minSeconds));
-    const series = lines.flatMap(({ values, earlier }) => [
-      // The first value was measured from the first sample on, so its line begins there.
-      [null, values[0] ?? null, ...values],
-      [earlier, earlier, ...values.map(() => null)],
-    ]);
-    plot.current?.setData([[from, firstAt, ...times], ...series]);
+    // A value that has no predecessor is drawn over its whole interval, because a single point makes no line.
+    const series = lines.map(({ values }) => [null, ...values].map((value, i) => value ?? values[i] ?? null));
+    if (times.length > 0) plot.current?.setData([[times[0]! - intervalSeconds, ...times], ...series]);
   }, [times]);
   const course = lines.flatMap(({ name, values }) => {
     const known = values.filter((value) => value !== null);

@@ -1,8 +1,8 @@
-/** Computes rates and percentiles from samples of a node's cumulative counters and histograms. The node itself keeps no history. */
+/** Computes the handlers' rates and percentiles from samples of a node's cumulative counters and histograms. */
 import { histogramBounds } from "../base/histogram.ts";
 import type { Overview, TimesOf } from "../node/operators/dashboard-data.ts";
 
-const maxSamples = 300;
+const maxSamples = 30;
 /** The length of the sliding window for current rates. */
 const windowMs = 10_000;
 
@@ -23,10 +23,6 @@ export function beforeLast(samples: readonly Overview[]): Overview | undefined {
   return last && samples.find(({ atMs }) => atMs >= last.atMs - windowMs);
 }
 
-export function rate(from: Overview, to: Overview, valueOf: (sample: Overview) => number): number {
-  return to.atMs > from.atMs ? ((valueOf(to) - valueOf(from)) * 1_000) / (to.atMs - from.atMs) : 0;
-}
-
 export function countOf({ counts }: Pick<TimesOf, "counts">): number {
   return counts.reduce((sum, count) => sum + count, 0);
 }
@@ -35,13 +31,6 @@ export function countOf({ counts }: Pick<TimesOf, "counts">): number {
 export function added(from: TimesOf | undefined, to: TimesOf): TimesOf {
   if (from === undefined) return to;
   return { name: to.name, counts: to.counts.map((count, i) => count - (from.counts[i] ?? 0)), sum: to.sum - from.sum };
-}
-
-/** The sum of several histograms. */
-export function together(all: readonly TimesOf[]): TimesOf {
-  const counts = histogramBounds.map(() => 0).concat(0);
-  for (const each of all) for (const [i, count] of each.counts.entries()) counts[i]! += count;
-  return { name: "", counts, sum: all.reduce((sum, each) => sum + each.sum, 0) };
 }
 
 /** The 99th percentile in seconds, as the upper bound of its bucket; undefined for an empty histogram. */

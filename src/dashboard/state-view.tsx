@@ -19,6 +19,8 @@ export interface StateLocation {
   readonly service?: string | undefined;
   /** Undefined for the current state. */
   readonly turn: number | undefined;
+  /** The part that has the service, if the view is not about one part. */
+  readonly part?: number | undefined;
 }
 
 export function linkTo({ path, service, turn }: StateLocation, part?: number): string {
@@ -94,12 +96,12 @@ export function StateView({ path, service, turn }: StateLocation) {
           </a>
         </>
       )}
-      <Top key={`${path} ${service} ${turn}`} path={path} service={service} turn={turn} />
+      <StateTree key={`${path} ${service} ${turn}`} path={path} service={service} turn={turn} />
     </>
   );
 }
 
-function questionFor({ path, service, turn }: StateLocation, skip: number) {
+function questionFor({ path, service, turn, part }: StateLocation, skip: number) {
   return {
     command: "inspect",
     path,
@@ -109,11 +111,12 @@ function questionFor({ path, service, turn }: StateLocation, skip: number) {
     pending: false,
     skip,
     ...(turn === undefined ? {} : { turn }),
+    ...(part === undefined ? {} : { part }),
   } as const;
 }
 
-/** The value at the path in the page's URL. The current state is polled, and open branches stay open. */
-function Top(location: StateLocation) {
+/** The value at a path. The current state is polled, and open branches stay open. */
+export function StateTree(location: StateLocation) {
   const { answer, error } = useAnswer<Inspection>(questionFor(location, 0), location.turn === undefined ? 5_000 : 0);
   if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <ErrorMessage error={error} />;
   return (

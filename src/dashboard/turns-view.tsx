@@ -4,7 +4,7 @@ import type { TurnsFound } from "../node/operators/dashboard-data.ts";
 import type { TurnDescription } from "../observe/log/describe-turn.ts";
 import { announce, useKeptFocus } from "./announce.ts";
 import { Button, ErrorMessage } from "./components.tsx";
-import { linkTo } from "./state-view.tsx";
+import { linkTo, type StateLocation } from "./state-view.tsx";
 import { useAnswer } from "./use-answer.ts";
 import { bytesText, counted, shown, shownWithPaths, timeText } from "./format.ts";
 
@@ -72,7 +72,8 @@ export function TurnsView() {
   );
 }
 
-function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes } }: { readonly turn: TurnDescription }) {
+/** `state` is where the link to the state after the turn leads. */
+export function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes }, state = { path: "" } }: { readonly turn: TurnDescription; readonly state?: Omit<StateLocation, "turn"> }) {
   const [isOpen, setOpen] = useState(false);
   const [isNew, setNew] = useState(true);
   useEffect(() => setNew(false), []);
@@ -108,7 +109,7 @@ function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes } }: 
               ))}
               {changes.length + kept.length + sent.length === 0 && <li class="soft">It changed nothing.</li>}
             </ul>
-            <a href={linkTo({ path: "", turn })}>The state after this turn</a>
+            <a href={linkTo({ ...state, turn }, state.part)}>The state after this turn</a>
           </>
         )}
       </details>

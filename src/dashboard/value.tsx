@@ -70,6 +70,16 @@ export function previewText(view: ContainerView): string {
 const maxPreviewed = 5;
 const maxPreviewLength = 40;
 
+/** A value on one line, for the cell of a table. The page of its key has all of it. */
+export function CellValue({ view }: { readonly view: View }) {
+  if (!isContainer(view)) return <Value view={view} />;
+  return (
+    <code>
+      <span class="kind">{shown(kindText(view))}</span> {shown(previewText(view))}
+    </code>
+  );
+}
+
 export function Value({ view }: { readonly view: View }) {
   if (isContainer(view))
     return (

@@ -130,12 +130,12 @@ describe("in a browser", {
     assert.equal(charts.length, 4);
     for (const [figure, painted] of charts)
       assert.ok(/\d|none now/.test(figure) && painted > 0, `${figure}: ${painted}`);
-    assert.match(await text(), /A dashed line is the mean/);
   });
 
   test("each view shows its part, fits a phone, and shows what users typed as text", async () => {
     const views: Readonly<Record<string, RegExp>> = {
       overview: /north is away.*Start north if it does not run.*1 dead letter.*bank\.put/s,
+      data: /no keyed services/,
       turns: /bank/,
       state: /bank Store/,
       peers: /north\s+unreachable/,

@@ -72,9 +72,18 @@ test("one page shows all parts, and leads to the views and buttons of each", { s
     [],
   );
 
+  await click("header a", "Data");
+  await shows(new RegExp(keys.slice(2).sort().join(".*"), "s"));
+  await click("tbody a", keys[3]!);
+  await shows(/part 3.*Fields.*Timer.*Last turns.*\.trouble/s);
+  await click("header a", "State");
+  await shows(/totals Counter/);
+
   await last.kill("SIGKILL");
   await click("main nav a", "Part 3");
   await shows(/1 part away.*part 3 (cannot be reached|has no process)/s);
   await click("header a", "Overview");
   await shows(/Part 3 does not answer.*Part 3\s+no answer/s);
+  await click("header a", "Data");
+  await shows(new RegExp(`The rows of part 3 are missing.*${keys[2]}`, "s"));
 });

@@ -22,6 +22,7 @@ import { loadApp } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
 import { suggestion } from "../command/parse.ts";
 import { requireDirectory } from "../../observe/log/read-directory.ts";
+import { narrowedTo } from "../../observe/log/narrowed-turn.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";
 
 export const command: CommandSpec = {
@@ -246,15 +247,6 @@ function* turnText(
 
 /** Longer lines are cut. --json prints everything, and `inspect` shows the current state. */
 const textWidth = 114;
-
-/** The turn with only the changes that concern one service; undefined if nothing in it does. */
-function narrowedTo(turn: TurnDescription, service: string): TurnDescription | undefined {
-  if (turn.asleep?.includes(service) === true) return { ...turn, input: `${service} falls asleep`, asleep: [service] };
-  const changes = turn.changes.filter((each) => each.service === service);
-  const kept = turn.kept.filter((each) => each.service === service);
-  const about = turn.inputServices?.includes(service) === true;
-  return changes.length + kept.length > 0 || about ? { ...turn, changes, kept } : undefined;
-}
 
 function* groupLines(groups: Iterable<GroupReport>, json: boolean): Iterable<string> {
   if (!json)

@@ -2,11 +2,17 @@
  * The rows that the dashboard adds to the table of operators' commands (command-table.ts). Only its page sends these
  * commands, so they are loaded with the dashboard and not at a node's start.
  */
+import { performance } from "node:perf_hooks";
+import { compareTexts } from "../../base/first-items.ts";
+import { keySummary, type KeyTable, keyTable, namedKey, tablePageRows } from "../../observe/state/key-table.ts";
+import { inSlices } from "../process/slices.ts";
+import { keyCommands, mergePages } from "./key-commands.ts";
 import { validateWord } from "../../observe/format/word-match.ts";
 import {
   type AnyRow,
   type Check,
   type Checks,
+  exactly,
   findRow,
   invalidRequest,
   optional,
@@ -19,9 +25,9 @@ import {
   type NodeWriter,
 } from "./command-row.ts";
 import { commandTable, inspectArguments } from "./command-table.ts";
-import type { Overview, PeersFound } from "./dashboard-data.ts";
+import type { ListTable, ListTableQuery, OfParts, Overview, PeersFound } from "./dashboard-data.ts";
 import type { NodeFindings } from "./find-client.ts";
-import { type AskedParts, mergeFindings, mergeOverviews } from "./merge-dashboards.ts";
+import { type AskedParts, mergeFindings, mergeOverviews, tableGaps } from "./merge-dashboards.ts";
 import type { PastQuestion } from "./past.ts";
 
 /**
@@ -54,6 +60,8 @@ interface Routing {
   readonly timeoutMs?: number;
   /** The part that answers if the request names none. Without this, such a request is refused. */
   readonly defaultPart?: number;
+  /** The command goes to the part that has the key in its argument `service`. */
+  readonly isAboutKey?: true;
 }
 
 export type DashboardRow = AnyRow<DashboardNode, AskedParts> & Routing;
@@ -68,6 +76,34 @@ const searchWord: Check<string> = {
     return true;
   },
 };
+
+/** A page of large sleeping keys ends after this time. */
+const tablePageMs = 1_000;
+
+function readKeys<T>(names: Iterable<T>, visit: (name: T) => void): Promise<void> {
+  const endMs = performance.now() + tablePageMs;
+  const visitInTime = (name: T): boolean => {
+    visit(name);
+    return performance.now() < endMs;
+  };
+  return inSlices(names, visitInTime, 1);
+}
+
+const listRows = keyCommands["list rows"];
+type ListRowsQuery = Parameters<typeof listRows.answer>[1];
+
+/** The group comes from the page's address, so it may be any text. Errors: MK_USAGE. */
+function rowQueryOf({ group = "[]", ...query }: ListTableQuery): ListRowsQuery {
+  let values: ListRowsQuery["group"];
+  try {
+    values = JSON.parse(group) as ListRowsQuery["group"];
+  } catch {
+    throw invalidRequest(reloadPage);
+  }
+  const request = { ...query, group: values, limit: tablePageRows };
+  validate(listRows, request, reloadPage);
+  return request;
+}
 
 const dashboardTable: Readonly<Record<string, DashboardRow>> = {
   overview: reads({
@@ -92,6 +128,44 @@ const dashboardTable: Readonly<Record<string, DashboardRow>> = {
     answer: (node, { text = "", skip = 0 }) => node.findPeers(text, skip),
     // Only part 0 has other nodes as peers.
     defaultPart: 0,
+  }),
+
+  "key table": reads({
+    arguments: { kind: text, owner: optional(text), search: optional(text), after: optional(text) },
+    answer: ({ reader }, query): Promise<OfParts<KeyTable>> => keyTable(reader.kernel, query, inSlices, readKeys),
+    merge(answers, _, asked) {
+      const pages = answers.map(({ part, answer: { rows, more } }) => ({ part, entries: rows, more }));
+      const { entries, more } = mergePages(pages, tablePageRows, (a, b) => compareTexts(a.service, b.service));
+      return { ...answers[0]!.answer, rows: entries, more, gaps: tableGaps(asked) };
+    },
+    isBroadcast: true,
+  }),
+
+  "list table": reads({
+    arguments: { list: text, owner: optional(text), group: optional(text), reverse: optional(exactly(true)), after: optional(text) },
+    async answer({ reader }, query): Promise<OfParts<ListTable>> {
+      const page = await listRows.answer(reader, rowQueryOf(query));
+      const { kinds } = reader.kernel.keys;
+      return { ...page, rows: page.rows.map((row) => ({ ...row, ...namedKey(kinds, row.service) })) };
+    },
+    async merge(answers, query, asked) {
+      const page = (await listRows.merge!(answers, rowQueryOf(query), asked)) as ListTable;
+      return { ...page, gaps: tableGaps(asked) };
+    },
+    isBroadcast: true,
+  }),
+
+  key: reads({
+    arguments: { service: text },
+    answer: ({ reader }, { service }) => keySummary(reader.kernel, service),
+    isAboutKey: true,
+  }),
+
+  "key turns": reads({
+    arguments: { service: text, upTo: optional(naturalNumber) },
+    answer: (node, { service, upTo = Infinity }) =>
+      node.askPast({ command: "key turns", service, upTo: Math.min(upTo, node.reader.kernel.durable) }),
+    isAboutKey: true,
   }),
 
   turns: reads({

@@ -3,6 +3,11 @@ import type { KeyFigures } from "../../observe/state/key-figures.ts";
 import type { PartView } from "../../observe/state/missing-parts.ts";
 import type { PeerReport } from "../../observe/state/peers.ts";
 import type { TurnDescription } from "../../observe/log/describe-turn.ts";
+import type { KeyTableQuery, NamedKey } from "../../observe/state/key-table.ts";
+import type { RowPage, RowReport } from "../../observe/state/row-pages.ts";
+import type { LoadPoint } from "../watching/load-history.ts";
+
+export type { LoadPoint };
 
 /** Something that an operator should know of. */
 export interface Attention {
@@ -52,6 +57,8 @@ export interface Overview extends KeyFigures {
   readonly syncTimes: TimesOf;
   readonly waiting: Readonly<Record<"calls" | "timers" | "effects" | "deferred" | "dead" | "messages", number>>;
   readonly heapBytes: number;
+  /** The load of the last minutes, the oldest first. Absent in a part that runs a version before 0.5.0. */
+  readonly history?: readonly LoadPoint[] | undefined;
   /** Under `maceken dev`: the addresses of the dashboards of all nodes, by name. */
   readonly dashboards?: Readonly<Record<string, string>> | undefined;
   /** Only in the overview of a single part: what it sees of the other parts. */
@@ -102,11 +109,36 @@ export interface TurnsFound {
   readonly snapshotTurn: number;
 }
 
+/** The turns of one key among those from `from` on, each with only that key's changes. */
+export interface KeyTurns extends TurnsFound {
+  readonly from: number;
+}
+
+export interface ListTable extends RowPage {
+  readonly rows: readonly (RowReport & NamedKey)[];
+}
+
+export interface ListTableQuery {
+  readonly list: string;
+  readonly owner?: string | undefined;
+  /** The first values of the group, as a JSON array. */
+  readonly group?: string | undefined;
+  readonly reverse?: true | undefined;
+  readonly after?: string | undefined;
+}
+
+/** A table that was merged from those of a node's parts. `gaps` has a sentence for each part whose rows are missing. */
+export type OfParts<Table> = Table & { readonly gaps?: readonly string[] };
+
 /** Questions that only the dashboard asks. Those about the past are answered from the log. */
 export type DashboardRequest =
   | { readonly command: "overview" }
   | { readonly command: "peers find"; readonly text?: string; readonly skip?: number }
   /** The turns up to `upTo`, or the last ones. */
   | { readonly command: "turns"; readonly upTo?: number }
+  | ({ readonly command: "key table" } & KeyTableQuery)
+  | ({ readonly command: "list table" } & ListTableQuery)
+  | { readonly command: "key"; readonly service: string }
+  | { readonly command: "key turns"; readonly service: string; readonly upTo?: number | undefined }
   | { readonly command: "find"; readonly word: unknown }
   | { readonly command: "search"; readonly text: string; readonly turn?: number };

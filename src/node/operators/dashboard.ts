@@ -24,6 +24,7 @@ export interface DashboardOptions extends Watched {
   /** Answers an operator's commands (control-commands.ts). */
   control(request: unknown): Promise<unknown>;
   figures(): DriverFigures;
+  history?(): Overview["history"];
   /** Under `maceken dev`: the addresses of the dashboards of all nodes, by name. */
   readonly dashboards?: Overview["dashboards"];
 }
@@ -168,6 +169,7 @@ async function overviewOf(options: DashboardOptions, unawaited: UnawaitedCalls):
       messages,
     },
     heapBytes: process.memoryUsage().heapUsed,
+    history: options.history?.(),
     dashboards: options.dashboards,
     partView: parts,
   };

@@ -81,7 +81,7 @@ interface PartPage<T> {
 }
 
 /** The merged page ends where the first part runs out that has more entries, because its next entry is not known. */
-function mergePages<T>(
+export function mergePages<T>(
   pages: readonly PartPage<T>[],
   limit: number,
   compare: (a: T, b: T) => number,

@@ -4,11 +4,11 @@ import { indexOfPart, nameOfPart, type NodePart } from "../../base/part.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import { Hits } from "../../observe/state/hits.ts";
 import { keyFigureRules } from "../../observe/state/key-figures.ts";
-import { firstValue, minOf, merged } from "../../observe/state/merged.ts";
+import { firstValue, joinedBy, minOf, merged } from "../../observe/state/merged.ts";
 import { causeTexts, missedParts, mixedVersions, formatPartIndexes } from "../../observe/state/missing-parts.ts";
 import type { Machine } from "../discovery/machines-table.ts";
 import type { MergedNode, PartAnswer } from "./command-row.ts";
-import type { Attention, Overview, PartSummary, TimesOf } from "./dashboard-data.ts";
+import type { Attention, LoadPoint, Overview, PartSummary, TimesOf } from "./dashboard-data.ts";
 import type { NodeFindings } from "./find-client.ts";
 import type { PartShare } from "../parts/part-commands.ts";
 
@@ -64,6 +64,7 @@ export async function mergeOverviews(answered: readonly PartAnswer<Overview>[], 
       uptimeMs: minOf,
       turnTimes: timesByName,
       syncTimes: addedTimes,
+      history: addedHistories,
       dashboards: firstValue,
       ...keyFigureRules,
     },
@@ -88,6 +89,21 @@ export async function mergeOverviews(answered: readonly PartAnswer<Overview>[], 
 
 export function standbysOf(machines: readonly Machine[], part: number): string[] {
   return machines.filter(({ follows, isLost }) => !isLost && follows.includes(part)).map(({ host }) => host);
+}
+
+function addedHistories(histories: (readonly LoadPoint[])[]): LoadPoint[] {
+  const points = joinedBy<LoadPoint>(({ atMs }) => String(atMs), { atMs: firstValue })(histories);
+  // The newest point is left out while only some parts have it, because it would look like a drop.
+  const ends = histories.map((history) => history.at(-1)?.atMs ?? 0);
+  points.sort((a, b) => a.atMs - b.atMs);
+  return new Set(ends).size > 1 ? points.slice(0, -1) : points;
+}
+
+/** A sentence for each part that has not answered. */
+export function tableGaps({ shares }: AskedParts): string[] {
+  return shares.flatMap((share, part) =>
+    share instanceof MaceKenError ? [`The rows of part ${part} are missing: ${share.message}.`] : [],
+  );
 }
 
 function addedTimes(all: TimesOf[]): TimesOf {

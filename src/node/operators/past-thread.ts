@@ -14,18 +14,22 @@ import {
   whileRunning,
   type DirectoryState,
 } from "../../observe/log/read-directory.ts";
+import { narrowedTo } from "../../observe/log/narrowed-turn.ts";
 import { describeTurns } from "../../observe/log/read-turns.ts";
 import { searchWithSleepers } from "../../observe/state/search-state.ts";
 import type { TurnDescription } from "../../observe/log/describe-turn.ts";
 import { matchingText } from "../../observe/format/word-match.ts";
 import { commandTable } from "./command-table.ts";
 import { storedReader } from "./control-commands.ts";
-import type { TurnsFound } from "./dashboard-data.ts";
+import type { KeyTurns, TurnsFound } from "./dashboard-data.ts";
 import { continuesSearch, findStored } from "./find-stored.ts";
 import type { PastQuestion } from "./past.ts";
 
 const { directory } = workerData as { readonly directory: string };
 const maxTurns = 50;
+/** One question for the turns of a key searches this many turns of the node, and returns the last few. */
+const maxSearchedTurns = 50_000;
+const maxTurnsOfKey = 20;
 const maxFound = 100;
 const maxSleeperSearchMs = 5_000;
 const maxChangesPerTurn = 200;
@@ -56,7 +60,8 @@ parentPort!.on("message", ({ number, question }: { readonly number: number; read
 });
 
 function answerTo(question: PastQuestion): unknown {
-  if (question.command === "turns") return turnsUpTo(question.upTo);
+  if (question.command === "turns") return turnsUpTo(question.upTo, maxTurns, (turn) => turn);
+  if (question.command === "key turns") return turnsOfKey(question.service, question.upTo);
   if (question.command === "find") {
     const isBehind = (cached?.kernel.view.executed ?? 0) < question.durable;
     if (lastReadMs < quickMs.state && isBehind && !continuesSearch(question.word)) forgetState();
@@ -89,16 +94,27 @@ function stateAt(turn: number | undefined): DirectoryState {
   return cached;
 }
 
-function turnsUpTo(upTo: number): TurnsFound {
+function turnsOfKey(service: string, upTo: number): KeyTurns {
+  const { turns, snapshotTurn } = turnsUpTo(upTo, maxSearchedTurns, (turn) => narrowedTo(turn, service));
+  const searchedFrom = Math.max(snapshotTurn, upTo - maxSearchedTurns) + 1;
+  const from = turns.length > maxTurnsOfKey ? turns[maxTurnsOfKey - 1]!.turn : searchedFrom;
+  return { turns: turns.slice(0, maxTurnsOfKey), snapshotTurn, from };
+}
+
+/** The last ones that `select` returns, of the `count` turns up to `upTo`. */
+function turnsUpTo(upTo: number, count: number, select: (turn: TurnDescription) => TurnDescription | undefined): TurnsFound {
   const disk = new NodeDisk();
   const { manifest } = requireDirectory(disk, directory);
   const { snapshotTurn } = followFrom(disk, directory, manifest.salt, upTo - 1);
   // Reading a large state for nothing would take long.
   if (snapshotTurn > 0 && snapshotTurn >= upTo) return { turns: [], snapshotTurn };
-  const read = describeTurns(disk, directory, manifest, Math.max(1, upTo - maxTurns + 1));
+  const read = describeTurns(disk, directory, manifest, Math.max(1, upTo - count + 1));
   const turns: TurnDescription[] = [];
-  for (const turn of read.turns) {
-    if (turn.turn > upTo) break;
+  for (const whole of read.turns) {
+    if (whole.turn > upTo) break;
+    const turn = select(whole);
+    if (turn === undefined) continue;
+    if (turns.length === maxTurns) turns.shift();
     const { asleep: _, ...shown } = turn;
     turns.push({
       ...shown,

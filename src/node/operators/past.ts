@@ -14,6 +14,7 @@ import type { StoredQuestion } from "./find-stored.ts";
 export type PastQuestion =
   | StoredQuestion
   | { readonly command: "turns"; readonly upTo: number }
+  | { readonly command: "key turns"; readonly service: string; readonly upTo: number }
   | { readonly command: "search"; readonly text: string; readonly turn?: number | undefined }
   | (ControlRequest<"inspect"> & { readonly turn?: number | undefined });
 

@@ -3,7 +3,7 @@
  * (parts/part-commands.ts), and merges the shares by the command's row. A part that is away or late is shown as such, and delays nothing for long.
  */
 import { MaceKenError } from "../../base/error.ts";
-import type { NodePart } from "../../base/part.ts";
+import { type NodePart, partOfName } from "../../base/part.ts";
 import { delay, wallMs } from "../../base/timers-node.ts";
 import { partsMetricsText } from "../../observe/state/part-metrics.ts";
 import type { Machine } from "../discovery/machines-table.ts";
@@ -64,8 +64,13 @@ export class WholeNode {
     const row = findDashboardRow(question);
     if (row?.isBroadcast === true) return JSON.stringify(await this.#broadcast(row, question));
     // An ID means nothing without its part, so the index -1 has such a request refused.
-    const index = part ?? row?.defaultPart ?? -1;
+    const index = row?.isAboutKey === true ? this.#partOfKey(row, question) : (part ?? row?.defaultPart ?? -1);
     return (await this.#ask(index, { command: "own dashboard", question }, onePartTimeoutMs)).text!;
+  }
+
+  #partOfKey(row: DashboardRow, question: object): number {
+    validateForPage(row, question);
+    return partOfName((question as { readonly service: string }).service, this.#options.part.count);
   }
 
   /** Throws if no part answers, and if a command that writes has failed in any part. */

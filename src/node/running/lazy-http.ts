@@ -14,6 +14,7 @@ import type { Dashboard, DashboardOptions } from "../operators/dashboard.ts";
 import { isDev } from "../http/admin-access.ts";
 import { missingArgumentNote } from "../http/authenticate-arguments.ts";
 import { KnownMessages } from "../http/known-messages.ts";
+import { LoadHistory } from "../watching/load-history.ts";
 import { filesAreGone, loadedSoon } from "./loaded-soon.ts";
 import type { NodeHttp, NodeHttpOptions } from "../server/node-http.ts";
 
@@ -26,13 +27,14 @@ export interface LazyHttpOptions
   readonly kernel: KernelView;
   figures(): DriverFigures;
   /** Called with the first question of the dashboard. Errors: MK_HELD_BACK while the node starts. */
-  dashboard?(): Omit<DashboardOptions, "kernel" | "figures" | "refuses">;
+  dashboard?(): Omit<DashboardOptions, "kernel" | "figures" | "history" | "refuses">;
   /** The URL of the database with the node's log, if it is in one. */
   readonly log?: string | undefined;
 }
 
 export class LazyHttp {
   readonly #options: LazyHttpOptions;
+  readonly #history: LoadHistory | undefined;
   #loaded: Promise<NodeHttp> | undefined;
   #dashboard: Dashboard | undefined;
   /** The metrics and dashboard answers of this process alone. In a node with parts, that is the share of one part. */
@@ -41,6 +43,7 @@ export class LazyHttp {
 
   constructor(options: LazyHttpOptions) {
     this.#options = options;
+    this.#history = options.dashboard && new LoadHistory(options.kernel, options.figures);
     const isFirstPart = (options.kernel.options.part?.index ?? 0) === 0;
     const note = isFirstPart ? missingArgumentNote(options.app) : undefined;
     if (note !== undefined) options.onNote?.(note);
@@ -137,13 +140,15 @@ export class LazyHttp {
   async #openDashboard(load: () => Promise<typeof import("../operators/dashboard.ts")>): Promise<Dashboard> {
     const { kernel, figures, notReady, dashboard, access } = this.#options;
     const dashboards = isDev(access) ? access.dashboards : undefined;
-    const options = { ...dashboard!(), kernel, figures, refuses: notReady, dashboards };
+    const history = () => this.#history!.points();
+    const options = { ...dashboard!(), kernel, figures, history, refuses: notReady, dashboards };
     const { Dashboard } = await load();
     return (this.#dashboard ??= new Dashboard(options));
   }
 
   async close(graceMs: number): Promise<void> {
     this.#isClosed = true;
+    this.#history?.stop();
     await (await this.#loaded)?.close(graceMs);
     await this.#dashboard?.stop();
   }

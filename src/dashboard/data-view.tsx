@@ -1,0 +1,338 @@
+/**
+ * The kinds and lists of the whole node as tables, a page at a time. The address has the table, the search and the cursor, so links
+ * and the browser's history lead back to the same rows.
+ */
+import type { ComponentChildren } from "preact";
+import type { ListTable, OfParts, Overview } from "../node/operators/dashboard-data.ts";
+import { formatListState } from "../observe/format/list-state.ts";
+import type { View } from "../observe/format/view.ts";
+import type { KindFigures } from "../observe/state/key-figures.ts";
+import type { KeyTable, KeyTableRow, NamedKey } from "../observe/state/key-table.ts";
+import { linkToView } from "./ask.ts";
+import { ErrorMessage, Table } from "./components.tsx";
+import { counted, shown } from "./format.ts";
+import { useAnswer } from "./use-answer.ts";
+import { CellValue } from "./value.tsx";
+
+const everyMs = 5_000;
+const maxCellLength = 200;
+
+type Query = Readonly<Record<string, string | undefined>>;
+
+/** The tables are those of all parts, so their links name none. */
+export function linkToData(query: Query): string {
+  const given = Object.entries(query).filter((entry): entry is [string, string] => entry[1] !== undefined);
+  return linkToView("data", Object.fromEntries(given), null);
+}
+
+export function KeyLink({ service, text }: { readonly service: string; readonly text: string }) {
+  return (
+    <a href={linkToView("data", { key: service }, null)}>
+      <code>{text}</code>
+    </a>
+  );
+}
+
+/** A text that is empty, or has spaces at its ends, could not be seen or clicked without quotes. */
+export function label(text: string): string {
+  return shown(text === "" || text !== text.trim() ? JSON.stringify(text) : text);
+}
+
+export function kindsBelow({ kinds = [] }: Overview, name: string): readonly KindFigures[] {
+  return kinds.filter(({ path }) => path.startsWith(`${name}/`) && path.split("/").length === 4);
+}
+
+function paramsOf({ kinds }: Overview, name: string): string[] {
+  const path = kinds?.find((kind) => kind.name === name)?.path ?? "/:key";
+  return Array.from(path.matchAll(/\/:([^/]+)/g), ([, param]) => param!);
+}
+
+/** The keys of `keyed(make)` have no kind, and are listed under the empty name. */
+function tablesOf({ kinds = [], keys }: Overview): readonly KindFigures[] {
+  const others = (keys ?? 0) - kinds.reduce((sum, kind) => sum + kind.keys, 0);
+  return others > 0 || (keys !== undefined && kinds.length === 0) ? [...kinds, { name: "", path: "keys", keys: others }] : kinds;
+}
+
+/** Puts the list of kinds and lists beside a view. */
+export function WithTables({
+  overview,
+  current,
+  children,
+}: {
+  readonly overview: Overview;
+  /** The name of a kind or a list. */
+  readonly current: string | undefined;
+  readonly children: ComponentChildren;
+}) {
+  const entry = (field: "kind" | "list", name: string, count: number) => (
+    <a key={name} href={linkToData({ [field]: name })} aria-current={name === current ? "true" : undefined}>
+      <span>{name || "keys"}</span> <span class="soft">{count.toLocaleString("en")}</span>
+    </a>
+  );
+  const { lists = [] } = overview;
+  return (
+    <div class="data">
+      <nav aria-label="Tables">
+        <b>Kinds</b>
+        {tablesOf(overview).map(({ name, keys }) => entry("kind", name, keys))}
+        {lists.length > 0 && <b>Lists</b>}
+        {lists.map(({ name, rows }) => entry("list", name, rows))}
+      </nav>
+      <div>{children}</div>
+    </div>
+  );
+}
+
+export function DataView({ overview, query }: { readonly overview: Overview; readonly query: Query }) {
+  const kind = query["kind"] ?? tablesOf(overview)[0]?.name;
+  if (query["list"] !== undefined) return <ListView overview={overview} query={query} />;
+  if (kind !== undefined) return <KindView overview={overview} query={{ ...query, kind }} />;
+  return (
+    <>
+      <h2>Data</h2>
+      <p>
+        The app has no keyed services. <a href="#state">State</a> shows its named services.
+      </p>
+    </>
+  );
+}
+
+function KindView({ overview, query }: { readonly overview: Overview; readonly query: Query }) {
+  const { kind, owner, search, after } = query;
+  const { answer, error } = useAnswer<OfParts<KeyTable>>({ command: "key table", kind: kind!, owner, search, after }, everyMs, true);
+  const table = answer ?? { kind: kind!, owner };
+  const figures = tablesOf(overview).find(({ name }) => name === table.kind);
+  const path = figures?.path ?? table.kind;
+  const isWhole = table.owner === undefined && search === undefined;
+  return (
+    <WithTables overview={overview} current={table.kind}>
+      <h2>{table.owner === undefined ? shown(path) : path.replace(/:[^/]+/, () => label(table.owner!))}</h2>
+      {isWhole ? (
+        <span class="beside soft">{figures && counted(figures.keys, "key")}</span>
+      ) : (
+        <a class="beside" href={linkToData({ kind: table.kind })}>
+          All {table.kind || "keys"}
+        </a>
+      )}
+      <SearchForm
+        title="Path, or its beginning"
+        value={search}
+        linkFor={(text) => linkToData({ kind: table.kind, owner: table.owner, search: text })}
+      />
+      <Loading answer={answer} error={error} />
+      {answer !== undefined && <KeyRows overview={overview} table={answer} />}
+      {answer !== undefined && <Pages query={query} next={answer.more ? answer.rows.at(-1)?.service : undefined} />}
+    </WithTables>
+  );
+}
+
+function SearchForm({
+  title,
+  value = "",
+  linkFor,
+}: {
+  readonly title: string;
+  readonly value: string | undefined;
+  linkFor(text: string | undefined): string;
+}) {
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    location.hash = linkFor(String(new FormData(event.currentTarget as HTMLFormElement).get("text")).trim() || undefined);
+  };
+  return (
+    <search>
+      <form class="find" onSubmit={submit}>
+        <label>
+          {title} <input key={location.hash} type="search" name="text" defaultValue={value} spellcheck={false} />
+        </label>
+        <button type="submit">Search</button>
+      </form>
+    </search>
+  );
+}
+
+export function Loading({ answer, error }: { readonly answer: OfParts<object> | undefined; readonly error: Error | undefined }) {
+  return (
+    <>
+      <ErrorMessage error={error} />
+      {answer === undefined && error === undefined && <p class="soft">Reading …</p>}
+      {answer?.gaps?.map((gap) => (
+        <p key={gap} class="trouble">
+          {shown(gap)}
+        </p>
+      ))}
+    </>
+  );
+}
+
+/** For each address of a later page, the cursor of the page from which it was opened. */
+const earlierPages = new Map<string, string | undefined>();
+
+function Pages({ query, next }: { readonly query: Query; readonly next: string | undefined }) {
+  const linkFor = (after: string | undefined): string => linkToData({ ...query, after });
+  const earlier = earlierPages.get(linkFor(query["after"]));
+  return (
+    <p class="pages">
+      {query["after"] !== undefined && <a href={linkFor(undefined)}>First page</a>}
+      {earlier !== undefined && <a href={linkFor(earlier)}>Previous page</a>}
+      {next !== undefined && (
+        <a href={linkFor(next)} onClick={() => earlierPages.set(linkFor(next), query["after"])}>
+          Next page
+        </a>
+      )}
+    </p>
+  );
+}
+
+/** The fields that any row has, without those that only repeat a parameter of the path. */
+function columnsOf(rows: readonly KeyTableRow[], params: readonly string[]): string[] {
+  const differing = rows.flatMap((row) => row.fields.filter(([name, view]) => view !== row.params[params.indexOf(name)]));
+  const names = new Set(differing.map(([name]) => name));
+  return [...new Set(rows.flatMap(({ fields }) => fields.map(([name]) => name)))].filter((name) => names.has(name));
+}
+
+/** `Table` labels the cells that are direct children of a row, so this is no component. */
+function keyCells({ service, path, params, owner }: NamedKey, note?: ComponentChildren) {
+  return [
+    owner !== undefined && (
+      <td key="owner" class="cell">
+        <KeyLink service={owner} text={label(params[0]!)} />
+      </td>
+    ),
+    <th key="key" scope="row" class="cell" title={path}>
+      <KeyLink service={service} text={label(params.at(-1)!)} /> {note}
+    </th>,
+  ];
+}
+
+export function KeyRows({ overview, table: { kind, rows } }: { readonly overview: Overview; readonly table: KeyTable }) {
+  if (rows.length === 0) return <p>No keys here.</p>;
+  const params = paramsOf(overview, kind);
+  const columns = columnsOf(rows, params);
+  const below = kindsBelow(overview, kind);
+  const fieldHeads = columns.map((name) => (params.includes(name) ? `${name} (field)` : label(name)));
+  return (
+    <Table name={kind || "keys"} heads={[...params, ...(below.length > 0 ? ["Below it"] : []), ...fieldHeads]}>
+      {rows.map((row) => {
+        const fields = new Map<string, View>(row.fields);
+        const note = row.problem ?? (row.asleep && "asleep");
+        return (
+          <tr key={row.service}>
+            {keyCells(row, note && <span class={row.problem ? "error" : "soft"}>{shown(note)}</span>)}
+            {below.length > 0 && (
+              <td class="cell links">
+                {below.map(({ name }) => (
+                  <a key={name} href={linkToData({ kind: name, owner: row.params[0] })}>
+                    {name}
+                  </a>
+                ))}
+              </td>
+            )}
+            {columns.map((name) => (
+              <td key={`.${name}`} class="cell">
+                {fields.has(name) && <CellValue view={fields.get(name)!} />}
+              </td>
+            ))}
+          </tr>
+        );
+      })}
+    </Table>
+  );
+}
+
+function jsonCell(value: unknown) {
+  const text = JSON.stringify(value) ?? "";
+  return (
+    <code class={`is-${typeof value}`}>
+      {shown(text.length > maxCellLength ? `${text.slice(0, maxCellLength)}…` : text)}
+    </code>
+  );
+}
+
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function ListView({ overview, query }: { readonly overview: Overview; readonly query: Query }) {
+  const { list, owner, group, reverse, after } = query;
+  const { answer, error } = useAnswer<OfParts<ListTable>>(
+    { command: "list table", list: list!, owner, group, reverse: reverse !== undefined || undefined, after },
+    everyMs,
+    true,
+  );
+  const figures = overview.lists?.find(({ name }) => name === list);
+  const params = paramsOf(overview, list!.split(".", 1)[0]!);
+  const state = figures && formatListState(figures);
+  return (
+    <WithTables overview={overview} current={list}>
+      <h2>{shown(list!)}</h2>
+      {owner === undefined && group === undefined ? (
+        <span class="beside soft">{figures && counted(figures.rows, "row")}</span>
+      ) : (
+        <a class="beside" href={linkToData({ list, reverse })}>
+          All rows
+        </a>
+      )}
+      <a class="beside" href={linkToData({ list, owner, group, reverse: reverse === undefined ? "yes" : undefined })}>
+        {reverse === undefined ? "Last row first" : "First row first"}
+      </a>
+      {figures?.global === false && (
+        <SearchForm title={`Only this ${params[0]}`} value={owner} linkFor={(text) => linkToData({ list, owner: text, reverse })} />
+      )}
+      {group !== undefined && (
+        <p>
+          Only the group <code>{shown(group.slice(1, -1))}</code>
+        </p>
+      )}
+      {state !== undefined && <p class="trouble">The list is {state}.</p>}
+      <Loading answer={answer} error={error} />
+      {answer !== undefined && <ListRows table={answer} params={params} reverse={reverse} />}
+      {answer !== undefined && <Pages query={query} next={answer.more ? answer.rows.at(-1)?.cursor : undefined} />}
+    </WithTables>
+  );
+}
+
+function ListRows({
+  table: { list, rows },
+  params,
+  reverse,
+}: {
+  readonly table: ListTable;
+  readonly params: readonly string[];
+  readonly reverse: string | undefined;
+}) {
+  if (rows.length === 0) return <p>No rows here.</p>;
+  const values = rows.map(({ row }) => row);
+  const columns = values.every(isRecord) ? [...new Set(values.flatMap(Object.keys))] : undefined;
+  const hasGroups = rows.some(({ group }) => group.length > 0);
+  const heads = [...params, ...(hasGroups ? ["Group"] : []), "Order", ...(columns?.map((name) => `row.${label(name)}`) ?? ["Row"])];
+  return (
+    <Table name={list.name} heads={heads}>
+      {rows.map((each) => {
+        const { cursor, group, order, row } = each;
+        const fields = new Map(isRecord(row) ? Object.entries(row) : []);
+        const owner = list.global ? undefined : each.params[0];
+        return (
+          <tr key={cursor}>
+            {keyCells(each)}
+            {hasGroups && (
+              <td class="cell">
+                {group.length > 0 && (
+                  <a href={linkToData({ list: list.name, owner, group: JSON.stringify(group), reverse })}>
+                    <code>{shown(JSON.stringify(group).slice(1, -1))}</code>
+                  </a>
+                )}
+              </td>
+            )}
+            <td class="cell">{jsonCell(order)}</td>
+            {(columns?.map((name) => fields.get(name)) ?? [row]).map((value, i) => (
+              <td key={i} class="cell">
+                {jsonCell(value)}
+              </td>
+            ))}
+          </tr>
+        );
+      })}
+    </Table>
+  );
+}

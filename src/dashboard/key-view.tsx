@@ -1,0 +1,147 @@
+/** One key: its fields, the work that waits for it, the keys below it, and its last turns. Looking at a key does not wake it. */
+import { useState } from "preact/hooks";
+import type { KeyTurns, OfParts, Overview } from "../node/operators/dashboard-data.ts";
+import type { KeySummary, KeyTable } from "../observe/state/key-table.ts";
+import type { FirstOf, PendingReport } from "../observe/state/pending.ts";
+import { linkToView } from "./ask.ts";
+import { Button, ErrorMessage, Table } from "./components.tsx";
+import { KeyLink, KeyRows, kindsBelow, label, linkToData, Loading, WithTables } from "./data-view.tsx";
+import { counted, shown, shownWithKeys, timeText } from "./format.ts";
+import { StateTree } from "./state-view.tsx";
+import { Turn } from "./turns-view.tsx";
+import { useAnswer } from "./use-answer.ts";
+
+const everyMs = 5_000;
+/** The number of keys of each kind that the page of their owner shows. */
+const maxKeysBelow = 10;
+
+const states: Readonly<Record<KeySummary["state"], string>> = {
+  awake: "in memory",
+  asleep: "asleep on disk",
+  erasing: "being erased",
+  absent: "does not exist",
+};
+
+export function OneKeyView({ overview, service }: { readonly overview: Overview; readonly service: string }) {
+  const { answer, error } = useAnswer<KeySummary>({ command: "key", service }, everyMs, true);
+  return (
+    <WithTables overview={overview} current={answer?.kind}>
+      <h2>{answer === undefined ? "Key" : shown(answer.path)}</h2>
+      <Loading answer={answer} error={error} />
+      {answer !== undefined && <KeySections overview={overview} summary={answer} />}
+    </WithTables>
+  );
+}
+
+function KeySections({ overview, summary }: { readonly overview: Overview; readonly summary: KeySummary }) {
+  const { service, kind, params, owner, state, work, part } = summary;
+  return (
+    <>
+      <p class="links">
+        <span class={work === undefined ? "state away" : "state"}>{states[state]}</span>
+        {part !== undefined && <span class="state">part {part}</span>}
+        {owner !== undefined && (
+          <span>
+            Owner: <KeyLink service={owner} text={label(params[0]!)} />
+          </span>
+        )}
+        <a href={linkToData({ kind, owner: owner === undefined ? undefined : params[0] })}>
+          {owner === undefined ? "All" : "Its"} {kind || "keys"}
+        </a>
+      </p>
+      {work !== undefined && (
+        <>
+          <h3>Fields</h3>
+          <StateTree path={service} service={service} turn={undefined} part={part} />
+          <h3>Waiting work</h3>
+          <Work work={work} part={part} />
+        </>
+      )}
+      {state !== "erasing" &&
+        kindsBelow(overview, kind).map(({ name }) => <KeysBelow key={name} overview={overview} kind={name} owner={params[0]!} />)}
+      {work !== undefined && <LastTurns service={service} part={part} />}
+    </>
+  );
+}
+
+function Work({ work, part }: { readonly work: PendingReport; readonly part: number | undefined }) {
+  const { timers, suspended, waiting, toItself, deferred, effects, deadLetters } = work;
+  const due = timers.first.map(({ what, dueAt }) => `${what}, due ${timeText(dueAt)}`);
+  const sorts: readonly (readonly [title: string, view: string, entries: FirstOf | undefined])[] = [
+    ["Timer", "timers", { count: timers.count, first: due }],
+    ["Suspended call", "calls", suspended],
+    ["Awaited reply", "calls", waiting],
+    ["Message", "backlog", toItself],
+    ["Deferred message", "calls", deferred],
+    ["Effect", "effects", effects],
+    ["Dead letters", "dead", deadLetters === 0 ? undefined : { count: 1, first: [counted(deadLetters, "letter")] }],
+  ];
+  const rows = sorts.flatMap(([title, view, { count, first } = { count: 0, first: [] }]) =>
+    [...first, ...(count > first.length ? [`and ${count - first.length} more`] : [])].map((text, i) => (
+      <tr key={`${title} ${i}`}>
+        <th scope="row">
+          <a href={linkToView(view, {}, part)}>{title}</a>
+        </th>
+        <td>
+          {text.split("\n").map((line, j) => (
+            <div key={j}>
+              <code>{shownWithKeys(line)}</code>
+            </div>
+          ))}
+        </td>
+      </tr>
+    )),
+  );
+  if (rows.length === 0) return <p>Nothing waits.</p>;
+  return (
+    <Table name="Waiting work" heads={["Work", "What"]}>
+      {rows}
+    </Table>
+  );
+}
+
+function KeysBelow({ overview, kind, owner }: { readonly overview: Overview; readonly kind: string; readonly owner: string }) {
+  const { answer, error } = useAnswer<OfParts<KeyTable>>({ command: "key table", kind, owner }, everyMs, true);
+  const hasMore = answer !== undefined && (answer.more || answer.rows.length > maxKeysBelow);
+  return (
+    <section>
+      <h3>Its {kind}</h3>
+      {hasMore && (
+        <a class="beside" href={linkToData({ kind, owner })}>
+          Show all its {kind}
+        </a>
+      )}
+      <Loading answer={answer} error={error} />
+      {answer !== undefined && <KeyRows overview={overview} table={{ ...answer, rows: answer.rows.slice(0, maxKeysBelow) }} />}
+    </section>
+  );
+}
+
+/** The turns are not polled, because each question reads the log again. */
+function LastTurns({ service, part }: { readonly service: string; readonly part: number | undefined }) {
+  const [upTo, setUpTo] = useState<number>();
+  const { answer, error, again } = useAnswer<KeyTurns>({ command: "key turns", service, upTo }, 0);
+  const isFirst = answer === undefined || answer.from <= answer.snapshotTurn + 1;
+  return (
+    <>
+      <h3>Last turns</h3>
+      <ErrorMessage error={error} />
+      {answer === undefined && error === undefined && <p class="soft">Reading the log …</p>}
+      {answer?.turns.length === 0 && <p>None since turn {answer.from.toLocaleString("en")}.</p>}
+      <ol class="turns">
+        {answer?.turns.map((turn) => (
+          <Turn key={turn.turn} turn={turn} state={{ path: service, service, part }} />
+        ))}
+      </ol>
+      <p class="pages">
+        <Button onClick={() => (upTo === undefined ? void again() : setUpTo(undefined))}>Latest</Button>
+        <Button isDisabled={isFirst} onClick={() => setUpTo(answer!.from - 1)}>
+          Earlier
+        </Button>
+        {isFirst && answer !== undefined && answer.snapshotTurn > 0 && (
+          <span class="soft">A snapshot has replaced the turns up to {answer.snapshotTurn.toLocaleString("en")}.</span>
+        )}
+      </p>
+    </>
+  );
+}

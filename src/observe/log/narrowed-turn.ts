@@ -1,0 +1,11 @@
+/** Selects what a turn has done to one service, for `maceken log --service` and for the dashboard's page of a key. */
+import type { TurnDescription } from "./describe-turn.ts";
+
+/** The turn with only the changes that concern one service; undefined if nothing in it does. */
+export function narrowedTo(turn: TurnDescription, service: string): TurnDescription | undefined {
+  if (turn.asleep?.includes(service) === true) return { ...turn, input: `${service} falls asleep`, asleep: [service] };
+  const changes = turn.changes.filter((each) => each.service === service);
+  const kept = turn.kept.filter((each) => each.service === service);
+  const about = turn.inputServices?.includes(service) === true;
+  return changes.length + kept.length > 0 || about ? { ...turn, changes, kept } : undefined;
+}
