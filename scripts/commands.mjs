@@ -67,6 +67,7 @@ export const commands = {
       ["peers", "bench/peers/main.ts", "other systems with the same work"],
       ["growth", "bench/growth.ts", "whether a step gets slower with more keys, timers, waiting calls or data"],
       ["lists", "bench/lists.ts", "what a list adds to a write, and how long pages and erasures take"],
+      ["import", "bench/import.ts", "the rate and the memory of `maceken import`, beside a minimal HTTP client"],
       ["streams", "bench/streams.ts", "changes beside 10,000 idle web pages, and tokens that stream to pages"],
       ["parts", "bench/parts.ts", "how throughput changes with the number of parts"],
       ["servers", "bench/servers/main.ts", "what the loader adds to the start of Express, Fastify, Hono and others"],

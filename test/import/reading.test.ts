@@ -1,0 +1,154 @@
+/** Goal: a file gives the same rows however it was saved, and a broken or ambiguous one names its line. Method: files are read as the command reads them. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import type { CsvOptions } from "#maceken/cli/import/csv-layout.js";
+import { csvSource } from "#maceken/cli/import/csv-rows.js";
+import { jsonSource } from "#maceken/cli/import/json-rows.js";
+import { SourceText } from "#maceken/cli/import/source-text.js";
+import { UrlTemplate } from "#maceken/cli/import/url-template.js";
+
+const folder = mkdtempSync(join(tmpdir(), "maceken-import-"));
+after(() => rmSync(folder, { recursive: true }));
+
+interface Reading extends CsvOptions {
+  readonly name?: string;
+  readonly required?: readonly string[];
+  readonly encoding?: string;
+}
+
+function read(content: string | Buffer, { name = "rows.csv", required = [], encoding, ...options }: Reading = {}) {
+  writeFileSync(join(folder, name), content);
+  const text = new SourceText(join(folder, name), encoding);
+  try {
+    const source = name.includes(".json") ? jsonSource(text, required) : csvSource(text, required, options);
+    const rows = [...source.rows()];
+    const copy = source.head + rows.map(({ json }) => source.format(json)).join("");
+    return { values: rows.map(({ json }) => JSON.parse(json)), lines: rows.map(({ line }) => line), copy };
+  } finally {
+    text.close();
+  }
+}
+
+const people = [
+  { org: "acme", id: "007", name: 'Zoë "Z", Jr.; €' },
+  { org: "north", id: "1,5", name: "two\nlines" },
+  { org: "north", id: "", name: "=1+1" },
+];
+
+function saved(delimiter: string, quotesAll = false): string {
+  const cell = (text: string): string =>
+    quotesAll || /["\n]/.test(text) || text.includes(delimiter[0]!) ? `"${text.replaceAll('"', '""')}"` : text;
+  return [Object.keys(people[0]!), ...people.map(Object.values)].map((row) => `${row.map(cell).join(delimiter)}\n`).join("");
+}
+
+test("every way to save a table gives the same rows, and so does a copy of them", () => {
+  const titles = ["Members\n", "Members, March 2026\n\n", '"Members" of 5" teams\n', "Members\nExported: today\n\n"];
+  const texts = [",", ";", "\t", "|"].flatMap((delimiter) => {
+    const text = saved(delimiter);
+    const padding = delimiter.repeat(2);
+    return [
+      text,
+      saved(delimiter, true),
+      saved(`${delimiter} `),
+      text.trimEnd(),
+      text.replaceAll("\n", "\r\n"),
+      text.replaceAll("\n", "\r"),
+      text.replace("\n", "\r\n"),
+      `sep=${delimiter}\r\n${text}`,
+      `\n \n${text.replace("\n", `\n\n${padding}\n`)}\n\n`,
+      `Members${padding}\n${padding}\n${text}`,
+      `From${delimiter}the office\n\n${text}`,
+      text.replace(/(?<!two)\n/g, `${delimiter}\n`),
+      ...titles.map((title) => title + text),
+    ];
+  });
+  const text = saved(";");
+  const wide = Buffer.from(`\ufeff${text}`, "utf16le");
+  const encoded = [`\ufeff${text}`, wide, Buffer.from(wide).swap16(), wide.subarray(2), Buffer.from(wide.subarray(2)).swap16()];
+  for (const content of [...texts, ...encoded])
+    for (const required of [[], ["org"]]) {
+      const { values, copy } = read(content, { required });
+      assert.deepEqual(values, people, JSON.stringify(String(content)));
+      assert.deepEqual(read(copy, { required }).values, people, copy);
+    }
+  assert.deepEqual(read(Buffer.from("a,b\n\xe9,\x80\n", "latin1"), { encoding: "windows-1252" }).values, [{ a: "é", b: "€" }]);
+});
+
+test("odd tables keep their cells", () => {
+  const cases: readonly (readonly [string, Reading, object[]])[] = [
+    ['size,n\n5" disk, x \n', {}, [{ size: '5" disk', n: " x " }]],
+    ["mail\na@b\nc;d\ne\n", {}, [{ mail: "a@b" }, { mail: "c;d" }, { mail: "e" }]],
+    ["People\n\nmail\na@b\n", { required: ["mail"] }, [{ mail: "a@b" }]],
+    ["a;b\n1,5;2,5\n3,5;4,5\n", {}, [{ a: "1,5", b: "2,5" }, { a: "3,5", b: "4,5" }]],
+    ["a,b\n", {}, []],
+    ["a,b;c\n1,2;3\n", { delimiter: ";" }, [{ "a,b": "1,2", c: "3" }]],
+    ["2025,2026\n1,2\n", { headerLine: 1 }, [{ 2025: "1", 2026: "2" }]],
+    ["__proto__,b\n1,2\n", {}, [JSON.parse('{"__proto__":"1","b":"2"}')]],
+  ];
+  for (const [text, options, rows] of cases) assert.deepEqual(read(text, options).values, rows, text);
+});
+
+test("rows and their lines are right across chunks", () => {
+  const rows = Array.from({ length: 9_000 }, (_, i) => ({ id: String(i), note: `ü\n"${"x".repeat(i === 50 ? 400_000 : i % 40)}` }));
+  const text = `id,note\n${rows.map(({ id, note }) => `${id},"${note.replace('"', '""')}"\n`).join("")}`.replaceAll("\n", "\r\n");
+  const { values, lines } = read(text);
+  assert.deepEqual(values, rows);
+  assert.deepEqual(lines, rows.map((_, i) => 2 + 2 * i));
+  assert.throws(() => read(`${text}1,"open\n2,b\n`), /line 18002: a quote opens a cell/);
+  assert.throws(() => read(Buffer.concat([Buffer.from(`${text}1,a\r\n`), Buffer.from([0xe9, 10])])), /line 18003: the text is not UTF-8/);
+  assert.deepEqual(read(JSON.stringify(rows, null, 1), { name: "rows.json" }).values, rows);
+});
+
+test("JSON is read as an array or as lines, whatever the file is called", () => {
+  const rows = [{ org: "a", note: '}"\\', items: [{ n: 1 }] }, { org: 7 }];
+  const lines = rows.map((row) => JSON.stringify(row));
+  for (const text of [JSON.stringify(rows), `\ufeff${JSON.stringify(rows, null, "\t")}\r\n`, lines.join("\r\n\r\n")])
+    for (const name of ["rows.json", "rows.jsonl"]) {
+      const { values, copy } = read(text, { name, required: ["org"] });
+      assert.deepEqual(values, rows);
+      assert.deepEqual(copy.trimEnd().split("\n").map((line) => JSON.parse(line)), rows);
+    }
+});
+
+test("a broken or ambiguous file names the line and the cause", () => {
+  const json = { name: "rows.json" };
+  const cases: readonly (readonly [string | Buffer, RegExp, Reading?])[] = [
+    ["", /line 1: the file has no header/],
+    ["a,b\n1,2\n3\n", /line 3: the row has 1 cell,/],
+    ["a,b\n1,2\n3,4,\n", /line 3: the row has 3 cells/],
+    ["a,b\n1,2,3\n4,5,6\n", /line 2: the row has 3 cells/],
+    ["a;b\n1;2\n3;4;5\n6;7\n", /line 3: the row has 3 cells/],
+    ['a,b\n1,"x"y\n2,"z"\n', /line 2: a quoted cell has a quote/],
+    ["a,b,a\n1,2,3\n", /line 1: two columns are called "a"/],
+    ["a,,c\n1,2,3\n", /line 2: column 2 has a value/],
+    ["a,b\n1,2\na,b\n", /line 3: the header is repeated/],
+    ["a,b;c\n1,2;3\n", /line 1: the columns may be separated by commas or by semicolons/],
+    ["acme,17\nnorth,18\n", /line 1: .*"17" looks like a value/],
+    ["Sales, March\nshop,cents\nx,1\n", /line 1: .*sentence/],
+    ["name\nSmith, John\nDoe, Jane\n", /line 2: .*sentence/],
+    ["Org,id\nacme,1\n", /line 1: the URL has \{org\}, but the header has only "Org", "id"/, { required: ["org"] }],
+    [Buffer.from("a,b\n1,2\n\xe9,3\n", "latin1"), /line 3: the text is not UTF-8/],
+    ["PK\x03\x04", /workbook/],
+    ['[{"a":1},\n{"a":2},\n]', /line 3: "\]" stands in the place of another row/, json],
+    ['[{"a":1},\n{"a":2}', /line 2: the file ends before/, json],
+    ['{"a":1}\n{"a":2\n{"a":3}\n', /line 2: the row is not closed/, json],
+    ['[{"a":1},\n{\n"a":1,,}]', /line 3: the row is not valid JSON/, json],
+    ["[1]", /line 1: "1\]" stands/, json],
+    ['{"rows":[{"a":1}]}', /may have the rows in "rows"/, json],
+    ['[{"a":1}]', /no row has this field/, { ...json, required: ["constructor"] }],
+  ];
+  for (const [content, message, options] of cases)
+    assert.throws(() => read(content, options), { code: "MK_IMPORT_INVALID", message }, String(content));
+});
+
+test("no value changes the path of the URL", () => {
+  const url = new UrlTemplate("http://localhost:8080/orgs/{org}/add?from={the file}");
+  assert.equal(url.fill(["a/../b?#%2e ü", 7]), "/orgs/a%2F..%2Fb%3F%23%252e%20%C3%BC/add?from=7");
+  for (const value of ["", " ", ".", "..", null, undefined, [], 2 ** 53, "\ud800"])
+    assert.match(url.refusal([value, "x"])!, /^\{org\} is /);
+  for (const text of ["h/a/b", "http://{h}/a/b", "http://h/orgs/:org/add", "http://h/orgs//add", "http://h/{a/b", "http://u:p@h/a/b"])
+    assert.throws(() => new UrlTemplate(text), { code: "MK_USAGE" }, text);
+});
