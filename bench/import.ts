@@ -26,7 +26,8 @@ const { rows, urls } = campaignOptions({
 
 const connections = 64;
 const main = fileURLToPath(new URL("../dist/bundle/maceken.js", import.meta.url));
-const reportsMemory = "data:text/javascript,process.on('exit',()=>console.error('peak',process.resourceUsage().maxRSS))";
+const reportsMemory =
+  "data:text/javascript,process.on('exit',()=>console.error('peak',process.resourceUsage().maxRSS))";
 
 class Shop extends Service {
   static readonly messages: Messages<Shop> = { add: true };
@@ -58,12 +59,19 @@ async function rateOfClient(port: number): Promise<number> {
   return perSecond;
 }
 
-async function measureImport(count: number, port: number, folder: string): Promise<{ perSecond: number; mebibytes: number }> {
+async function measureImport(
+  count: number,
+  port: number,
+  folder: string,
+): Promise<{ perSecond: number; mebibytes: number }> {
   const file = join(folder, "sales.csv");
   writeFileSync(file, "shop,cents,note\n");
   for (let from = 0; from < count; from += 10_000) {
     const length = Math.min(10_000, count - from);
-    appendFileSync(file, Array.from({ length }, (_, i) => `key${(from + i) % urls},1250,"paid in cash, with thanks"\n`).join(""));
+    appendFileSync(
+      file,
+      Array.from({ length }, (_, i) => `key${(from + i) % urls},1250,"paid in cash, with thanks"\n`).join(""),
+    );
   }
   const beganMs = performance.now();
   const args = ["--import", reportsMemory, main, "import", file, `http://127.0.0.1:${port}/shops/{shop}/add`, "--json"];
@@ -82,5 +90,7 @@ const long = await withNode((port, folder) => measureImport(rows, port, folder))
 console.log(`a minimal client, ${rows} requests: ${Math.round(floor)} a second`);
 console.log(`maceken import, ${rows} rows: ${Math.round(long.perSecond)} a second`);
 console.log(`ratio: ${(long.perSecond / floor).toFixed(2)}; the target is at least 0.5`);
-console.log(`peak memory: ${Math.round(short.mebibytes)} MiB for ${shortRows} rows, ${Math.round(long.mebibytes)} MiB for ${rows}`);
+console.log(
+  `peak memory: ${Math.round(short.mebibytes)} MiB for ${shortRows} rows, ${Math.round(long.mebibytes)} MiB for ${rows}`,
+);
 process.exit(0);

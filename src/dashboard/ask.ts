@@ -68,8 +68,14 @@ export function rememberToken(token: string): void {
 export const viewed: { part: number | undefined } = { part: undefined };
 
 /** With null as `part`, the link names no part. */
-export function linkToView(view: string, query: Readonly<Record<string, string>> = {}, part: number | null | undefined = viewed.part): string {
-  const text = String(new URLSearchParams({ ...query, ...(part === undefined || part === null ? {} : { part: String(part) }) }));
+export function linkToView(
+  view: string,
+  query: Readonly<Record<string, string>> = {},
+  part: number | null | undefined = viewed.part,
+): string {
+  const text = String(
+    new URLSearchParams({ ...query, ...(part === undefined || part === null ? {} : { part: String(part) }) }),
+  );
   return text === "" ? `#${view}` : `#${view}?${text}`;
 }
 

@@ -50,7 +50,9 @@ function paramsOf({ kinds }: Overview, name: string): string[] {
 /** The keys of `keyed(make)` have no kind, and are listed under the empty name. */
 function tablesOf({ kinds = [], keys }: Overview): readonly KindFigures[] {
   const others = (keys ?? 0) - kinds.reduce((sum, kind) => sum + kind.keys, 0);
-  return others > 0 || (keys !== undefined && kinds.length === 0) ? [...kinds, { name: "", path: "keys", keys: others }] : kinds;
+  return others > 0 || (keys !== undefined && kinds.length === 0)
+    ? [...kinds, { name: "", path: "keys", keys: others }]
+    : kinds;
 }
 
 /** Puts the list of kinds and lists beside a view. */
@@ -99,7 +101,11 @@ export function DataView({ overview, query }: { readonly overview: Overview; rea
 
 function KindView({ overview, query }: { readonly overview: Overview; readonly query: Query }) {
   const { kind, owner, search, after } = query;
-  const { answer, error } = useAnswer<OfParts<KeyTable>>({ command: "key table", kind: kind!, owner, search, after }, everyMs, true);
+  const { answer, error } = useAnswer<OfParts<KeyTable>>(
+    { command: "key table", kind: kind!, owner, search, after },
+    everyMs,
+    true,
+  );
   const table = answer ?? { kind: kind!, owner };
   const figures = tablesOf(overview).find(({ name }) => name === table.kind);
   const path = figures?.path ?? table.kind;
@@ -137,7 +143,9 @@ function SearchForm({
 }) {
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
-    location.hash = linkFor(String(new FormData(event.currentTarget as HTMLFormElement).get("text")).trim() || undefined);
+    location.hash = linkFor(
+      String(new FormData(event.currentTarget as HTMLFormElement).get("text")).trim() || undefined,
+    );
   };
   return (
     <search>
@@ -151,7 +159,13 @@ function SearchForm({
   );
 }
 
-export function Loading({ answer, error }: { readonly answer: OfParts<object> | undefined; readonly error: Error | undefined }) {
+export function Loading({
+  answer,
+  error,
+}: {
+  readonly answer: OfParts<object> | undefined;
+  readonly error: Error | undefined;
+}) {
   return (
     <>
       <ErrorMessage error={error} />
@@ -186,7 +200,9 @@ function Pages({ query, next }: { readonly query: Query; readonly next: string |
 
 /** The fields that any row has, without those that only repeat a parameter of the path. */
 function columnsOf(rows: readonly KeyTableRow[], params: readonly string[]): string[] {
-  const differing = rows.flatMap((row) => row.fields.filter(([name, view]) => view !== row.params[params.indexOf(name)]));
+  const differing = rows.flatMap((row) =>
+    row.fields.filter(([name, view]) => view !== row.params[params.indexOf(name)]),
+  );
   const names = new Set(differing.map(([name]) => name));
   return [...new Set(rows.flatMap(({ fields }) => fields.map(([name]) => name)))].filter((name) => names.has(name));
 }
@@ -205,7 +221,13 @@ function keyCells({ service, path, params, owner }: NamedKey, note?: ComponentCh
   ];
 }
 
-export function KeyRows({ overview, table: { kind, rows } }: { readonly overview: Overview; readonly table: KeyTable }) {
+export function KeyRows({
+  overview,
+  table: { kind, rows },
+}: {
+  readonly overview: Overview;
+  readonly table: KeyTable;
+}) {
   if (rows.length === 0) return <p>No keys here.</p>;
   const params = paramsOf(overview, kind);
   const columns = columnsOf(rows, params);
@@ -277,7 +299,11 @@ function ListView({ overview, query }: { readonly overview: Overview; readonly q
         {reverse === undefined ? "Last row first" : "First row first"}
       </a>
       {figures?.global === false && (
-        <SearchForm title={`Only this ${params[0]}`} value={owner} linkFor={(text) => linkToData({ list, owner: text, reverse })} />
+        <SearchForm
+          title={`Only this ${params[0]}`}
+          value={owner}
+          linkFor={(text) => linkToData({ list, owner: text, reverse })}
+        />
       )}
       {group !== undefined && (
         <p>
@@ -305,7 +331,12 @@ function ListRows({
   const values = rows.map(({ row }) => row);
   const columns = values.every(isRecord) ? [...new Set(values.flatMap(Object.keys))] : undefined;
   const hasGroups = rows.some(({ group }) => group.length > 0);
-  const heads = [...params, ...(hasGroups ? ["Group"] : []), "Order", ...(columns?.map((name) => `row.${label(name)}`) ?? ["Row"])];
+  const heads = [
+    ...params,
+    ...(hasGroups ? ["Group"] : []),
+    "Order",
+    ...(columns?.map((name) => `row.${label(name)}`) ?? ["Row"]),
+  ];
   return (
     <Table name={list.name} heads={heads}>
       {rows.map((each) => {

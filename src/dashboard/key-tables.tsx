@@ -21,7 +21,9 @@ export function KeyTables({ figures: { kinds = [], lists = [], erasing = [] } }:
         {kinds.map(({ name, path, keys }) => (
           <tr key={path}>
             <th scope="row">
-              <a href={linkToData({ kind: name })}><code>{shown(path)}</code></a>
+              <a href={linkToData({ kind: name })}>
+                <code>{shown(path)}</code>
+              </a>
             </th>
             <td class="number">{keys.toLocaleString("en")}</td>
           </tr>
@@ -33,7 +35,10 @@ export function KeyTables({ figures: { kinds = [], lists = [], erasing = [] } }:
           {lists.map((list) => (
             <tr key={list.name}>
               <th scope="row">
-                <a href={linkToData({ list: list.name })}><code>{shown(list.name)}</code></a> {list.global && <span class="soft">global</span>}
+                <a href={linkToData({ list: list.name })}>
+                  <code>{shown(list.name)}</code>
+                </a>{" "}
+                {list.global && <span class="soft">global</span>}
               </th>
               <td>{formatListState(list) ?? "complete"}</td>
               <td class="number">{list.rows.toLocaleString("en")}</td>

@@ -58,7 +58,9 @@ function KeySections({ overview, summary }: { readonly overview: Overview; reado
         </>
       )}
       {state !== "erasing" &&
-        kindsBelow(overview, kind).map(({ name }) => <KeysBelow key={name} overview={overview} kind={name} owner={params[0]!} />)}
+        kindsBelow(overview, kind).map(({ name }) => (
+          <KeysBelow key={name} overview={overview} kind={name} owner={params[0]!} />
+        ))}
       {work !== undefined && <LastTurns service={service} part={part} />}
     </>
   );
@@ -100,7 +102,15 @@ function Work({ work, part }: { readonly work: PendingReport; readonly part: num
   );
 }
 
-function KeysBelow({ overview, kind, owner }: { readonly overview: Overview; readonly kind: string; readonly owner: string }) {
+function KeysBelow({
+  overview,
+  kind,
+  owner,
+}: {
+  readonly overview: Overview;
+  readonly kind: string;
+  readonly owner: string;
+}) {
   const { answer, error } = useAnswer<OfParts<KeyTable>>({ command: "key table", kind, owner }, everyMs, true);
   const hasMore = answer !== undefined && (answer.more || answer.rows.length > maxKeysBelow);
   return (
@@ -112,7 +122,9 @@ function KeysBelow({ overview, kind, owner }: { readonly overview: Overview; rea
         </a>
       )}
       <Loading answer={answer} error={error} />
-      {answer !== undefined && <KeyRows overview={overview} table={{ ...answer, rows: answer.rows.slice(0, maxKeysBelow) }} />}
+      {answer !== undefined && (
+        <KeyRows overview={overview} table={{ ...answer, rows: answer.rows.slice(0, maxKeysBelow) }} />
+      )}
     </section>
   );
 }

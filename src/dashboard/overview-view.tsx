@@ -126,7 +126,13 @@ function Plots({ points }: { readonly points: readonly LoadPoint[] }) {
         lines={[sent, received]}
         write={figure}
       />
-      <Plot title="Time for a sync of the disk" now={taken(syncTime)} times={times} lines={[syncTime]} write={secondsText} />
+      <Plot
+        title="Time for a sync of the disk"
+        now={taken(syncTime)}
+        times={times}
+        lines={[syncTime]}
+        write={secondsText}
+      />
     </section>
   );
 }

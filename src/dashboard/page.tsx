@@ -112,7 +112,11 @@ function Page() {
   const views: Readonly<Record<string, () => ComponentChildren>> = {
     overview: () => <OverviewView samples={samples.current} isOld={silence !== undefined} />,
     data: () =>
-      key === null ? <DataView overview={answer} query={Object.fromEntries(query)} /> : <OneKeyView key={key} overview={answer} service={key} />,
+      key === null ? (
+        <DataView overview={answer} query={Object.fromEntries(query)} />
+      ) : (
+        <OneKeyView key={key} overview={answer} service={key} />
+      ),
     find: () => <FindView word={query.get("word") ?? ""} overview={answer} />,
     turns: () => <TurnsView />,
     state: () => (

@@ -73,7 +73,13 @@ export function TurnsView() {
 }
 
 /** `state` is where the link to the state after the turn leads. */
-export function Turn({ turn: { turn, atMs, input, changes, kept, sent, patchBytes }, state = { path: "" } }: { readonly turn: TurnDescription; readonly state?: Omit<StateLocation, "turn"> }) {
+export function Turn({
+  turn: { turn, atMs, input, changes, kept, sent, patchBytes },
+  state = { path: "" },
+}: {
+  readonly turn: TurnDescription;
+  readonly state?: Omit<StateLocation, "turn">;
+}) {
   const [isOpen, setOpen] = useState(false);
   const [isNew, setNew] = useState(true);
   useEffect(() => setNew(false), []);

@@ -79,7 +79,8 @@ test("pages have each key once, and a search takes any beginning of a path", asy
     { command: "key" },
   ])
     assert.equal((await ask(bad)).code, "MK_USAGE", JSON.stringify(bad));
-  for (const service of ["", "#keys", "a.--", "\0"]) assert.equal((await ask({ command: "key", service })).state, "absent");
+  for (const service of ["", "#keys", "a.--", "\0"])
+    assert.equal((await ask({ command: "key", service })).state, "absent");
 });
 
 test("keys without a kind, and those that have got one later, are paged and searched too", async () => {
@@ -120,9 +121,13 @@ test("links lead from kinds and lists to rows, owners and keys, and no key wakes
     assert.ok((await browser.evaluate<number>("document.documentElement.scrollWidth")) <= 390, seen);
   };
   const click = (text: string): Promise<unknown> =>
-    browser.evaluate(`[...document.querySelectorAll("main a")].find((a) => a.textContent.startsWith(${JSON.stringify(text)})).click()`);
+    browser.evaluate(
+      `[...document.querySelectorAll("main a")].find((a) => a.textContent.startsWith(${JSON.stringify(text)})).click()`,
+    );
   const search = (text: string): Promise<unknown> =>
-    browser.evaluate(`document.querySelector("input").value = ${JSON.stringify(text)}; document.querySelector("form").requestSubmit()`);
+    browser.evaluate(
+      `document.querySelector("input").value = ${JSON.stringify(text)}; document.querySelector("form").requestSubmit()`,
+    );
 
   await browser.visit(url);
   await shows(/Kinds and lists/);
@@ -142,7 +147,9 @@ test("links lead from kinds and lists to rows, owners and keys, and no key wakes
   await search("orgs/acme/tickets/7");
   await shows(/orgs\/acme\/tickets\/:id.*"ticket 7".*1970-01-01.*Set\(1\) "new".*"ticket 79"/s);
   await click("7");
-  await shows(/title "ticket 7".*Timer.*put\("reminded", 1\), due.*Suspended call.*snooze.*Last turns.*7\.remind.*7\.put/s);
+  await shows(
+    /title "ticket 7".*Timer.*put\("reminded", 1\), due.*Suspended call.*snooze.*Last turns.*7\.remind.*7\.put/s,
+  );
   await click("acme");
   await shows(/orgs\/acme\b.*Show all its tickets/s);
 

@@ -50,7 +50,9 @@ export class Desk extends Folder {
   }
 
   async openProxy(): Promise<void> {
-    const server = createServer((request, response) => void this.#relay(request, response).catch(() => response.destroy()));
+    const server = createServer(
+      (request, response) => void this.#relay(request, response).catch(() => response.destroy()),
+    );
     await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
     server.unref();
     after(() => server.closeAllConnections());

@@ -41,7 +41,9 @@ const people = [
 function saved(delimiter: string, quotesAll = false): string {
   const cell = (text: string): string =>
     quotesAll || /["\n]/.test(text) || text.includes(delimiter[0]!) ? `"${text.replaceAll('"', '""')}"` : text;
-  return [Object.keys(people[0]!), ...people.map(Object.values)].map((row) => `${row.map(cell).join(delimiter)}\n`).join("");
+  return [Object.keys(people[0]!), ...people.map(Object.values)]
+    .map((row) => `${row.map(cell).join(delimiter)}\n`)
+    .join("");
 }
 
 test("every way to save a table gives the same rows, and so does a copy of them", () => {
@@ -67,14 +69,22 @@ test("every way to save a table gives the same rows, and so does a copy of them"
   });
   const text = saved(";");
   const wide = Buffer.from(`\ufeff${text}`, "utf16le");
-  const encoded = [`\ufeff${text}`, wide, Buffer.from(wide).swap16(), wide.subarray(2), Buffer.from(wide.subarray(2)).swap16()];
+  const encoded = [
+    `\ufeff${text}`,
+    wide,
+    Buffer.from(wide).swap16(),
+    wide.subarray(2),
+    Buffer.from(wide.subarray(2)).swap16(),
+  ];
   for (const content of [...texts, ...encoded])
     for (const required of [[], ["org"]]) {
       const { values, copy } = read(content, { required });
       assert.deepEqual(values, people, JSON.stringify(String(content)));
       assert.deepEqual(read(copy, { required }).values, people, copy);
     }
-  assert.deepEqual(read(Buffer.from("a,b\n\xe9,\x80\n", "latin1"), { encoding: "windows-1252" }).values, [{ a: "é", b: "€" }]);
+  assert.deepEqual(read(Buffer.from("a,b\n\xe9,\x80\n", "latin1"), { encoding: "windows-1252" }).values, [
+    { a: "é", b: "€" },
+  ]);
 });
 
 test("odd tables keep their cells", () => {
@@ -82,7 +92,14 @@ test("odd tables keep their cells", () => {
     ['size,n\n5" disk, x \n', {}, [{ size: '5" disk', n: " x " }]],
     ["mail\na@b\nc;d\ne\n", {}, [{ mail: "a@b" }, { mail: "c;d" }, { mail: "e" }]],
     ["People\n\nmail\na@b\n", { required: ["mail"] }, [{ mail: "a@b" }]],
-    ["a;b\n1,5;2,5\n3,5;4,5\n", {}, [{ a: "1,5", b: "2,5" }, { a: "3,5", b: "4,5" }]],
+    [
+      "a;b\n1,5;2,5\n3,5;4,5\n",
+      {},
+      [
+        { a: "1,5", b: "2,5" },
+        { a: "3,5", b: "4,5" },
+      ],
+    ],
     ["a,b\n", {}, []],
     ["a,b;c\n1,2;3\n", { delimiter: ";" }, [{ "a,b": "1,2", c: "3" }]],
     ["2025,2026\n1,2\n", { headerLine: 1 }, [{ 2025: "1", 2026: "2" }]],
@@ -92,13 +109,25 @@ test("odd tables keep their cells", () => {
 });
 
 test("rows and their lines are right across chunks", () => {
-  const rows = Array.from({ length: 9_000 }, (_, i) => ({ id: String(i), note: `ü\n"${"x".repeat(i === 50 ? 400_000 : i % 40)}` }));
-  const text = `id,note\n${rows.map(({ id, note }) => `${id},"${note.replace('"', '""')}"\n`).join("")}`.replaceAll("\n", "\r\n");
+  const rows = Array.from({ length: 9_000 }, (_, i) => ({
+    id: String(i),
+    note: `ü\n"${"x".repeat(i === 50 ? 400_000 : i % 40)}`,
+  }));
+  const text = `id,note\n${rows.map(({ id, note }) => `${id},"${note.replace('"', '""')}"\n`).join("")}`.replaceAll(
+    "\n",
+    "\r\n",
+  );
   const { values, lines } = read(text);
   assert.deepEqual(values, rows);
-  assert.deepEqual(lines, rows.map((_, i) => 2 + 2 * i));
+  assert.deepEqual(
+    lines,
+    rows.map((_, i) => 2 + 2 * i),
+  );
   assert.throws(() => read(`${text}1,"open\n2,b\n`), /line 18002: a quote opens a cell/);
-  assert.throws(() => read(Buffer.concat([Buffer.from(`${text}1,a\r\n`), Buffer.from([0xe9, 10])])), /line 18003: the text is not UTF-8/);
+  assert.throws(
+    () => read(Buffer.concat([Buffer.from(`${text}1,a\r\n`), Buffer.from([0xe9, 10])])),
+    /line 18003: the text is not UTF-8/,
+  );
   assert.deepEqual(read(JSON.stringify(rows, null, 1), { name: "rows.json" }).values, rows);
 });
 
@@ -109,7 +138,13 @@ test("JSON is read as an array or as lines, whatever the file is called", () => 
     for (const name of ["rows.json", "rows.jsonl"]) {
       const { values, copy } = read(text, { name, required: ["org"] });
       assert.deepEqual(values, rows);
-      assert.deepEqual(copy.trimEnd().split("\n").map((line) => JSON.parse(line)), rows);
+      assert.deepEqual(
+        copy
+          .trimEnd()
+          .split("\n")
+          .map((line) => JSON.parse(line)),
+        rows,
+      );
     }
 });
 
@@ -149,6 +184,13 @@ test("no value changes the path of the URL", () => {
   assert.equal(url.fill(["a/../b?#%2e ü", 7]), "/orgs/a%2F..%2Fb%3F%23%252e%20%C3%BC/add?from=7");
   for (const value of ["", " ", ".", "..", null, undefined, [], 2 ** 53, "\ud800"])
     assert.match(url.refusal([value, "x"])!, /^\{org\} is /);
-  for (const text of ["h/a/b", "http://{h}/a/b", "http://h/orgs/:org/add", "http://h/orgs//add", "http://h/{a/b", "http://u:p@h/a/b"])
+  for (const text of [
+    "h/a/b",
+    "http://{h}/a/b",
+    "http://h/orgs/:org/add",
+    "http://h/orgs//add",
+    "http://h/{a/b",
+    "http://u:p@h/a/b",
+  ])
     assert.throws(() => new UrlTemplate(text), { code: "MK_USAGE" }, text);
 });

@@ -35,7 +35,10 @@ async function assertSendsNothing(run: () => Promise<Ended>, code: number, patte
 test("equal rows are two rows, a finished import says so, and --again sends it anew", async () => {
   const file = writeRows("twice", "a", "a");
   await assertSendsNothing(() => desk.import(file, "--dry-run"), 0, /line 3: POST .*orgs\/twice\/add.*2 rows/s);
-  assert.deepEqual(readdirSync(desk.path).filter((name) => name.startsWith("twice")), [file]);
+  assert.deepEqual(
+    readdirSync(desk.path).filter((name) => name.startsWith("twice")),
+    [file],
+  );
   assertEnd(await desk.import(file), 0, /2 rows accepted/);
   await assertSendsNothing(() => desk.import(file), 0, /already finished/);
   assert.deepEqual(await desk.notes("twice"), ["a", "a"]);
@@ -49,9 +52,13 @@ test("a file that is broken in its last line sends nothing", async () => {
 });
 
 test("refused rows survive a kill, are reported with their lines, and their file can be corrected and imported", async () => {
-  desk.write("mixed.csv", 'Notes\norg;note\nmixed;bad 1\n..;x\nforeign;y\n;z\na/b;"one;\ntwo"\nmixed;kill\nmixed;bad 2\n');
+  desk.write(
+    "mixed.csv",
+    'Notes\norg;note\nmixed;bad 1\n..;x\nforeign;y\n;z\na/b;"one;\ntwo"\nmixed;kill\nmixed;bad 2\n',
+  );
   await desk.killAt("kill", "mixed.csv");
-  const lines = /line 3: 409 .*bad\n.*line 4: \{org\} is "\.\.".*\n.*line 5: 401.*\n.*line 6: \{org\} is empty\n.*line 10: 409.*\n.*2 rows accepted, 5 refused/;
+  const lines =
+    /line 3: 409 .*bad\n.*line 4: \{org\} is "\.\.".*\n.*line 5: 401.*\n.*line 6: \{org\} is empty\n.*line 10: 409.*\n.*2 rows accepted, 5 refused/;
   assertEnd(await desk.import("mixed.csv"), 12, lines);
   const refused = desk.read("mixed.refused.csv");
   assert.equal(refused, "org;note\nmixed;bad 1\n..;x\nforeign;y\n;z\nmixed;bad 2\n");
@@ -67,7 +74,11 @@ test("refused rows survive a kill, are reported with their lines, and their file
 
 test("only rows that were not sent may be edited between two runs", async () => {
   await desk.killAt("b", writeRows("edited", "a", "b", "c"));
-  await assertSendsNothing(() => desk.import(writeRows("edited", "new", "a", "b", "c")), 1, /MK_IMPORT_UNSAFE.*first 2 rows/);
+  await assertSendsNothing(
+    () => desk.import(writeRows("edited", "new", "a", "b", "c")),
+    1,
+    /MK_IMPORT_UNSAFE.*first 2 rows/,
+  );
   desk.write("edited.csv", "\ufefforg;note\r\nedited;a\r\n\r\nedited;b\r\nedited;C\r\n");
   assertEnd(await desk.import("edited.csv"), 0, /3 rows accepted/);
   assertEnd(await desk.import(writeRows("edited", "a", "b", "C", "d")), 0, /1 row accepted/);
@@ -79,7 +90,11 @@ test("a row without an answer is not sent again after the answers have expired, 
   const file = writeRows("late", "a", "b", "c");
   await desk.killAt("b", file);
   assertEnd(await desk.begin(file, [], desk.proxyUrl, "bob").ended, 1, /line 3 was sent before.*login has changed/);
-  await assertSendsNothing(() => desk.import(file, "--keep-answers", "1 ms"), 1, /not safe to continue: line 3 may have run/);
+  await assertSendsNothing(
+    () => desk.import(file, "--keep-answers", "1 ms"),
+    1,
+    /not safe to continue: line 3 may have run/,
+  );
   assertEnd(await desk.import(file, "--keep-answers", "1 ms", "--skip-uncertain"), 12, /line 3: .*may have run/);
   assert.deepEqual(await desk.notes("late"), ["a", "b", "c"]);
 });
@@ -139,7 +154,10 @@ test("an import that runs cannot be started twice, and an interrupted one contin
 
 test("a large file with many URLs runs once and in order while both sides are killed", async () => {
   const orgs = Array.from({ length: 40 }, (_, i) => `many${i}`);
-  const rows = Array.from({ length: 30_000 }, (_, i) => ({ org: orgs[i % 37 === 0 ? 0 : i % 40]!, note: i % 500 === 7 ? `bad${i}` : `${i >> 6}` }));
+  const rows = Array.from({ length: 30_000 }, (_, i) => ({
+    org: orgs[i % 37 === 0 ? 0 : i % 40]!,
+    note: i % 500 === 7 ? `bad${i}` : `${i >> 6}`,
+  }));
   desk.write("many.jsonl", rows.map((row) => `${JSON.stringify(row)}\n`).join(""));
   const options = ["--progress", "many.progress"];
   const reached = (count: number) => until("rows arrive", async () => (await desk.notes("many1")).length > count);
@@ -156,6 +174,15 @@ test("a large file with many URLs runs once and in order while both sides are ki
   assertEnd(await last.ended, 12, /29940 rows accepted, 60 refused/);
   const isBad = ({ note }: { note: string }): boolean => note.startsWith("bad");
   for (const org of orgs)
-    assert.deepEqual(await desk.notes(org), rows.filter((row) => row.org === org && !isBad(row)).map(({ note }) => note));
-  assert.equal(desk.read("many.refused.jsonl"), rows.filter(isBad).map((row) => `${JSON.stringify(row)}\n`).join(""));
+    assert.deepEqual(
+      await desk.notes(org),
+      rows.filter((row) => row.org === org && !isBad(row)).map(({ note }) => note),
+    );
+  assert.equal(
+    desk.read("many.refused.jsonl"),
+    rows
+      .filter(isBad)
+      .map((row) => `${JSON.stringify(row)}\n`)
+      .join(""),
+  );
 });

@@ -16,7 +16,11 @@ export function csvSource(source: SourceText, required: readonly string[], optio
 
   function rowOf({ line, cells, fault }: CsvRecord): SourceRow {
     if (fault !== undefined)
-      throw source.invalid(line, fault, 'Put the whole cell in quotes, and write each quote within it twice: "5"" disk".');
+      throw source.invalid(
+        line,
+        fault,
+        'Put the whole cell in quotes, and write each quote within it twice: "5"" disk".',
+      );
     if (cells.length !== width)
       throw source.invalid(
         line,

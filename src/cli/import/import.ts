@@ -54,12 +54,34 @@ export const command: CommandSpec = {
       type: "boolean",
       help: "continue although answers have expired, and put the rows that may have run with the refused ones",
     },
-    progress: { type: "string", value: "FILE", help: "keep the progress here, and refused rows beside it; default: beside FILE" },
+    progress: {
+      type: "string",
+      value: "FILE",
+      help: "keep the progress here, and refused rows beside it; default: beside FILE",
+    },
     concurrency: { type: "number", value: "N", max: 1_000, help: "send to this many URLs at once; default 64" },
-    timeout: { type: "number", unit: "s", value: "TIME", help: 'stop if the node takes no row for this long; default "30 s"' },
-    format: { type: "string", value: "FORMAT", choices: ["csv", "json", "jsonl"], help: "the format, if it is not recognised" },
-    encoding: { type: "string", value: "NAME", help: "the encoding of a file that is not Unicode, such as windows-1252" },
-    delimiter: { type: "string", value: "CHARACTER", help: "the delimiter of a CSV file, or `tab`, if it is not recognised" },
+    timeout: {
+      type: "number",
+      unit: "s",
+      value: "TIME",
+      help: 'stop if the node takes no row for this long; default "30 s"',
+    },
+    format: {
+      type: "string",
+      value: "FORMAT",
+      choices: ["csv", "json", "jsonl"],
+      help: "the format, if it is not recognised",
+    },
+    encoding: {
+      type: "string",
+      value: "NAME",
+      help: "the encoding of a file that is not Unicode, such as windows-1252",
+    },
+    delimiter: {
+      type: "string",
+      value: "CHARACTER",
+      help: "the delimiter of a CSV file, or `tab`, if it is not recognised",
+    },
     "header-line": { type: "number", value: "N", help: "the line of a CSV file's header, if it is not recognised" },
     json: { type: "boolean", help: "print JSON: `rows`, `accepted`, `refused`, `refusedFile` and `wasFinished`" },
   },
@@ -185,7 +207,11 @@ async function dryRun(input: CommandInput, options: Options): Promise<number> {
   const { rows, isFinished, note } = checkFile(options, (row) => {
     if (refusalOfRow(row, url) !== undefined) refused++;
     else if (calls.length < shownCalls)
-      calls.push({ line: row.line, url: url.origin.origin + url.fill(row.placeholders), argument: JSON.parse(row.json) });
+      calls.push({
+        line: row.line,
+        url: url.origin.origin + url.fill(row.placeholders),
+        argument: JSON.parse(row.json),
+      });
   });
   for (const row of refused === 0 ? [] : source.rows()) {
     const reason = refusalOfRow(row, url);
@@ -221,7 +247,9 @@ async function importRows(input: CommandInput, options: Options, headers: string
     isFinished
       ? `this import is already finished (${new Date(facts.finishedAtMs!).toISOString()}), so nothing was sent; --again sends it anew`
       : `the import is finished: ${formatRows(counts.accepted)} accepted, ${counts.refused} refused`,
-    ...(refusedFile === null ? [] : [`correct the ${formatRows(counts.refused)} in ${refusedFile}, and import that file`]),
+    ...(refusedFile === null
+      ? []
+      : [`correct the ${formatRows(counts.refused)} in ${refusedFile}, and import that file`]),
   ];
   const summary = { rows, accepted: counts.accepted, refused: counts.refused, refusedFile, wasFinished: isFinished };
   await (input.flags["json"] === true ? printJson(summary) : print(`${lines.join("\n")}\n`));
@@ -238,13 +266,16 @@ async function sendRows(
   const { facts, counts } = progress;
   facts.pid = process.pid;
   progress.save();
-  if (!refused.recover()) await printNote(`the ${formatRows(counts.refused)} that were refused earlier are no longer listed`);
+  if (!refused.recover())
+    await printNote(`the ${formatRows(counts.refused)} that were refused earlier are no longer listed`);
   const concurrency = numbers["concurrency"] ?? 64;
   const timeoutMs = 1_000 * (numbers["timeout"] ?? 30);
   const settings = { url, headers, concurrency, timeoutMs, skipsUncertain };
   const sender = new RowSender({ ...settings, rows: source.rows(), progress, refused });
   const interrupt = (): void =>
-    sender.stop(new MaceKenError("MK_IMPORT_STOPPED", "the import was interrupted", { remedy: `To go on, ${continueRemedy}` }));
+    sender.stop(
+      new MaceKenError("MK_IMPORT_STOPPED", "the import was interrupted", { remedy: `To go on, ${continueRemedy}` }),
+    );
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, interrupt);
   const bar = new Bar();
   const showProgress = (): void => {
@@ -272,6 +303,8 @@ async function sendRows(
   progress.close();
   if (failure === undefined) return;
   for await (const each of refused.inOrder()) await printRefusal(text.path, each);
-  await printNote(`the import is incomplete: ${counts.accepted} of ${formatRows(rows)} accepted, ${counts.refused} refused`);
+  await printNote(
+    `the import is incomplete: ${counts.accepted} of ${formatRows(rows)} accepted, ${counts.refused} refused`,
+  );
   throw failure.error;
 }

@@ -94,7 +94,10 @@ function isRunning(progressPath: string): MaceKenError {
   });
 }
 
-function newProgress({ progressPath, url, keepMs = defaultKeepMs, isAgain }: PlanOptions, seed: Buffer): ImportProgress {
+function newProgress(
+  { progressPath, url, keepMs = defaultKeepMs, isAgain }: PlanOptions,
+  seed: Buffer,
+): ImportProgress {
   const id = [0, 4, 8].map((at) => String(seed.readUInt32BE(at)).padStart(10, "0")).join("-");
   const { target, origin } = url;
   const facts = { id, target, beganAtMs: wallMs(), isAgain, origin: origin.origin, keepMs, movedBelow: 0 };

@@ -17,7 +17,9 @@ function linesIn(path: string): string[] {
       .split(/\r?\n/)
       .filter((line) => line.trim() !== "");
   } catch (cause) {
-    throw new MaceKenError("MK_FILE_NOT_FOUND", `the headers in ${path} cannot be read: ${messageOf(cause)}`, { cause });
+    throw new MaceKenError("MK_FILE_NOT_FOUND", `the headers in ${path} cannot be read: ${messageOf(cause)}`, {
+      cause,
+    });
   }
 }
 

@@ -27,7 +27,8 @@ export class UrlTemplate {
       throw refuse("has a user or a password", "Send them with --header 'authorization: …'.");
     this.origin = new URL(url.origin);
     this.#pieces = (url.pathname + url.search).split(marker);
-    if (this.#pieces.length !== this.columns.length + 1) throw refuse("may have placeholders only in its path and query");
+    if (this.#pieces.length !== this.columns.length + 1)
+      throw refuse("may have placeholders only in its path and query");
     const segments = url.pathname.split("/").slice(1);
     if (segments.length < 2 || segments.includes(""))
       throw refuse("needs a service or a key, and a message, and no empty segment");

@@ -142,7 +142,13 @@ const dashboardTable: Readonly<Record<string, DashboardRow>> = {
   }),
 
   "list table": reads({
-    arguments: { list: text, owner: optional(text), group: optional(text), reverse: optional(exactly(true)), after: optional(text) },
+    arguments: {
+      list: text,
+      owner: optional(text),
+      group: optional(text),
+      reverse: optional(exactly(true)),
+      after: optional(text),
+    },
     async answer({ reader }, query): Promise<OfParts<ListTable>> {
       const page = await listRows.answer(reader, rowQueryOf(query));
       const { kinds } = reader.kernel.keys;

@@ -102,7 +102,11 @@ function turnsOfKey(service: string, upTo: number): KeyTurns {
 }
 
 /** The last ones that `select` returns, of the `count` turns up to `upTo`. */
-function turnsUpTo(upTo: number, count: number, select: (turn: TurnDescription) => TurnDescription | undefined): TurnsFound {
+function turnsUpTo(
+  upTo: number,
+  count: number,
+  select: (turn: TurnDescription) => TurnDescription | undefined,
+): TurnsFound {
   const disk = new NodeDisk();
   const { manifest } = requireDirectory(disk, directory);
   const { snapshotTurn } = followFrom(disk, directory, manifest.salt, upTo - 1);

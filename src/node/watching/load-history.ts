@@ -31,7 +31,16 @@ export class LoadHistory {
   readonly #kernel: KernelView;
   readonly #figures: () => DriverFigures;
   readonly #points: LoadPoint[] = [];
-  #last: Totals = { atMs: wallMs(), turns: 0, sent: 0, received: 0, timedTurns: 0, turnSeconds: 0, syncs: 0, syncSeconds: 0 };
+  #last: Totals = {
+    atMs: wallMs(),
+    turns: 0,
+    sent: 0,
+    received: 0,
+    timedTurns: 0,
+    turnSeconds: 0,
+    syncs: 0,
+    syncSeconds: 0,
+  };
   #timer: NodeJS.Timeout | undefined;
 
   constructor(kernel: KernelView, figures: () => DriverFigures) {

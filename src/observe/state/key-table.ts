@@ -77,7 +77,12 @@ const cellBounds = { depth: 1, items: 5, stringUnits: 200, total: 20, isLive: tr
  * `scan` lets turns run during a scan of names. `readEach` lets them run between two keys, and may end early, which shortens the page.
  * Errors: MK_USAGE, MK_ADDRESS_INVALID.
  */
-export async function keyTable({ keys }: KernelView, query: KeyTableQuery, scan: Scan, readEach: Scan): Promise<KeyTable> {
+export async function keyTable(
+  { keys }: KernelView,
+  query: KeyTableQuery,
+  scan: Scan,
+  readEach: Scan,
+): Promise<KeyTable> {
   const search = resolveSearch(keys.kinds, query);
   const { items, more } = await namesOf(keys, search, query.after ?? "", scan);
   const rows: KeyTableRow[] = [];
@@ -107,7 +112,8 @@ function resolveSearch(kinds: Kinds, { kind: name, owner, search = "" }: KeyTabl
   if (named?.owner !== undefined && third !== undefined && second !== "")
     return { kind: named, owner: second, start: segments.slice(2).join("/") };
   // A slash behind an owner leads to the keys below it.
-  const [inner] = named === undefined || third === undefined ? [] : kinds.below(named).filter((each) => each.name.startsWith(third));
+  const [inner] =
+    named === undefined || third === undefined ? [] : kinds.below(named).filter((each) => each.name.startsWith(third));
   if (inner !== undefined && second !== "" && segments.length === 3) return { kind: inner, owner: second, start: "" };
   if (named !== undefined) return { kind: named, start: segments.slice(1).join("/").replace(/\/$/, "") };
   const kind = kinds.find(name);
