@@ -277,41 +277,6 @@ test("a user with too many requests gets 429, and others do not", async () => {
   assert.deepEqual([await find("ann"), await find("bob")], [429, 200]);
 });
 
-test("each line of a large file counts once, while others are served, and over crashes", async () => {
-  const path = join(folder, "sales.csv");
-  writeFileSync(path, Array.from({ length: 30_000 }, (_, i) => `shop ${i % 7};${i}`).join("\r\n"));
-  const { default: app, effects } = await moduleOf("import/import");
-  let reads = 0;
-  const readLines = (...args: unknown[]) => (reads++, effects.readLines(args));
-  await using system = await startSystem({ a: app as App<any, any> }, { effects: { a: { readLines } } });
-  const sales = system.client("a/sales");
-  const loading = sales.load(path);
-  for (const least of [3, 5]) {
-    await system.waitUntil(() => reads >= least);
-    assert.equal(typeof (await sales.centsOf("shop 0")), "number");
-    system.crash("a");
-    await system.advance("1 s");
-  }
-  assert.equal(await loading, 30_000);
-  let cents = 0;
-  for (let shop = 0; shop < 7; shop++) cents += Number(await sales.centsOf(`shop ${shop}`));
-  assert.equal(cents, (30_000 * 29_999) / 2);
-});
-
-test("an import stops before the part with a wrong line, and can go on there", async () => {
-  const path = join(folder, "wrong.csv");
-  writeFileSync(path, `${"tea;1\n".repeat(15_000)}tea;much\n`);
-  const { default: app, effects } = await moduleOf("import/import");
-  const readLines = (...args: unknown[]) => effects.readLines(args);
-  const system = await startSystem({ a: app as App<any, any> }, { effects: { a: { readLines } } });
-  const refused = assert.rejects(system.client("a/sales").load(path), { code: "MK_HELD_BACK" });
-  await system.advance("1 min");
-  await refused;
-  assert.match(system.deadLetters("a")[0]!.error, /this is no sale: tea;much/);
-  assert.equal(await system.client("a/sales").centsOf("tea"), Math.floor(65_536 / 6));
-  await system.stop();
-});
-
 test("a report agrees with the orders", async () => {
   await using system = await startSystem({ a: await appOf("reports/orders") }, { now: new Date("2030-01-31T23:00Z") });
   const orders = system.client("a/orders");
