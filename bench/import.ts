@@ -27,7 +27,7 @@ const { rows, urls } = campaignOptions({
 const connections = 64;
 const main = fileURLToPath(new URL("../dist/bundle/maceken.js", import.meta.url));
 const reportsMemory =
-  "data:text/javascript,process.on('exit',()=>console.error('peak',process.resourceUsage().maxRSS))";
+  "data:text/javascript,process.on('exit',()=>console.error('peak',process.resourceUsage().maxRSS,'cpu',process.cpuUsage().user+process.cpuUsage().system))";
 
 class Shop extends Service {
   static readonly messages: Messages<Shop> = { add: true };
@@ -63,7 +63,7 @@ async function measureImport(
   count: number,
   port: number,
   folder: string,
-): Promise<{ perSecond: number; mebibytes: number }> {
+): Promise<{ perSecond: number; mebibytes: number; cpuUs: number; nodeCpuUs: number }> {
   const file = join(folder, "sales.csv");
   writeFileSync(file, "shop,cents,note\n");
   for (let from = 0; from < count; from += 10_000) {
@@ -74,13 +74,16 @@ async function measureImport(
     );
   }
   const beganMs = performance.now();
+  const before = process.cpuUsage();
   const args = ["--import", reportsMemory, main, "import", file, `http://127.0.0.1:${port}/shops/{shop}/add`, "--json"];
   const child = spawn(process.execPath, args);
   const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr), once(child, "close")]);
   const perSecond = (count * 1_000) / (performance.now() - beganMs);
   assert.equal(child.exitCode, 0, stderr);
   assert.equal(JSON.parse(stdout).accepted, count);
-  return { perSecond, mebibytes: Number(/peak (\d+)/.exec(stderr)![1]) / 1_024 };
+  const [, peak, cpu] = /peak (\d+) cpu (\d+)/.exec(stderr)!;
+  const { user, system } = process.cpuUsage(before);
+  return { perSecond, mebibytes: Number(peak) / 1_024, cpuUs: Number(cpu) / count, nodeCpuUs: (user + system) / count };
 }
 
 const shortRows = Math.ceil(rows / 4);
@@ -93,4 +96,5 @@ console.log(`ratio: ${(long.perSecond / floor).toFixed(2)}; the target is at lea
 console.log(
   `peak memory: ${Math.round(short.mebibytes)} MiB for ${shortRows} rows, ${Math.round(long.mebibytes)} MiB for ${rows}`,
 );
+console.log(`processor time of a row: ${long.cpuUs.toFixed(0)} µs in the command, ${long.nodeCpuUs.toFixed(0)} µs in the node`);
 process.exit(0);

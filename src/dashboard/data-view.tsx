@@ -240,7 +240,7 @@ export function KeyRows({
         const note = row.problem ?? (row.asleep && "asleep");
         return (
           <tr key={row.service}>
-            {keyCells(row, note && <span class={row.problem ? "error" : "soft"}>{shown(note)}</span>)}
+            {keyCells(row, note && <span class={row.problem ? "error" : "soft note"}>{shown(note)}</span>)}
             {below.length > 0 && (
               <td class="cell links">
                 {below.map(({ name }) => (
@@ -283,7 +283,11 @@ function ListView({ overview, query }: { readonly overview: Overview; readonly q
     true,
   );
   const figures = overview.lists?.find(({ name }) => name === list);
-  const params = paramsOf(overview, list!.split(".", 1)[0]!);
+  const kind = overview.kinds?.find(({ name }) => list!.startsWith(`${name}.`));
+  const params = paramsOf(overview, kind?.name ?? "");
+  /** An owner may be typed as its parameter, or as its path. */
+  const ownerIn = (text: string | undefined): string | undefined =>
+    text?.replace(new RegExp(`^${kind?.path.split("/", 1)[0]}/([^/]+).*`), "$1");
   const state = figures && formatListState(figures);
   return (
     <WithTables overview={overview} current={list}>
@@ -302,7 +306,7 @@ function ListView({ overview, query }: { readonly overview: Overview; readonly q
         <SearchForm
           title={`Only this ${params[0]}`}
           value={owner}
-          linkFor={(text) => linkToData({ list, owner: text, reverse })}
+          linkFor={(text) => linkToData({ list, owner: ownerIn(text), reverse })}
         />
       )}
       {group !== undefined && (

@@ -21,6 +21,8 @@ export interface CsvLayout {
   readonly width: number;
   /** Whether text above the header is left out. */
   readonly hasTitle: boolean;
+  /** Whether the header and most cells have a space behind the delimiter, which is then no part of the cell. */
+  readonly hasSpaces: boolean;
 }
 
 export const delimiterNames: Readonly<Record<string, string>> = {
@@ -187,7 +189,10 @@ class Sample {
     const areAlike = rows.every(({ cells }) => cells.length === first && !cells.slice(named).some(isFilled));
     const width = first >= named && areAlike ? first : names.length;
     const fitting = 1 + rows.filter(({ cells }) => cells.length === width).length;
-    return { delimiter, header, names, width, hasTitle, rows, fitting, isConsistent: fitting > rows.length };
+    const later = rows.flatMap(({ cells }) => cells.slice(1).filter(isFilled));
+    const spaced = later.filter((cell) => cell.startsWith(" "));
+    const hasSpaces = isProse(header) && spaced.length > 0 && 2 * spaced.length >= later.length;
+    return { delimiter, header, names, width, hasTitle, hasSpaces, rows, fitting, isConsistent: fitting > rows.length };
   }
 }
 
@@ -218,12 +223,12 @@ function isTitle(record: CsvRecord, { header }: Reading, above: readonly CsvReco
 }
 
 /** Without a placeholder, nothing proves that a line is the header. Returns the reason if it may be a title or a row. */
-function doubtAboutHeader({ header, names, rows, delimiter, hasTitle }: Reading): string | undefined {
+function doubtAboutHeader({ header, names, rows, delimiter, hasTitle, hasSpaces }: Reading): string | undefined {
   const value = names.find((name) => /^[-+]?\d[\d\s.,:/TZ+-]*$/.test(name));
   if (value !== undefined) return `${JSON.stringify(value)} looks like a value`;
   const [first, second] = rows;
   if (first === undefined) return undefined;
-  const isSpaced = delimiter.length > 1;
+  const isSpaced = delimiter.length > 1 || hasSpaces;
   if (isSpaced ? hasTitle && names.length === 2 : isProse(header) && !isProse(first)) return "it reads like a sentence";
   const isSetOff = first.line > header.line + 1 && second?.line === first.line + 1;
   return isSetOff && filledIn(header) === 1 ? "an empty line follows it" : undefined;

@@ -6,15 +6,31 @@ import { type CsvRecord, csvRecords, isFilled } from "./csv-records.ts";
 import type { RowSource, SourceRow } from "./row-source.ts";
 import type { SourceText } from "./source-text.ts";
 
+const totalLabel = /^(?:(?:grand |sub-?)?totals?|sum|summe|gesamt):?$/i;
+
+/** Whether a row has only a word such as "Total", and numbers. */
+function isTotals({ cells }: CsvRecord): boolean {
+  const [label = "", ...others] = cells.filter(isFilled);
+  return totalLabel.test(label.trim()) && others.length > 0 && others.every((cell) => /^\P{L}*\d\P{L}*$/u.test(cell));
+}
+
 /** `required` are the columns that the URL names. Errors: MK_IMPORT_INVALID. */
 export function csvSource(source: SourceText, required: readonly string[], options: CsvOptions): RowSource {
-  const { delimiter, header, names, width, hasTitle } = findCsvLayout(source, required, options);
+  const { delimiter, header, names, width, hasTitle, hasSpaces } = findCsvLayout(source, required, options);
   const columns = names.filter(isFilled);
   const positions = required.map((name) => names.indexOf(name));
   // The JSON is written directly, which is faster than through an object, and right for a column called `__proto__`.
   const labels = Array.from({ length: width }, (_, i) => (names[i] ? `${JSON.stringify(names[i])}:` : undefined));
 
-  function rowOf({ line, cells, fault }: CsvRecord): SourceRow {
+  function withoutSpaces({ line, cells }: CsvRecord): string[] {
+    if (cells.some((cell, i) => i > 0 && cell.startsWith(' "')))
+      throw source.invalid(line, "a space stands before the quote that opens a cell", "Remove the space.");
+    return cells.map((cell, i) => (i > 0 && cell.startsWith(" ") ? cell.slice(1) : cell));
+  }
+
+  function rowOf(record: CsvRecord): SourceRow {
+    const { line, fault } = record;
+    const cells = hasSpaces ? withoutSpaces(record) : record.cells;
     if (fault !== undefined)
       throw source.invalid(
         line,
@@ -36,7 +52,7 @@ export function csvSource(source: SourceText, required: readonly string[], optio
       if (label !== undefined) fields += `${fields === "" ? "" : ","}${label}${JSON.stringify(cell)}`;
       else if (isFilled(cell))
         throw source.invalid(line, `column ${i + 1} has a value, but no name in the header`, "Name the column.");
-      isHeader &&= cell === (header.cells[i] ?? "");
+      isHeader &&= record.cells[i] === (header.cells[i] ?? "");
     }
     if (isHeader) throw source.invalid(line, "the header is repeated", "Remove this line.");
     return { line, json: `{${fields}}`, placeholders: positions.map((position) => cells[position]) };
@@ -53,8 +69,16 @@ export function csvSource(source: SourceText, required: readonly string[], optio
     extension: /^\.(?:tsv|txt)$/i.test(extension) ? extension : ".csv",
     head: (source.needsMark ? "\ufeff" : "") + lineOf(columns),
     *rows() {
-      for (const record of csvRecords(source.chunks(), delimiter, header.line))
-        if (record.line > header.line) yield rowOf(record);
+      let last = header;
+      let count = 0;
+      for (const record of csvRecords(source.chunks(), delimiter, header.line)) {
+        if (record.line === header.line) continue;
+        last = record;
+        count++;
+        yield rowOf(record);
+      }
+      if (count > 1 && isTotals(last))
+        throw source.invalid(last.line, "the last row looks like totals", "Remove it. If it is data, move it up a row.");
     },
     format(json) {
       const row = JSON.parse(json) as Readonly<Record<string, string>>;

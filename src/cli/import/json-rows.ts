@@ -72,7 +72,7 @@ function parseRow(source: SourceText, line: number, json: string): JsonRow {
     const message = messageOf(error);
     const position = Number(/position (\d+)/.exec(message)?.[1] ?? 0);
     const lineOfError = line + json.slice(0, position).split("\n").length - 1;
-    const cause = message.replace(/(?: in JSON)? at position.*/s, "");
+    const cause = message.replace(/(?: in JSON)? at position.*/s, "").replace(/\s+/g, " ");
     throw source.invalid(lineOfError, `the row is not valid JSON: ${cause}`, "Correct the row.");
   }
 }
