@@ -96,5 +96,7 @@ console.log(`ratio: ${(long.perSecond / floor).toFixed(2)}; the target is at lea
 console.log(
   `peak memory: ${Math.round(short.mebibytes)} MiB for ${shortRows} rows, ${Math.round(long.mebibytes)} MiB for ${rows}`,
 );
-console.log(`processor time of a row: ${long.cpuUs.toFixed(0)} µs in the command, ${long.nodeCpuUs.toFixed(0)} µs in the node`);
+console.log(
+  `processor time of a row: ${long.cpuUs.toFixed(0)} µs in the command, ${long.nodeCpuUs.toFixed(0)} µs in the node`,
+);
 process.exit(0);

@@ -45,7 +45,18 @@ export class Desk extends Folder {
   async up(): Promise<void> {
     this.write("desk.ts", deskApp);
     const port = this.nodeUrl === "" ? "0" : new URL(this.nodeUrl).port;
-    this.node = this.start(["run", "desk.ts", "--name", "desk", "--data", "data", "--audit", "off", "--http", `127.0.0.1:${port}`]);
+    this.node = this.start([
+      "run",
+      "desk.ts",
+      "--name",
+      "desk",
+      "--data",
+      "data",
+      "--audit",
+      "off",
+      "--http",
+      `127.0.0.1:${port}`,
+    ]);
     this.nodeUrl = await this.node.url();
   }
 

@@ -78,7 +78,11 @@ export function csvSource(source: SourceText, required: readonly string[], optio
         yield rowOf(record);
       }
       if (count > 1 && isTotals(last))
-        throw source.invalid(last.line, "the last row looks like totals", "Remove it. If it is data, move it up a row.");
+        throw source.invalid(
+          last.line,
+          "the last row looks like totals",
+          "Remove it. If it is data, move it up a row.",
+        );
     },
     format(json) {
       const row = JSON.parse(json) as Readonly<Record<string, string>>;
