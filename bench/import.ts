@@ -31,7 +31,12 @@ const reportsMemory =
 
 class Shop extends Service {
   static readonly messages: Messages<Shop> = { add: true };
+  readonly name: string;
   cents = 0;
+  constructor(name: string) {
+    super();
+    this.name = name;
+  }
   add(sale: { readonly cents: string }): void {
     this.cents += Number(sale.cents);
   }

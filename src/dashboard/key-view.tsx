@@ -8,7 +8,7 @@ import { Button, ErrorMessage, Table } from "./components.tsx";
 import { KeyLink, KeyRows, kindsBelow, label, linkToData, Loading, WithTables } from "./data-view.tsx";
 import { counted, shown, shownWithKeys, timeText } from "./format.ts";
 import { StateTree } from "./state-view.tsx";
-import { Turn } from "./turns-view.tsx";
+import { TurnEntry } from "./turns-view.tsx";
 import { useAnswer } from "./use-answer.ts";
 
 const everyMs = 5_000;
@@ -142,7 +142,7 @@ function LastTurns({ service, part }: { readonly service: string; readonly part:
       {answer?.turns.length === 0 && <p>None since turn {answer.from.toLocaleString("en")}.</p>}
       <ol class="turns">
         {answer?.turns.map((turn) => (
-          <Turn key={turn.turn} turn={turn} state={{ path: service, service, part }} />
+          <TurnEntry key={turn.turn} turn={turn} state={{ path: service, service, part }} />
         ))}
       </ol>
       <p class="pages">

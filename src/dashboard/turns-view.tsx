@@ -47,7 +47,7 @@ export function TurnsView() {
       )}
       <ol class="turns" ref={list}>
         {found.map((turn) => (
-          <Turn key={turn.turn} turn={turn} />
+          <TurnEntry key={turn.turn} turn={turn} />
         ))}
       </ol>
       {answer !== undefined && (
@@ -73,7 +73,7 @@ export function TurnsView() {
 }
 
 /** `state` is where the link to the state after the turn leads. */
-export function Turn({
+export function TurnEntry({
   turn: { turn, atMs, input, changes, kept, sent, patchBytes },
   state = { path: "" },
 }: {

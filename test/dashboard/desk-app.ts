@@ -31,6 +31,9 @@ export class Ticket extends Service {
   minutes = 0;
   openedAt = new Date(0);
   tags = new Set(["new"]);
+  constructor(_org: string, _id: string) {
+    super();
+  }
   put(title: string, minutes: number) {
     this.title = title;
     this.minutes = minutes;
@@ -48,3 +51,16 @@ export class Ticket extends Service {
 export const deskApp = app({ version: 1 })
   .keyed("orgs/:org", Team, { was: "teams/:org" })
   .keyed("orgs/:org/tickets/:id", Ticket);
+
+export class Note extends Service {
+  static readonly messages: Messages<Note> = { put: true };
+  readonly id: string;
+  text = "";
+  constructor(id: string) {
+    super();
+    this.id = id;
+  }
+  put(text: string) {
+    this.text = text;
+  }
+}

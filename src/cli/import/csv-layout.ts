@@ -137,7 +137,8 @@ class Sample {
   #spacedOrPlain(delimiter: string, required: readonly string[]): Reading | undefined {
     const plain = this.#severalColumns(delimiter, required);
     const spaced = this.#severalColumns(`${delimiter} `, required);
-    if (spaced === undefined || !spaced.isConsistent) return plain;
+    if (spaced === undefined || !spaced.isConsistent || spaced.rows.some((row) => lacksSpace(row, delimiter)))
+      return plain;
     const isSameHeader = spaced.header.line === plain?.header.line && spaced.names.length === plain.names.length;
     return plain === undefined || isSameHeader ? spaced : plain;
   }
@@ -194,6 +195,11 @@ class Sample {
     const hasSpaces = isProse(header) && spaced.length > 0 && 2 * spaced.length >= later.length;
     return { delimiter, header, names, width, hasTitle, hasSpaces, rows, fitting, isConsistent: fitting > rows.length };
   }
+}
+
+/** For a record that was split at delimiters with a space: whether a quoted cell may follow a delimiter without one. */
+export function lacksSpace({ cells }: CsvRecord, delimiter: string): boolean {
+  return cells.some((cell) => cell.includes(`${delimiter}"`));
 }
 
 function filledIn({ cells }: CsvRecord): number {

@@ -1,9 +1,9 @@
 /** The rows of a CSV file. Each is an object with the text of each column; no cell is converted or trimmed. */
 import { extname } from "node:path";
 import Papa from "papaparse";
-import { type CsvOptions, delimiterNames, findCsvLayout } from "./csv-layout.ts";
+import { type CsvOptions, delimiterNames, findCsvLayout, lacksSpace } from "./csv-layout.ts";
 import { type CsvRecord, csvRecords, isFilled } from "./csv-records.ts";
-import type { RowSource, SourceRow } from "./row-source.ts";
+import type { ImportSource, SourceRow } from "./row-source.ts";
 import type { SourceText } from "./source-text.ts";
 
 const totalLabel = /^(?:(?:grand |sub-?)?totals?|sum|summe|gesamt):?$/i;
@@ -15,7 +15,7 @@ function isTotals({ cells }: CsvRecord): boolean {
 }
 
 /** `required` are the columns that the URL names. Errors: MK_IMPORT_INVALID. */
-export function csvSource(source: SourceText, required: readonly string[], options: CsvOptions): RowSource {
+export function csvSource(source: SourceText, required: readonly string[], options: CsvOptions): ImportSource {
   const { delimiter, header, names, width, hasTitle, hasSpaces } = findCsvLayout(source, required, options);
   const columns = names.filter(isFilled);
   const positions = required.map((name) => names.indexOf(name));
@@ -37,6 +37,8 @@ export function csvSource(source: SourceText, required: readonly string[], optio
         fault,
         'Put the whole cell in quotes, and write each quote within it twice: "5"" disk".',
       );
+    if (delimiter.length > 1 && lacksSpace(record, delimiter[0]!))
+      throw source.invalid(line, "only some delimiters have a space behind them", "Save the file without these spaces.");
     if (cells.length !== width)
       throw source.invalid(
         line,

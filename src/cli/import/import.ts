@@ -15,7 +15,7 @@ import { usage } from "../command/parse.ts";
 import { progressLine } from "../command/progress-line.ts";
 import { csvSource } from "./csv-rows.ts";
 import { firstCharacter, jsonSource } from "./json-rows.ts";
-import { defaultProgressPath, type ImportPlan, planImport, type PlanOptions } from "./plan.ts";
+import { defaultProgressPath, type ImportPlan, planImport, type ImportOptions } from "./plan.ts";
 import { type RefusedRow, RefusedRows, unusedRefusedName } from "./refused-rows.ts";
 import { importHeaders } from "./request-headers.ts";
 import type { SourceRow } from "./row-source.ts";
@@ -152,7 +152,7 @@ function fileFailure(cause: Error): MaceKenError {
   });
 }
 
-type Options = Omit<PlanOptions, "visit">;
+type Options = Omit<ImportOptions, "visit">;
 
 /** Shows a progress bar on stderr. */
 class Bar {

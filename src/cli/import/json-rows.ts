@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
-import type { RowSource, SourceRow } from "./row-source.ts";
+import type { ImportSource, SourceRow } from "./row-source.ts";
 import { maxRowBytes, type SourceText } from "./source-text.ts";
 
 type JsonRow = Readonly<Record<string, unknown>>;
@@ -12,7 +12,7 @@ type JsonRow = Readonly<Record<string, unknown>>;
 const shapeRemedy = "Write an array of objects, or one object in each line.";
 
 /** `required` are the fields that the URL names. Errors: MK_IMPORT_INVALID. */
-export function jsonSource(source: SourceText, required: readonly string[]): RowSource {
+export function jsonSource(source: SourceText, required: readonly string[]): ImportSource {
   const isArray = firstCharacter(source) === "[";
   const isLines = /\.(?:jsonl|ndjson)$/i.test(source.path);
 

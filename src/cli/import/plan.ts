@@ -8,13 +8,13 @@ import { span } from "../../base/span.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import { writerMayBeAlive } from "../../system/processes.ts";
 import { digestWith, ImportProgress } from "./progress-file.ts";
-import type { RowSource, SourceRow } from "./row-source.ts";
+import type { ImportSource, SourceRow } from "./row-source.ts";
 import type { SourceText } from "./source-text.ts";
 import type { UrlTemplate } from "./url-template.ts";
 
-export interface PlanOptions {
+export interface ImportOptions {
   readonly text: SourceText;
-  readonly source: RowSource;
+  readonly source: ImportSource;
   readonly url: UrlTemplate;
   readonly progressPath: string;
   readonly keepMs: number | undefined;
@@ -42,7 +42,7 @@ export function defaultProgressPath(file: string, { target }: UrlTemplate): stri
 }
 
 /** Errors: MK_IMPORT_INVALID, MK_IMPORT_UNSAFE. */
-export function planImport(options: PlanOptions): ImportPlan {
+export function planImport(options: ImportOptions): ImportPlan {
   const { text, url, progressPath, isAgain } = options;
   const earlier = readEarlier(options);
   const scan = scanRows(options, earlier);
@@ -76,7 +76,7 @@ export function planImport(options: PlanOptions): ImportPlan {
   return { rows, progress: earlier, isFinished: false, note };
 }
 
-function readEarlier({ progressPath, url }: PlanOptions): ImportProgress | undefined {
+function readEarlier({ progressPath, url }: ImportOptions): ImportProgress | undefined {
   const earlier = ImportProgress.read(progressPath);
   if (earlier === undefined) return undefined;
   const { pid, target } = earlier.facts;
@@ -95,7 +95,7 @@ function isRunning(progressPath: string): MaceKenError {
 }
 
 function newProgress(
-  { progressPath, url, keepMs = defaultKeepMs, isAgain }: PlanOptions,
+  { progressPath, url, keepMs = defaultKeepMs, isAgain }: ImportOptions,
   seed: Buffer,
 ): ImportProgress {
   const id = [0, 4, 8].map((at) => String(seed.readUInt32BE(at)).padStart(10, "0")).join("-");
@@ -113,7 +113,7 @@ interface RowScan {
   readonly expired: { count: number; readonly lines: number[]; sinceMs: number };
 }
 
-function scanRows({ source, visit, keepMs }: PlanOptions, earlier: ImportProgress | undefined): RowScan {
+function scanRows({ source, visit, keepMs }: ImportOptions, earlier: ImportProgress | undefined): RowScan {
   const { next = 0, digest: earlierDigest = 0 } = earlier?.counts ?? {};
   const expired = { count: 0, lines: [] as number[], sinceMs: Infinity };
   let rows = 0;
@@ -134,7 +134,7 @@ function scanRows({ source, visit, keepMs }: PlanOptions, earlier: ImportProgres
   return { rows, digest, isUnchanged, expired };
 }
 
-function hasChanged({ text }: PlanOptions, { facts, counts }: ImportProgress, scan: RowScan, anew: string): Error {
+function hasChanged({ text }: ImportOptions, { facts, counts }: ImportProgress, scan: RowScan, anew: string): Error {
   const change = scan.rows < counts.next ? "now has fewer rows" : "has been changed in these rows";
   const what = facts.finishedAtMs === undefined ? "an unfinished import has begun to send" : "an import has sent";
   const way =
@@ -160,7 +160,7 @@ function moveOrigin(earlier: ImportProgress, { origin }: UrlTemplate, anew: stri
   return `these rows were sent to ${before} before; if this is the same node, it does not run them again`;
 }
 
-function continuation(options: PlanOptions, earlier: ImportProgress, { rows, expired }: RowScan, anew: string): string {
+function continuation(options: ImportOptions, earlier: ImportProgress, { rows, expired }: RowScan, anew: string): string {
   const { facts, counts } = earlier;
   if (expired.count > 0 && !options.skipsUncertain) {
     const more = expired.count > expired.lines.length ? ` and ${expired.count - expired.lines.length} more` : "";

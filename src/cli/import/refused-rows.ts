@@ -19,7 +19,7 @@ import { basename, dirname, extname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { retryWhileHeld } from "../../system/files.ts";
 import type { ImportProgress } from "./progress-file.ts";
-import type { RowSource } from "./row-source.ts";
+import type { ImportSource } from "./row-source.ts";
 
 export interface RefusedRow {
   readonly row: number;
@@ -102,7 +102,7 @@ export class RefusedRows {
   }
 
   /** Writes the file of refused rows, unless that has been done. `report` gets each of them. */
-  async publish(source: RowSource, report: (refused: RefusedRow) => Promise<void>): Promise<void> {
+  async publish(source: ImportSource, report: (refused: RefusedRow) => Promise<void>): Promise<void> {
     const { refusedFile } = this.#progress.facts;
     if (refusedFile === undefined || !existsSync(this.#path)) return;
     const path = join(dirname(this.#progress.path), refusedFile);

@@ -9,7 +9,7 @@ export interface SourceRow {
   readonly placeholders: readonly unknown[];
 }
 
-export interface RowSource {
+export interface ImportSource {
   /** How the file is read, for people: `CSV with semicolons, header in line 3`. */
   readonly description: string;
   /** What was left out above the header, if anything. */

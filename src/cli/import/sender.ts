@@ -13,7 +13,7 @@ import type { RefusedRows } from "./refused-rows.ts";
 import type { SourceRow } from "./row-source.ts";
 import { maxRowBytes } from "./source-text.ts";
 import type { UrlTemplate } from "./url-template.ts";
-import { type RowVerdict, verdictOf } from "./verdict.ts";
+import { type RowVerdict, judgeReply } from "./verdict.ts";
 
 export interface SenderOptions {
   readonly rows: Iterator<SourceRow, void>;
@@ -259,7 +259,7 @@ export class RowSender {
       this.#hasConnected ||= used.isConnected;
       if (used.isOpen) this.#idle.push(used);
       this.#active.delete(call);
-      this.#take(call, verdictOf(reply));
+      this.#take(call, judgeReply(reply));
       this.#scheduleRound();
     });
   }
@@ -343,7 +343,7 @@ export class RowSender {
 
   /** The probe says nothing about denials that have arrived after it was sent. */
   #takeProbe(reply: HttpReply | NoReply, count: number): void {
-    const verdict = verdictOf(reply);
+    const verdict = judgeReply(reply);
     const resume = (): void => {
       this.#probe = undefined;
       this.#scheduleRound();

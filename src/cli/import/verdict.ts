@@ -19,7 +19,7 @@ const codesOfWrongUrl = ["MK_METHOD_UNKNOWN", "MK_SERVICE_UNKNOWN", "MK_ORIGIN_R
 const statusesOfBadRow = [400, 409, 410, 413, 414, 422];
 const maxReasonLength = 500;
 
-export function verdictOf(reply: HttpReply | NoReply): RowVerdict {
+export function judgeReply(reply: HttpReply | NoReply): RowVerdict {
   if (reply.status === undefined)
     return { kind: "retry", reason: reply.reason, mayHaveRun: reply.mayHaveArrived, afterMs: 0 };
   const { status, head } = reply;
