@@ -38,7 +38,11 @@ export function csvSource(source: SourceText, required: readonly string[], optio
         'Put the whole cell in quotes, and write each quote within it twice: "5"" disk".',
       );
     if (delimiter.length > 1 && lacksSpace(record, delimiter[0]!))
-      throw source.invalid(line, "only some delimiters have a space behind them", "Save the file without these spaces.");
+      throw source.invalid(
+        line,
+        "only some delimiters have a space behind them",
+        "Save the file without these spaces.",
+      );
     if (cells.length !== width)
       throw source.invalid(
         line,

@@ -160,7 +160,12 @@ function moveOrigin(earlier: ImportProgress, { origin }: UrlTemplate, anew: stri
   return `these rows were sent to ${before} before; if this is the same node, it does not run them again`;
 }
 
-function continuation(options: ImportOptions, earlier: ImportProgress, { rows, expired }: RowScan, anew: string): string {
+function continuation(
+  options: ImportOptions,
+  earlier: ImportProgress,
+  { rows, expired }: RowScan,
+  anew: string,
+): string {
   const { facts, counts } = earlier;
   if (expired.count > 0 && !options.skipsUncertain) {
     const more = expired.count > expired.lines.length ? ` and ${expired.count - expired.lines.length} more` : "";
