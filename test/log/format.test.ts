@@ -108,7 +108,7 @@ test("newer records, and those of before the first release: by the format that t
     );
   const strange = encode(undefined);
   // Length of the record, length of the patch, then the flags.
-  strange.set([0x80, 0x04], 8);
+  strange.set([0x80, 0x08], 8);
   assert.equal(
     codeOf(() => void readRecord(new Reader(strange), new RecordNames())),
     "MK_DIRECTORY_FORMAT",

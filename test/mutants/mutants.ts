@@ -307,7 +307,7 @@ const turns: readonly Mutant[] = [
     name: "cancelled-timer-fires",
     file: "turn/state/node-state.js",
     invariant: "K9",
-    find: 'turnOf("a timer").state.timers.delete(this.id);',
+    find: 'turnOf("a timer").cancelTimer(this);',
     replace: "",
     why: "a cancelled timer fires",
   },

@@ -297,13 +297,15 @@ test("a message that wakes its key has one span and one time under its name, and
   const { kernel } = nodeInternals(node);
   await node.client("tallies")("a").add();
   await until("the key sleeps", () => kernel.view.state.keyed!.size === 0);
+  // The first write leaves the key asleep.
+  await node.client("tallies")("a").add();
   exporter.reset();
   await node.client("tallies")("a").add();
   const spans = exporter.getFinishedSpans();
   assert.match(spans.map(({ name }) => name).join(", "), /^(loading from disk, )+tallies\.add$/);
   assert.ok(spans.every(({ status }) => status.code === SpanStatusCode.UNSET));
   const metrics = await (await fetch(`http://${at(node.address.admin!.port)}/metrics`)).text();
-  assert.match(metrics, /^maceken_turn_seconds_count\{handler="tallies.add"\} 2$/m);
+  assert.match(metrics, /^maceken_turn_seconds_count\{handler="tallies.add"\} 3$/m);
 });
 
 const errorsOfSpans = (): string[] =>

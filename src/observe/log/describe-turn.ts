@@ -127,6 +127,10 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     this.#files = files;
     if (listsFile) return this.#fileTurn(head, now, patchBytes);
     const visited = describeVisits(this.#view.heap, root as NodeState, head.earlierImages);
+    for (const name of visited.names) {
+      const woken = (root as NodeState).keyed!.get(name);
+      if (woken !== undefined) this.paths.name(woken, name);
+    }
     const system = new SystemDescriber(this.paths, root as NodeState, now, this.#erasing, takenKeys, visited);
     this.#erasing = (root as NodeState).erasing;
     const changes = this.take((object, entries, before) => system.take(object, entries, before));
