@@ -7,7 +7,7 @@ import type { ListTable, OfParts, Overview } from "../node/operators/dashboard-d
 import { formatListState } from "../observe/format/list-state.ts";
 import type { View } from "../observe/format/view.ts";
 import type { KindFigures } from "../observe/state/key-figures.ts";
-import type { KeyTable, KeyTableRow, NamedKey } from "../observe/state/key-table.ts";
+import type { KeyTable, KeyTableRow, NamedKey } from "../observe/key-table.ts";
 import { linkToView } from "./ask.ts";
 import { ErrorMessage, Table } from "./components.tsx";
 import { counted, shown } from "./format.ts";

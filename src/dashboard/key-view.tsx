@@ -1,7 +1,7 @@
 /** One key: its fields, the work that waits for it, the keys below it, and its last turns. Looking at a key does not wake it. */
 import { useState } from "preact/hooks";
 import type { KeyTurns, OfParts, Overview } from "../node/operators/dashboard-data.ts";
-import type { KeySummary, KeyTable } from "../observe/state/key-table.ts";
+import type { KeySummary, KeyTable } from "../observe/key-table.ts";
 import type { FirstOf, PendingReport } from "../observe/state/pending.ts";
 import { linkToView } from "./ask.ts";
 import { Button, ErrorMessage, Table } from "./components.tsx";

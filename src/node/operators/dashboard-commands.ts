@@ -4,7 +4,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { compareTexts } from "../../base/first-items.ts";
-import { keySummary, type KeyTable, keyTable, namedKey, tablePageRows } from "../../observe/state/key-table.ts";
+import { keySummary, type KeyTable, keyTable, namedKey, tablePageRows } from "../../observe/key-table.ts";
 import { inSlices } from "../process/slices.ts";
 import { keyCommands, mergePages } from "./key-commands.ts";
 import { validateWord } from "../../observe/format/word-match.ts";

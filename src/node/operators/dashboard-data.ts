@@ -3,7 +3,7 @@ import type { KeyFigures } from "../../observe/state/key-figures.ts";
 import type { PartView } from "../../observe/state/missing-parts.ts";
 import type { PeerReport } from "../../observe/state/peers.ts";
 import type { TurnDescription } from "../../observe/log/describe-turn.ts";
-import type { KeyTableQuery, NamedKey } from "../../observe/state/key-table.ts";
+import type { KeyTableQuery, NamedKey } from "../../observe/key-table.ts";
 import type { RowPage, RowReport } from "../../observe/state/row-pages.ts";
 import type { LoadPoint } from "../watching/load-history.ts";
 

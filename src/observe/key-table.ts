@@ -2,8 +2,8 @@
  * The dashboard's tables: a page of the keys of one kind with their fields, and the summary of one key. It reads through the view of keys,
  * so a sleeping key is shown like any other, and stays asleep.
  */
-import { MaceKenError } from "../../base/error.ts";
-import type { Scan } from "../../base/first-items.ts";
+import { MaceKenError } from "../base/error.ts";
+import type { Scan } from "../base/first-items.ts";
 import {
   escapeText,
   formatName,
@@ -13,15 +13,15 @@ import {
   nameOfKey,
   pathOfName,
   pathSeparator,
-} from "../../base/service-key.ts";
-import type { KernelView } from "../../kernel/kernel-view.ts";
-import { type KindDefinition, type Kinds, prefixBelow, segmentsOfKey } from "../../service/kinds.ts";
-import type { KeyView } from "../../turn/view/key-view.ts";
-import { fieldText } from "../format/field-text.ts";
-import { typedSegments } from "../format/typed-keys.ts";
-import { lazyFieldsOf, type View, viewOf } from "../format/view.ts";
-import { pendingOfKey } from "./key-reports.ts";
-import type { PendingReport } from "./pending.ts";
+} from "../base/service-key.ts";
+import type { KernelView } from "../kernel/kernel-view.ts";
+import { type KindDefinition, type Kinds, prefixBelow, segmentsOfKey } from "../service/kinds.ts";
+import type { KeyView } from "../turn/view/key-view.ts";
+import { fieldText } from "./format/field-text.ts";
+import { typedSegments } from "./format/typed-keys.ts";
+import { lazyFieldsOf, type View, viewOf } from "./format/view.ts";
+import { pendingOfKey } from "./state/key-reports.ts";
+import type { PendingReport } from "./state/pending.ts";
 
 export interface KeyTableQuery {
   /** Empty for the keys of `keyed(make)`. */
