@@ -22,7 +22,7 @@ function namesListing(names: () => Iterable<string>, exists: (name: string) => b
 
 function reader(maxEntries: number, yieldsToTurns = false): NodeReader {
   return {
-    kernel: { state: {}, keys: { asleep: { countWork: () => 0 } } } as never,
+    kernel: { state: {}, keys: { asleep: { countWork: () => 0, mayHaveWork: () => false } } } as never,
     limits: { maxMeasured: 0, maxSleepers: 0, maxEntries, yieldsToTurns },
   };
 }

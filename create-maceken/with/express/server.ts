@@ -3,7 +3,7 @@ import express from "express";
 import { startNode } from "maceken";
 import shop from "./shop.ts";
 
-const node = await startNode({ app: shop, name: "shop", data: process.env["SHOP_DATA"] ?? "data", awakeMemoryBytes: "256MB" });
+const node = await startNode({ app: shop, name: "shop", data: process.env["SHOP_DATA"] ?? "data", awakeMemoryBytes: "32MB" });
 const server = express();
 // For the page's button, under `npm run dev`.
 if (process.env["MAY_BE_KILLED"]) server.delete("/api", () => void process.kill(process.pid, "SIGKILL"));

@@ -5,7 +5,7 @@ import { Hono } from "hono";
 import { startNode } from "maceken";
 import shop from "./shop.ts";
 
-const node = await startNode({ app: shop, name: "shop", data: process.env["SHOP_DATA"] ?? "data", awakeMemoryBytes: "256MB" });
+const node = await startNode({ app: shop, name: "shop", data: process.env["SHOP_DATA"] ?? "data", awakeMemoryBytes: "32MB" });
 const server = new Hono();
 // For the page's button, under `npm run dev`.
 if (process.env["MAY_BE_KILLED"]) server.delete("/api", (c) => c.json(process.kill(process.pid, "SIGKILL")));
