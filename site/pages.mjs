@@ -12,9 +12,10 @@ const sections = {
   Tutorial: ["docs/learn/"],
   Guide: ["docs/guide/"],
   Recipes: ["docs/recipes/"],
-  Operate: ["running", "deploying", "upgrades", "data", "replicated-log", "parts", "troubleshooting"].map(
-    (page) => `docs/guide/${page}.md`,
-  ),
+  Operate: [
+    ...["running", "deploying", "upgrades", "maceken-versions"],
+    ...["data", "replicated-log", "parts", "troubleshooting"],
+  ].map((page) => `docs/guide/${page}.md`),
   Reference: ["docs/reference/", "docs/settings.md"],
   "Error codes": ["docs/errors/"],
   Examples: ["examples/"],
