@@ -4,7 +4,7 @@
  * queue belongs to one turn: it is empty when a turn commits, and the next turn drops what an undone turn has left.
  */
 import { turnCount } from "../heap/changes/barrier.ts";
-import { isPersistent } from "../heap/objects/mark.ts";
+import { isStored } from "../heap/objects/mark.ts";
 import type { DurablePromise } from "./durable-promise.ts";
 
 /**
@@ -51,7 +51,7 @@ function enterTurn(): void {
  */
 export function noteThrown(error: unknown): void {
   if (turn !== turnCount()) enterTurn();
-  if (!arrived.has(error) && !(typeof error === "object" && error !== null && isPersistent(error))) thrown.add(error);
+  if (!arrived.has(error) && !(typeof error === "object" && error !== null && isStored(error))) thrown.add(error);
 }
 
 /** Records that a promise was rejected with the error. */

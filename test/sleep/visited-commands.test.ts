@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { startNode } from "#maceken/index.js";
+import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { Folder } from "../cli/harness.ts";
 import { cartsApp, keptData } from "../fixtures/formats/write-buffer-app.ts";
 import { unpackData } from "../fixtures/releases.ts";
@@ -42,6 +43,18 @@ test("a backup and the parts of a division have the buffered keys and rows", asy
     const { rows } = JSON.parse(await output("list", directory, "carts.byState", "--group", "paid", "--json"));
     assert.equal(rows.length, 2, directory);
   }
+});
+
+test("the purge of a stopped node removes the buffered rows of a list that is gone", async () => {
+  const copy = join(folder.path, "purged");
+  unpackData(keptData, copy);
+  const withoutList = cartsApp("");
+  await (await startNode({ app: withoutList as never, name: "shop", data: copy })).stop();
+  const buffered = () =>
+    [...readDirectory(copy).kernel.view.state.sorted!.buffer!.entries.keys()].map(([first]) => first);
+  assert.ok(buffered().includes("r"));
+  await output("purge", copy);
+  assert.deepEqual([buffered().includes("r"), buffered().includes("k")], [false, true]);
 });
 
 test("a node starts on it", async () => {

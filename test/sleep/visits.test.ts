@@ -195,6 +195,47 @@ test("a turn sees the new rows of the sleepers that it has called, and they can 
   assert.deepEqual([seen.runs, awake(), read(0, idsOf("new"))], [3, 0, ["2,0,3", 3]]);
 });
 
+test("an owner that erases itself also erases a sleeper that has just refused its call", () => {
+  class Item extends Service {
+    static readonly messages: Messages<Item> = { make: { creates: true }, never: { guard: () => false } };
+    constructor(_org: string, _id: string) {
+      super();
+    }
+    make() {}
+    never() {}
+  }
+  class Org extends Service {
+    static readonly messages: Messages<Org> = { open: { creates: true }, close: true };
+    constructor(_org: string) {
+      super();
+    }
+    open() {
+      direct(Item, "a", "1").make();
+    }
+    close() {
+      assert.throws(() => direct(Item, "a", "1").never(), { code: "MK_GUARDED" });
+      this.turn.erase();
+    }
+  }
+  const orgs = app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/items/:id", Item);
+  const node = new KernelOnFiles(orgs, { sleepsNow: () => true });
+  for (const method of ["open", "close"]) node.call(`orgs.--a.${method}`);
+  assert.deepEqual(node.kernel.keys.count(), { awake: 0, asleep: 0 });
+});
+
+test("the objects of a visited key are protected like those of an awake one", () => {
+  const { run, read } = start(1);
+  const freeze = (note: Note) => {
+    (note.value as number[]).push(1);
+    Object.freeze(note.value);
+  };
+  assert.deepEqual([run(0, freeze), run(0, freeze)], ["MK_FREEZE_PERSISTENT", "MK_FREEZE_PERSISTENT"]);
+  assert.deepEqual(
+    read(0, (note) => note.value),
+    [],
+  );
+});
+
 test("a module cannot write to an object that has left with its key", () => {
   const { run } = start(2);
   let kept: unknown[] = [];

@@ -13,7 +13,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { oneCopyRemedy } from "../../base/other-copy.ts";
 import { noteComputedName, noteIntendedPrototype } from "../../codec/turned-objects.ts";
 import { noteOddKey, notePrototype, unusualness } from "../classes/unusual-objects.ts";
-import { isPersistent, setState, shapeIn, stateOf } from "../objects/mark.ts";
+import { isStored, setState, shapeIn, stateOf } from "../objects/mark.ts";
 import { ofOtherHeap, ofOtherHeapRemedy } from "../objects/other-heap.ts";
 import { constantShape, type ReferencedConstants } from "../objects/referenced-constants.ts";
 import type { Shape, ShapeOwner } from "../objects/shapes.ts";
@@ -235,7 +235,7 @@ function oddKey(object: unknown, key: unknown): void {
     // Inspecting a proxy would run code of the program.
     else if (typeof key !== "symbol" && !unusualness(object)) noteComputedName(object);
   }
-  if (isPersistent(object)) noteOddKey();
+  if (isStored(object)) noteOddKey();
   else notePrototype(object);
 }
 

@@ -4,7 +4,7 @@
  * (compile/writes/host-functions.ts). Writes that Node makes later, such as those of `fs.read`, belong to no turn, and
  * are left to the audit. K1.
  */
-import { isPersistent } from "../objects/mark.ts";
+import { isStored } from "../objects/mark.ts";
 import { touch, touchBytes } from "./barrier.ts";
 import { precedeMethod } from "./native-disguise.ts";
 
@@ -85,7 +85,7 @@ function beforeFill(target: unknown): void {
  */
 function isPooled(target: unknown): boolean {
   const { Buffer } = host;
-  if (Buffer?.isBuffer(target) !== true || !isPersistent(target.buffer)) return false;
+  if (Buffer?.isBuffer(target) !== true || !isStored(target.buffer)) return false;
   const poolBytes = Buffer.allocUnsafe(1).buffer.byteLength;
   return target.buffer.byteLength === poolBytes && target.byteLength < poolBytes;
 }
@@ -108,5 +108,5 @@ function isIterable(value: unknown): value is Iterable<unknown> {
 }
 
 function withoutPersistentBuffers(transfer: Iterable<unknown>): unknown[] {
-  return [...transfer].filter((item) => !(item instanceof ArrayBuffer && isPersistent(item)));
+  return [...transfer].filter((item) => !(item instanceof ArrayBuffer && isStored(item)));
 }

@@ -9,7 +9,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { hadPrototype } from "../../codec/turned-objects.ts";
 import { isPlainPrototype } from "../classes/genuine.ts";
 import { notePretender, noteUnusual } from "../classes/unusual-objects.ts";
-import { isPersistent } from "../objects/mark.ts";
+import { isStored } from "../objects/mark.ts";
 import { isMemo, nativeDefineProperty } from "../objects/own-properties.ts";
 import { isShared } from "../objects/shared-prototypes.ts";
 import { touch, touchKey } from "./barrier.ts";
@@ -63,7 +63,7 @@ function wrapTransfers(): void {
   for (const name of ["transfer", "transferToFixedLength"]) {
     if (!(name in ArrayBuffer.prototype)) continue;
     interceptMethod(ArrayBuffer.prototype, name, (transfer, buffer, list) => {
-      const source: unknown = isPersistent(buffer) ? apply(slice, buffer, []) : buffer;
+      const source: unknown = isStored(buffer) ? apply(slice, buffer, []) : buffer;
       return apply(transfer, source, list);
     });
   }
@@ -77,7 +77,7 @@ function beforeDefine(target: unknown, [, key, descriptor]: readonly unknown[]):
     touchKey(target, key);
     return;
   }
-  if (configurable !== true && isPersistent(target)) {
+  if (configurable !== true && isStored(target)) {
     const before = Object.getOwnPropertyDescriptor(target, key as string);
     // An attribute that the descriptor leaves out keeps its value; for a new property it is false.
     if (before === undefined || (before.configurable === true && configurable === false))
@@ -119,7 +119,7 @@ function beforeSetPrototype(target: unknown, [, prototype]: readonly unknown[]):
 
 /** Freezing cannot be reverted, so a turn that freezes a persistent object could not be undone. */
 function refuseClosing(target: unknown, name: string): void {
-  if (!isPersistent(target)) return;
+  if (!isStored(target)) return;
   const isClosed =
     name === "freeze"
       ? Object.isFrozen(target)

@@ -133,6 +133,11 @@ export function isPersistent(value: unknown): boolean {
   return typeof value === "object" && value !== null && Mark.id(value) !== 0;
 }
 
+/** Like `isPersistent`, but also true for an object of a sleeping key's copy, which has no ID. The program must not be able to tell them apart. */
+export function isStored(value: unknown): boolean {
+  return typeof value === "object" && value !== null && (Mark.id(value) !== 0 || Mark.shape(value)?.heap !== undefined);
+}
+
 /** Makes the object part of a heap. */
 export function mark(object: object, id: number, shape: Shape): void {
   if (Mark.has(object)) {

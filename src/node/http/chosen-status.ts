@@ -1,7 +1,7 @@
 /** Calls the app's `status`, and checks what it returns. The turn is over, so whatever it does, the caller gets the Rejection. */
 import { Rejection } from "../../base/rejection.ts";
 import { asText } from "../../base/visible-text.ts";
-import { isPersistent } from "../../heap/objects/mark.ts";
+import { isStored } from "../../heap/objects/mark.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { programStack } from "../../observe/format/program-frames.ts";
@@ -21,7 +21,7 @@ export function statusChooser(http: HttpOptions<unknown> | undefined, onNote: (n
     let stack: string | undefined;
     try {
       // Pass a copy if the Rejection is the stored answer to an idempotency key.
-      status = http.status(isPersistent(error) ? ownCopy(error) : error);
+      status = http.status(isStored(error) ? ownCopy(error) : error);
     } catch (thrown) {
       status = thrown;
       stack = programStack(thrown);

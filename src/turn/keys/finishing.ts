@@ -84,7 +84,7 @@ function finishEach(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap): void {
 function removeKeys(turn: ActiveTurn, indexes: KeyIndexes): void {
   const { state, entered } = turn;
   indexes.work.addUncommitted();
-  if (entered.hasWritingCalls) eraseEnteredBelow(turn, indexes);
+  if (entered.hasWritingCalls || turn.outputs.earlierImages.length > 0) eraseEnteredBelow(turn, indexes);
   for (const name of entered.erasedNames ?? []) beginErasure(turn, indexes, name);
   if (entered.erasedNames !== undefined) scheduleErasure(turn, indexes);
   for (const { service, fate } of entered.all) {
@@ -96,7 +96,7 @@ function removeKeys(turn: ActiveTurn, indexes: KeyIndexes): void {
   }
 }
 
-/** The batches of an erasure would miss the keys that this turn has made, and would abort the last effects of the others. */
+/** The batches of an erasure would miss the keys that this turn has made or has visited, and would abort the last effects of the others. */
 function eraseEnteredBelow(turn: ActiveTurn, indexes: KeyIndexes): void {
   const { all, erasedNames } = turn.entered;
   for (const { name, mayHaveChanged } of erasedNames === undefined ? [] : all) {

@@ -12,7 +12,7 @@ import { splitHandler } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { KeyedChanges } from "../../heap/changes/keyed-changes.ts";
 import { childrenOfObject, type Heap } from "../../heap/heap.ts";
-import { isPersistent } from "../../heap/objects/mark.ts";
+import { isPersistent, isStored } from "../../heap/objects/mark.ts";
 import { type Origin, ReplyState, TimerState } from "../state/node-state.ts";
 import { withCertainty } from "../../codec/outcome-bytes.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
@@ -166,7 +166,7 @@ function noteClean(call: SuspendedCall, { objects }: Watched, ofService: readonl
     for (const [, value] of childrenOfObject(object)) {
       if (locals.length >= maxLocals) break;
       if (typeof value !== "object" || value === null || reached.has(value) || excluded.has(value)) continue;
-      if (value instanceof CallFrame || (isPersistent(value) && !objects.has(value))) continue;
+      if (value instanceof CallFrame || (isStored(value) && !objects.has(value))) continue;
       reached.add(value);
       locals.push(value);
     }

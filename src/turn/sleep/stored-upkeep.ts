@@ -1,6 +1,7 @@
 /** What an operator does to the sorted files as a whole: forgetting keys whose data are lost, and purging a stopped node. */
 import { isDamage, type SortedEntry, type SortedFileInfo } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
+import { findsExpired } from "./expired-entries.ts";
 import { requireRestorable } from "./waking.ts";
 import { RowCounts } from "../lists/row-counts.ts";
 import { isRowKey, tableInKey, tablesOf } from "../lists/row-entries.ts";
@@ -61,5 +62,8 @@ export function listOnly(state: NodeState, store: SortedStore, merged: SortedFil
   const { sorted, idempotency } = state;
   sorted!.deleted.clear();
   store.replaceFiles(sorted!.files, merged);
+  // The merge has not seen the write buffer.
+  const isExpired = findsExpired(state);
+  for (const key of [...(sorted!.buffer?.entries.keys() ?? [])]) if (isExpired(key, store.get(key)!)) store.delete(key);
   if (idempotency !== undefined) forgetExpired(idempotency, idempotency.expiredBytes, merged.since);
 }
