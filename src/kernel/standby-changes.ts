@@ -14,6 +14,9 @@ const deletionOf = (entry: string): string => `deleted ${entry}`;
 export class StandbyChanges implements LogWatch {
   readonly #reads: LiveReads;
   readonly #state: () => NodeState;
+  /** The entries of the sorted files that the present turn has changed, and the list of files before that turn. */
+  #entries: string[] = [];
+  #files: object | undefined;
 
   constructor(reads: LiveReads, state: () => NodeState) {
     this.#reads = reads;
@@ -24,6 +27,7 @@ export class StandbyChanges implements LogWatch {
   subscribeToContent(read: LiveRead, name: string): void {
     const state = this.#state();
     const service = state.keyed?.get(name);
+    this.#files = state.sorted?.files;
     if (service === undefined) this.#reads.subscribe(read, deletionOf(sleeperKey(name)));
     else for (const object of reachableFrom(state, [service], service)) this.#reads.subscribe(read, object);
   }
@@ -37,13 +41,22 @@ export class StandbyChanges implements LogWatch {
     const { keyed, sorted } = this.#state();
     if (collection === keyed) this.#reads.publish(topics.key(key as string));
     else if (collection === sorted?.deleted || collection === sorted?.buffer?.entries)
-      this.#reads.publish(deletionOf(key as string));
+      this.#entries.push(key as string);
     else this.#reads.publish(collection);
   }
 
   turn(): void {
     if (!this.#reads.isActive) return;
+    this.#publishEntries();
     this.#reads.publish(topics.named);
     for (const root of this.#state().erasing ?? []) this.#reads.publish(topics.below(root));
+  }
+
+  /** A turn that lists a file only moves entries. */
+  #publishEntries(): void {
+    const files = this.#state().sorted?.files;
+    if (files === this.#files) for (const entry of this.#entries) this.#reads.publish(deletionOf(entry));
+    this.#entries = [];
+    this.#files = files;
   }
 }
