@@ -1,7 +1,7 @@
 /**
  * Goal: programs written for 0.4.0 do the same with the newest build, on the data that they have already. Method: as program-0.1.0.long.test.ts,
  * with what 0.4.0 has added: kinds, lists, sleeping keys and effects that yield. The data that each release has left with such work under way
- * (test/fixtures/make-keys.ts) are continued by the newest build, and those of the newest build by each release.
+ * (test/fixtures/make-keys.ts) are continued by the newest build. Those of the newest build hold a write buffer, so 0.4.0 must refuse them.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -72,10 +72,12 @@ for (const release of releasesSince(version)) {
     test(`the newest build finishes the work in the directory ${name} of ${release.version}`, async () => {
       await finishWork(newest, unpackData(release.path(name), join(root, `${release.version}-${name}`)), parts);
     });
-
-  test(`${release.version} finishes the work that the newest build has left`, async () => {
-    const data = join(root, `${release.version}-back`);
-    await leaveLibraryAtWork(newest, data, 1);
-    await finishWork(new Installation(release, version), data, 1);
-  });
 }
+
+test(`${version} refuses the data once the newest build has written to a sleeping key, and leaves them whole`, async () => {
+  const data = join(root, "back");
+  await leaveLibraryAtWork(newest, data, 1);
+  const release = new Installation(releasesSince(version)[0]!, version);
+  await assert.rejects(startLibrary(release, data, 1), /MK_DIRECTORY_FORMAT.*records of format 6/);
+  await finishWork(newest, data, 1);
+});
