@@ -43,6 +43,9 @@ class Note extends Service {
   make(hasTimer: boolean) {
     if (hasTimer) this.timer = this.turn.every(this.ring, { periodMs: 60_000, name: "bell" });
   }
+  add() {
+    this.count++;
+  }
   ring() {
     seen.rings++;
   }
@@ -136,6 +139,30 @@ for (const [what, write] of Object.entries(wakingWrites))
     assert.equal(seen.rings, { "sets a timer": 3, "cancels its timer": 1 }[what] ?? 2);
     node.restart();
     assert.deepEqual([read(1, (note) => note.count), read(0, idsOf("new"))], [1, ["0,1", 2]]);
+  });
+
+const continuations: Record<string, typeof code> = {
+  "resolves later": (note) => {
+    const event = note.now.event<void>();
+    note.now.when(event, note.add);
+    event.resolve();
+  },
+  "has resolved": (note) => {
+    const event = note.now.event<void>();
+    event.resolve();
+    note.now.when(event, note.add);
+  },
+};
+
+for (const [what, write] of Object.entries(continuations))
+  test(`the continuation of an event that a visit ${what} in the same turn changes the key`, () => {
+    const { node, run, read } = start(1);
+    run(0, write);
+    node.restart();
+    assert.equal(
+      read(0, (note) => note.count),
+      1,
+    );
   });
 
 test("timers that stay as they are wake nobody, and fire", () => {
