@@ -51,6 +51,8 @@ export class TurnOutputs {
   wokenEffects: readonly { readonly effect: EffectState; readonly place: QueuePlace }[] = none;
   /** The calls whose replies have left the table without an outcome. */
   droppedCalls: readonly number[] = none;
+  /** The turn has given a reply or an event a continuation, which refers to the service that it continues. */
+  hasContinuation = false;
   notes: readonly TurnNote[] = none;
   /** For the record: what the keys that the turn has visited were before (sleep/earlier-images.ts). */
   earlierImages: readonly Uint8Array[] = none;

@@ -147,8 +147,6 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   /** Where the running request's answer goes; a deferred reply takes it over. */
   origin: Origin | undefined;
   originTaken = false;
-  /** The turn has given a reply or an event a continuation, which refers to the service that it continues. */
-  hasContinuation = false;
   /** Checks the answer of the running request, if its caller cannot take every value. */
   accepts: AcceptsAnswer | undefined;
   /** The running request may only read. */
@@ -490,7 +488,7 @@ export class ActiveTurn implements RunningTurn, StateTurn {
   awaitReply(reply: ReplyState): DurablePromise {
     const promise = new DurablePromise(reply);
     claim(reply, { promise });
-    this.hasContinuation = true;
+    this.outputs.hasContinuation = true;
     this.#assignOwner(promise);
     if (reply.outcome !== null)
       settle(promise, reply.outcome.ok, reply.outcome.ok ? reply.outcome.value : reply.outcome.error);

@@ -136,7 +136,7 @@ export class TurnFacade {
     const { outcome } = reply;
     claim(reply, { service: serviceOf(this), method: name, context });
     keepContext(reply, contextToKeep());
-    turn.hasContinuation = true;
+    turn.outputs.hasContinuation = true;
     if (outcome === null) {
       // A reply that was stored in an earlier turn waits in the user's objects; now it is in the table as well.
       if (!turn.sends.some((send) => send.reply === reply) && !turn.effects.some((effect) => effect.reply === reply))

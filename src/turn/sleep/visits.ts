@@ -121,7 +121,7 @@ function isOfWork(shape: Shape): boolean {
 /** Whether the turn leaves anything in the node's tables that may refer to one of its keys. A message is a copy, and does not. */
 function startsWork(turn: ActiveTurn): boolean {
   const { entered, outputs, effects, sends } = turn;
-  if (entered.hasRemovals || turn.hasWork || turn.originTaken || turn.hasContinuation) return true;
+  if (entered.hasRemovals || turn.hasWork || turn.originTaken || outputs.hasContinuation) return true;
   const startedCount = outputs.timers.length + outputs.deferredIds.length + effects.length;
   return startedCount > 0 || sends.some(({ reply }) => reply.claimed);
 }
