@@ -109,4 +109,50 @@ export const found: Readonly<Record<string, Program>> = {
       }),
     ],
   },
+  "nothing is left of an erased sleeper's failed effect when the other effects have woken": {
+    seed: 601905,
+    parts: 1,
+    sleep: "idle",
+    holds: false,
+    nightMs: 46800000,
+    limits: {},
+    born: [],
+    history: [
+      {
+        op: "request",
+        client: "http",
+        to: "orgs/a/items/2",
+        via: "plain",
+        body: [
+          { op: "onRestart", body: [{ op: "keep", to: "orgs/b/items/1", via: "plain", body: [] }] },
+          {
+            op: "when",
+            to: "orgs/b/items/1",
+            via: "waiting",
+            body: [
+              {
+                op: "onRestart",
+                body: [{ op: "effect" }, { op: "tell", to: "orgs/b", via: "alone", body: [{ op: "awaitEffect" }] }],
+              },
+            ],
+          },
+        ],
+        gap: 2,
+      },
+      {
+        op: "request",
+        client: "session",
+        to: "orgs/b",
+        via: "plain",
+        body: [{ op: "flood", to: "orgs/a/items/2", via: "plain", body: [{ op: "read" }] }],
+        gap: 2,
+      },
+      { op: "shortage" },
+      { op: "request", client: "http", to: "orgs/a", via: "waiting", body: [{ op: "effect" }] },
+      { op: "request", client: "http", to: "orgs/b", via: "waiting", body: [{ op: "erase" }] },
+      { op: "outage" },
+    ],
+    effects: { throttles: "effect" },
+    fair: false,
+  },
 };

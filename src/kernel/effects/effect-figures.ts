@@ -72,8 +72,11 @@ export class EffectFigures {
     else this.#failedAsleep.delete(effect.name);
   }
 
-  /** An erasure takes sleeping effects away without waking them. Their errors may quote erased data. */
-  forgetErased(): void {
+  /**
+   * An erasure takes sleeping effects away without waking them, and an effect can wake without its last try. Their errors may quote erased
+   * data.
+   */
+  forgetGone(): void {
     for (const [name, { count, error }] of this.#failedAsleep) {
       const asleep = this.#countAsleep(name);
       if (asleep === 0) this.#failedAsleep.delete(name);

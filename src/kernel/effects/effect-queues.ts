@@ -185,7 +185,6 @@ export class EffectQueues implements QueuedEffectsView {
   committed({ effectKeys, abandonedKeys, consumedEffect, wokenEffects, sleptEffects }: TurnOutputs): void {
     const { state, executed: turn } = this.#kernel;
     const hasErasedSleepers = abandonedKeys.some((key) => !this.#runs.has(key));
-    if (hasErasedSleepers) this.#figures.forgetErased();
     for (const key of abandonedKeys) {
       const run = this.#runs.get(key);
       // A try keeps its slot until the driver is told to end it.
@@ -204,6 +203,7 @@ export class EffectQueues implements QueuedEffectsView {
       (a, b) => b.place.dueAt - a.place.dueAt || b.effect.call - a.effect.call,
     ))
       if (state.effects.get(effect.key) === effect) this.#woke(effect, place);
+    if (hasErasedSleepers || wokenEffects.length > 0) this.#figures.forgetGone();
   }
 
   /** Undefined if the effect keeps its key awake. */
