@@ -35,7 +35,7 @@ export const delimiterNames: Readonly<Record<string, string>> = {
 const maxTitleLines = 30;
 const sampleRows = 200;
 const sampleLength = 256 * 1024;
-/** The line with which Excel is told the delimiter. */
+/** A first line such as `sep=;` tells Excel which delimiter the file uses. */
 const delimiterLine = /^"?sep=(.)"?[,;\t ]*(?:\n|$)/i;
 
 interface Reading extends CsvLayout {

@@ -73,8 +73,8 @@ export class EffectFigures {
   }
 
   /**
-   * An erasure takes sleeping effects away without waking them, and an effect can wake without its last try. Their errors may quote erased
-   * data.
+   * An erasure removes sleeping effects without waking them, so it is unknown which of them had failed. This caps each count at the number
+   * of effects that still sleep, and drops the error with the last of them, because it may quote erased data.
    */
   forgetGone(): void {
     for (const [name, { count, error }] of this.#failedAsleep) {
