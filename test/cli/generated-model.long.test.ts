@@ -72,13 +72,14 @@ test("the template passes with the values of its state, and so does the world th
   assertEnds(await check("kept.ts"), exitCode.ok, /write what must hold here/);
 });
 
-test("in the tutorial, only the timer during a payment is a race", async () => {
-  for (const [step, code] of [
-    ["2-a-second-node", exitCode.ok],
-    ["4-time", exitCode.violated],
-    ["5-tests", exitCode.ok],
+test("in a cinema, only the timer during a payment is a race", async () => {
+  for (const [name, code] of [
+    ["paid-at-once", exitCode.ok],
+    ["racy", exitCode.violated],
+    ["corrected", exitCode.ok],
   ] as const) {
-    const ended = await check(...copies(`examples/tutorial/${step}`, "hall", "cards"), "--json");
+    const [hall, cards] = copies("test/fixtures/cinema", name, "cards") as [string, string];
+    const ended = await check(`hall=${hall}`, cards, "--json");
     assertEnds(ended, code, /"madeWorld"/);
     assert.equal(JSON.parse(ended.stdout).violation === null, code === exitCode.ok);
   }

@@ -15,6 +15,7 @@ import {
   repository,
   temporaryDirectory,
 } from "../lib/consumer-project.ts";
+import { Browser, findBrowser } from "../lib/browser.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
 
@@ -102,8 +103,8 @@ async function open(command: string, expected: string): Promise<void> {
     () => `${command} does not say ${expected}`,
   );
   // `maceken dev` looks for free ports by itself.
-  for (const [, port, name] of terminal.said.matchAll(/localhost:(\d+)\/(\w+)/g))
-    ports.set(name === "hall" ? "8080" : "8081", port!);
+  for (const [, port, name] of terminal.said.matchAll(/localhost:(\d+)\/(shows|cards)/g))
+    ports.set(name === "shows" ? "8080" : "8081", port!);
 }
 
 const timesReady = (): number => [...terminals].reduce((sum, { said }) => sum + said.split("hall ready").length - 1, 0);
@@ -114,7 +115,7 @@ async function type(line: string): Promise<void> {
   const expected = withoutMinute(comment);
   if (/^npx maceken dev /.test(typed)) {
     await pressCtrlC();
-    return open(command, "In another terminal:…/hall/plan");
+    return open(command, "In another terminal:…/shows/");
   }
   if (/^npx maceken run /.test(typed)) return open(command, "ready");
   if (typed.includes("mail-server.ts")) return open(command, expected);
@@ -147,6 +148,29 @@ async function type(line: string): Promise<void> {
     );
 }
 
+/** The page shows a new booking without a reload, and drops it when its timer has fired. Without a browser, this checks nothing. */
+async function assertPageIsLive(): Promise<void> {
+  const chromium = findBrowser();
+  if (chromium === undefined) return;
+  const { said } = [...terminals][0]!;
+  const [url] = /http:\/\/localhost:3\d{3}\b/.exec(said)!;
+  const browser = await Browser.start(chromium, { width: 800, height: 600 });
+  const shows = (seats: RegExp): Promise<void> =>
+    until(
+      async () => seats.test(await browser.evaluate<string>('document.querySelector("#plan").textContent')),
+      () => `the page does not show ${seats}`,
+    );
+  try {
+    await browser.visit(url);
+    await shows(/C2 anna$/);
+    await type(`curl --json '[["D1"], "eve"]' localhost:8080/shows/friday/book`);
+    await shows(/D1 eve \(not paid\)$/);
+    await shows(/C2 anna$/);
+  } finally {
+    await browser.close();
+  }
+}
+
 function readFileIfAny(name: string): string | undefined {
   try {
     return readFileSync(join(project, name), "utf8");
@@ -172,4 +196,5 @@ for (const page of readdirSync(join(repository, "docs/learn")).sort())
     assert.ok(lines.length >= 4, page);
     if (lines.some((line) => line.startsWith("npx maceken run "))) await pressCtrlC();
     for (const line of lines) await type(line);
+    if (lines.some((line) => line.includes("--page"))) await assertPageIsLive();
   });

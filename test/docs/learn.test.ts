@@ -26,7 +26,9 @@ const folders = join(repository, "examples/tutorial");
 const chapters = readdirSync(folders).sort();
 const filesOf = (chapter: string): Map<string, string> =>
   new Map(
-    readdirSync(join(folders, chapter)).map((name) => [name, readFileSync(join(folders, chapter, name), "utf8")]),
+    readdirSync(join(folders, chapter), { recursive: true, encoding: "utf8" })
+      .filter((name) => name.includes("."))
+      .map((name) => [name, readFileSync(join(folders, chapter, name), "utf8")]),
   );
 
 test("each page shows the code of its folder, and what it does not show is known from the chapter before", () => {
@@ -37,7 +39,9 @@ test("each page shows the code of its folder, and what it does not show is known
   let before = new Map<string, string>();
   for (const chapter of chapters) {
     const files = filesOf(chapter);
-    const code = codeBlocks(readDocument(`docs/learn/${chapter}.md`)).filter(({ language }) => language === "ts");
+    const code = codeBlocks(readDocument(`docs/learn/${chapter}.md`)).filter(({ language }) =>
+      ["ts", "html"].includes(language),
+    );
     for (const { text } of code) {
       const [, name, whole] = /^\/\/ (\S+)\n([^]*)$/.exec(text) ?? [];
       if (name === undefined)
@@ -57,27 +61,32 @@ test("each page shows the code of its folder, and what it does not show is known
   }
 });
 
-test("1: a booking survives a crash, and a seat has one owner", async () => {
+test("1: seats are booked together or not at all, survive a crash, and go with their show", async () => {
   await using system = await startSystem({ hall: hall1 });
-  const hall = system.client("hall/hall");
-  assert.equal(await hall.book("A1", "anna"), "A1 is yours, anna");
+  const show = system.client("hall/shows")("friday");
+  await show.announce("M");
+  assert.equal(await show.book(["A1", "A2"], "anna"), "anna has A1 and A2 for M");
   system.crash("hall");
   await system.advance("1 s");
-  await assert.rejects(hall.book("A1", "ben"), Rejection);
-  assert.deepEqual(await hall.plan(), ["A1 anna"]);
+  await assert.rejects(show.book(["A3", "A2"], "ben"), Rejection);
+  assert.deepEqual(await show.plan(), ["A1 anna", "A2 anna"]);
+  await show.callOff();
+  await show.announce("Nosferatu");
+  assert.deepEqual(await show.plan(), []);
 });
 
 test("2: a seat is paid once although both nodes are killed, and is free again if the card refuses", async () => {
   await using system = await startSystem({ hall: hall2, cards });
-  const hall = system.client("hall/hall");
+  const show = system.client("hall/shows")("friday");
+  await show.announce("M");
   await system.client("cards/cards").load("anna", 20);
-  await assert.rejects(hall.book("A1", "ben"), /too little/);
-  const booking = hall.book("A1", "anna");
+  await assert.rejects(show.book(["A1", "A2"], "ben"), /too little/);
+  const booking = show.book(["A1"], "anna");
   await system.waitUntil(() => system.read("cards/cards").credit.get("anna") === 8);
   system.crash("hall");
   system.crash("cards");
   await system.advance("1 min");
-  assert.equal(await booking, "A1 is yours, anna; 8 left on your card");
+  assert.equal(await booking, "anna has A1; 8 left on the card");
   assert.equal(system.read("cards/cards").credit.get("anna"), 8);
 });
 
@@ -90,7 +99,9 @@ test("3: the ticket is sent when the mail server is back", async () => {
   };
   await using system = await startSystem({ hall: hall3, cards }, { effects: { hall: { sendTicket } } });
   await system.client("cards/cards").load("anna", 20);
-  await system.client("hall/hall").book("A1", "anna");
+  const show = system.client("hall/shows")("friday");
+  await show.announce("M");
+  await show.book(["A1"], "anna");
   await system.advance("1 min");
   isUp = true;
   await system.advance("5 s");
@@ -100,10 +111,12 @@ test("3: the ticket is sent when the mail server is back", async () => {
 test("4: a seat that is not paid is free, also if the hall was down; and the checker finds the mistake as the next page shows it", async () => {
   const sendTicket = async (): Promise<void> => {};
   await using system = await startSystem({ hall: hall4, cards }, { effects: { hall: { sendTicket } } });
-  await system.client("hall/hall").book("A1", "anna");
+  const show = system.client("hall/shows")("friday");
+  await show.announce("M");
+  await show.book(["A1"], "anna");
   system.crash("hall", { downMs: "2 min" });
   await system.advance("121 s");
-  assert.deepEqual(await system.client("hall/hall").plan(), []);
+  assert.deepEqual(await show.plan(), []);
 
   const { clients, properties } = hallWorld;
   const { violation } = await check(
@@ -123,8 +136,10 @@ test("6: new bookings have the new price", async () => {
   const sendTicket = async (): Promise<void> => {};
   await using system = await startSystem({ hall: hall6, cards }, { effects: { hall: { sendTicket } } });
   await system.client("cards/cards").load("anna", 20);
-  await system.client("hall/hall").book("A1", "anna");
-  assert.equal(await system.client("hall/hall").income(), 0);
-  await system.client("hall/hall").pay("A1");
-  assert.equal(await system.client("hall/hall").income(), 14);
+  const show = system.client("hall/shows")("friday");
+  await show.announce("M");
+  await show.book(["A1"], "anna");
+  assert.equal(await show.income(), 0);
+  await system.client("hall/seats")("friday", "A1").pay();
+  assert.equal(await show.income(), 14);
 });

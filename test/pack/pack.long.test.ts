@@ -44,7 +44,7 @@ describe("the tarball", () => {
     );
     const strange = tarball.paths.filter(
       (path) =>
-        !/^(?:package\.json|LICENSE|bin\/(?:maceken|not-built)\.js|(?:README|CHANGELOG)\.md|create-maceken\/(?:(?:create|project)\.js|(?:template|page)\/[\w.]+|with\/[\w./[\]-]+)|dist\/bundle\/(?:[\w-]+\.c?js|start-script\.json|dashboard\.html)|dist\/compiler-version|dist\/.+\.d\.ts|docs\/(?:(?:guide|errors|learn|recipes|reference)\/(?:\w+\/)?)?[\w-]+\.md|docs\/(?:turn\.svg|demo\.webp)|docs\/deploy\/[\w@.]+|docs\/monitoring\/(?:alerts\.yml|grafana\.json)|examples\/helpdesk\/public\/\w+\.(?:html|css|js)|examples\/[\w/-]+(?:\.test)?\.(?:ts|md))$/.test(
+        !/^(?:package\.json|LICENSE|bin\/(?:maceken|not-built)\.js|(?:README|CHANGELOG)\.md|create-maceken\/(?:(?:create|project)\.js|(?:template|page)\/[\w.]+|with\/[\w./[\]-]+)|dist\/bundle\/(?:[\w-]+\.c?js|start-script\.json|dashboard\.html)|dist\/compiler-version|dist\/.+\.d\.ts|docs\/(?:(?:guide|errors|learn|recipes|reference)\/(?:\w+\/)?)?[\w-]+\.md|docs\/(?:turn\.svg|demo\.webp)|docs\/deploy\/[\w@.]+|docs\/monitoring\/(?:alerts\.yml|grafana\.json)|examples\/(?:helpdesk\/public|tutorial\/4-time\/plan)\/\w+\.(?:html|css|js)|examples\/[\w/-]+(?:\.test)?\.(?:ts|md))$/.test(
           path,
         ),
     );
@@ -254,12 +254,14 @@ describe("the tutorial's services, installed", () => {
         'import { createServer } from "node:http";',
         'import { app, startNode } from "maceken";',
         'import { Cards } from "./cards.ts";',
-        'import { Hall } from "./hall.ts";',
-        'const cinema = app({ version: 1 }).service("cards", () => new Cards()).service("hall", () => new Hall());',
+        'import hall from "./hall.ts";',
+        'const cinema = hall.service("cards", () => new Cards());',
         'await using node = await startNode({ app: cinema, name: "cards", data: "data/cinema" });',
         'const cards = node.client("cards");',
         'await cards.load("anna", 20);',
-        'await node.client("hall").book(`seat ${process.pid}`, "anna");',
+        'const show = node.client("shows")("friday");',
+        'await show.announce("Metropolis");',
+        'await show.book([`seat ${process.pid}`], "anna");',
         'console.log(await cards.load("anna", 0));',
         'const init = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(["anna", 0]) };',
         'console.log(await (await node.fetch(new Request("http://cinema/cards/load", init))).text());',

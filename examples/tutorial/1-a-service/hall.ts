@@ -1,23 +1,60 @@
-import { app, Rejection, Service, type Messages } from "maceken";
+import { app, direct, list, Rejection, Service } from "maceken";
+import type { Messages } from "maceken";
 
-interface Booking {
-  readonly who: string;
-}
-
-export class Hall extends Service {
+export class Show extends Service {
   // what others may call
-  static readonly messages: Messages<Hall> = { book: true, plan: true };
-  readonly bookings = new Map<string, Booking>(); // fields are durable
+  static readonly messages: Messages<Show> = {
+    announce: { creates: true },
+    book: true,
+    plan: { readOnly: true },
+    callOff: true,
+  };
+  readonly id: string;
+  film = ""; // fields are durable
 
-  book(seat: string, who: string): string {
-    // changes nothing; the caller gets the reason
-    if (this.bookings.has(seat)) throw new Rejection(`${seat} is taken`);
-    this.bookings.set(seat, { who });
-    return `${seat} is yours, ${who}`;
+  constructor(id: string) {
+    super();
+    this.id = id;
+  }
+  announce(film: string) {
+    this.film = film;
+  }
+  book(seats: string[], who: string): string {
+    // one transaction: all of these seats, or none
+    for (const seat of seats) direct(Booking, this.id, seat).create(who);
+    return `${who} has ${seats.join(" and ")} for ${this.film}`;
   }
   plan(): string[] {
-    return [...this.bookings].map(([seat, { who }]) => `${seat} ${who}`);
+    return Booking.lists.all().page({ limit: 500 }).rows;
+  }
+  callOff() {
+    this.turn.erase(); // this show, and all its bookings
   }
 }
 
-export default app({ version: 1 }).service("hall", () => new Hall());
+export class Booking extends Service {
+  static readonly messages: Messages<Booking> = {
+    create: { creates: true, from: "peers" },
+  };
+  static readonly lists = {
+    all: list(({ seat, who }: Booking) => ({ row: `${seat} ${who}` })),
+  };
+  readonly seat: string;
+  who = "";
+  isTaken = false;
+
+  constructor(_show: string, seat: string) {
+    super();
+    this.seat = seat;
+  }
+  create(who: string) {
+    // changes nothing; the caller gets the reason
+    if (this.isTaken) throw new Rejection(`${this.seat} is taken`);
+    this.isTaken = true;
+    this.who = who;
+  }
+}
+
+export default app({ version: 1, fair: true })
+  .keyed("shows/:show", Show)
+  .keyed("shows/:show/seats/:seat", Booking, { needsOwner: true });

@@ -1,15 +1,8 @@
-import {
-  app,
-  effect,
-  ref,
-  Rejection,
-  Service,
-  type EffectContext,
-  type Messages,
-  type Ref,
-} from "maceken";
+import { app, direct, effect, list, ref, Rejection, Service } from "maceken";
+import type { EffectContext, Messages } from "maceken";
 import type { Cards } from "./cards.ts";
 
+const cards = ref<Cards>("cards/cards"); // node and service, on any machine
 const price = 12;
 
 const effects = {
@@ -35,34 +28,76 @@ const effects = {
   ),
 };
 
-interface Booking {
-  readonly who: string;
-}
+export class Show extends Service<typeof effects> {
+  // what others may call
+  static readonly messages: Messages<Show> = {
+    announce: { creates: true },
+    book: true,
+    plan: { readOnly: true },
+    callOff: true,
+  };
+  readonly id: string;
+  film = ""; // fields are durable
 
-export class Hall extends Service<typeof effects> {
-  static readonly messages: Messages<Hall> = { book: true, plan: true };
-  readonly bookings = new Map<string, Booking>();
-  readonly cards: Ref<Cards> = ref<Cards>("cards/cards");
-
-  async book(seat: string, who: string): Promise<string> {
-    if (this.bookings.has(seat)) throw new Rejection(`${seat} is taken`);
-    this.bookings.set(seat, { who });
+  constructor(id: string) {
+    super();
+    this.id = id;
+  }
+  announce(film: string) {
+    this.film = film;
+  }
+  async book(seats: string[], who: string): Promise<string> {
+    // before the wait: others may book while this call waits
+    for (const seat of seats) direct(Booking, this.id, seat).create(who);
     try {
-      const left = await this.cards.pay(who, price);
+      // happens exactly once, whichever process is killed now
+      const left = await cards.pay(who, seats.length * price);
       // runs when this turn is on disk; `await` it for its result
-      this.turn.outside("sendTicket", who, seat);
-      return `${seat} is yours, ${who}; ${left} left on your card`;
+      for (const seat of seats) this.turn.outside("sendTicket", who, seat);
+      return `${who} has ${seats.join(" and ")}; ${left} left on the card`;
     } catch (error) {
       // only a Rejection means: certainly not paid
-      if (error instanceof Rejection) this.bookings.delete(seat);
+      if (error instanceof Rejection)
+        for (const seat of seats) direct(Booking, this.id, seat).release();
       throw error;
     }
   }
   plan(): string[] {
-    return [...this.bookings].map(([seat, { who }]) => `${seat} ${who}`);
+    return Booking.lists.all().page({ limit: 500 }).rows;
+  }
+  callOff() {
+    this.turn.erase(); // this show, and all its bookings
   }
 }
 
-export default app({ version: 1 })
-  .service("hall", () => new Hall())
+export class Booking extends Service {
+  static readonly messages: Messages<Booking> = {
+    create: { creates: true, from: "peers" },
+    release: { from: "peers" },
+  };
+  static readonly lists = {
+    all: list(({ seat, who }: Booking) => ({ row: `${seat} ${who}` })),
+  };
+  readonly seat: string;
+  who = "";
+  isTaken = false;
+
+  constructor(_show: string, seat: string) {
+    super();
+    this.seat = seat;
+  }
+  create(who: string) {
+    // changes nothing; the caller gets the reason
+    if (this.isTaken) throw new Rejection(`${this.seat} is taken`);
+    this.isTaken = true;
+    this.who = who;
+  }
+  release() {
+    this.turn.end(); // removes this key, and its row in the list
+  }
+}
+
+export default app({ version: 1, fair: true })
+  .keyed("shows/:show", Show)
+  .keyed("shows/:show/seats/:seat", Booking, { needsOwner: true })
   .outside(effects);

@@ -1,16 +1,8 @@
-import {
-  app,
-  effect,
-  ref,
-  Rejection,
-  Service,
-  type EffectContext,
-  type Messages,
-  type Ref,
-  type Timer,
-} from "maceken";
+import { app, direct, effect, list, ref, Rejection, Service } from "maceken";
+import type { EffectContext, Messages, Timer } from "maceken";
 import type { Cards } from "./cards.ts";
 
+const cards = ref<Cards>("cards/cards"); // node and service, on any machine
 const price = 12;
 const holdFor = "1 min";
 
@@ -29,6 +21,7 @@ const effects = {
         body,
         signal,
       });
+      // after an error, the effect is tried again
       if (!response.ok)
         throw new Error(`the mail server said ${response.status}`);
     },
@@ -36,49 +29,78 @@ const effects = {
   ),
 };
 
-interface Booking {
-  readonly who: string;
-  timer?: Timer; // until it is paid
-}
-
-export class Hall extends Service<typeof effects> {
-  static readonly messages: Messages<Hall> = {
+export class Show extends Service {
+  // what others may call
+  static readonly messages: Messages<Show> = {
+    announce: { creates: true },
     book: true,
-    pay: true,
-    plan: true,
+    plan: { readOnly: true },
+    callOff: true,
   };
-  readonly bookings = new Map<string, Booking>();
-  readonly cards: Ref<Cards> = ref<Cards>("cards/cards");
+  readonly id: string;
+  film = ""; // fields are durable
 
-  book(seat: string, who: string): string {
-    if (this.bookings.has(seat)) throw new Rejection(`${seat} is taken`);
-    const timer = this.turn.schedule(() => {
-      this.release(seat);
-    }, holdFor);
-    this.bookings.set(seat, { who, timer });
-    return `${seat} is yours, ${who}, if you pay within ${holdFor}`;
+  constructor(id: string) {
+    super();
+    this.id = id;
   }
-  async pay(seat: string): Promise<string> {
-    const booking = this.bookings.get(seat);
-    if (booking?.timer === undefined)
-      throw new Rejection(`there is nothing to pay for ${seat}`);
-    const left = await this.cards.pay(booking.who, price);
-    booking.timer.cancel();
-    delete booking.timer;
-    this.turn.outside("sendTicket", booking.who, seat);
-    return `paid; ${left} left on your card`;
+  announce(film: string) {
+    this.film = film;
   }
-  private release(seat: string) {
-    this.bookings.delete(seat);
+  book(seats: string[], who: string): string {
+    for (const seat of seats) direct(Booking, this.id, seat).create(who);
+    return `${who} has ${seats.join(" and ")}; pay within ${holdFor}`;
   }
   plan(): string[] {
-    return [...this.bookings].map(
-      ([seat, { who, timer }]) =>
-        `${seat} ${who}${timer ? " (not paid)" : ""}`,
-    );
+    return Booking.lists.all().page({ limit: 500 }).rows;
+  }
+  callOff() {
+    this.turn.erase(); // this show, and all its bookings
   }
 }
 
-export default app({ version: 1 })
-  .service("hall", () => new Hall())
+export class Booking extends Service<typeof effects> {
+  static readonly messages: Messages<Booking> = {
+    create: { creates: true, from: "peers" },
+    pay: true,
+  };
+  static readonly lists = {
+    all: list(({ seat, who, timer }: Booking) => ({
+      row: `${seat} ${who}${timer ? " (not paid)" : ""}`,
+    })),
+  };
+  readonly seat: string;
+  who = "";
+  isTaken = false;
+  timer: Timer | undefined; // until the seat is paid for
+
+  constructor(_show: string, seat: string) {
+    super();
+    this.seat = seat;
+  }
+  create(who: string) {
+    if (this.isTaken) throw new Rejection(`${this.seat} is taken`);
+    this.isTaken = true;
+    this.who = who;
+    this.timer = this.turn.schedule(() => {
+      this.release();
+    }, holdFor);
+  }
+  async pay(): Promise<string> {
+    const { timer } = this;
+    if (timer === undefined) throw new Rejection("there is nothing to pay");
+    const left = await cards.pay(this.who, price);
+    timer.cancel();
+    this.timer = undefined;
+    this.turn.outside("sendTicket", this.who, this.seat);
+    return `paid; ${left} left on the card`;
+  }
+  private release() {
+    this.turn.end(); // removes this key, and its row in the list
+  }
+}
+
+export default app({ version: 1, fair: true })
+  .keyed("shows/:show", Show)
+  .keyed("shows/:show/seats/:seat", Booking, { needsOwner: true })
   .outside(effects);

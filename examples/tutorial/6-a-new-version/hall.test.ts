@@ -13,13 +13,13 @@ test("a seat that nobody pays is free again after a minute", async () => {
     { hall, cards },
     { effects: { hall: { sendTicket } } },
   );
-  await system.client("hall/hall").book("A1", "anna");
+  const show = system.client("hall/shows")("friday");
+  await show.announce("Metropolis");
+  await show.book(["A1"], "anna");
   await system.advance("59 s");
-  assert.deepEqual(await system.client("hall/hall").plan(), [
-    "A1 anna (not paid)",
-  ]);
+  assert.deepEqual(await show.plan(), ["A1 anna (not paid)"]);
   await system.advance("1 s");
-  assert.deepEqual(await system.client("hall/hall").plan(), []);
+  assert.deepEqual(await show.plan(), []);
 });
 
 test("a crash during a payment loses nothing, and nobody pays twice", async () => {
@@ -28,9 +28,11 @@ test("a crash during a payment loses nothing, and nobody pays twice", async () =
     { effects: { hall: { sendTicket } } },
   );
   await system.client("cards/cards").load("anna", 20); // enough for one seat
-  await system.client("hall/hall").book("A1", "anna");
+  const show = system.client("hall/shows")("friday");
+  await show.announce("Metropolis");
+  await show.book(["A1"], "anna");
   // not awaited: the node is killed first
-  const paying = system.client("hall/hall").pay("A1");
+  const paying = system.client("hall/seats")("friday", "A1").pay();
   await system.waitUntil(
     () => system.read("cards/cards").credit.get("anna")! < 20,
   );
