@@ -14,7 +14,7 @@ const sections = {
   Recipes: ["docs/recipes/"],
   Operate: [
     ...["running", "deploying", "upgrades", "maceken-versions"],
-    ...["data", "replicated-log", "parts", "troubleshooting"],
+    ...["data", "overload", "replicated-log", "parts", "troubleshooting"],
   ].map((page) => `docs/guide/${page}.md`),
   Reference: ["docs/reference/", "docs/settings.md"],
   "Error codes": ["docs/errors/"],

@@ -1,4 +1,4 @@
-/** Goal: the programs on the guide's page about agents do what it says. Method: their code, as it stands there, in a real node whose `fetch` is a mock. */
+/** Goal: the programs on the guide's pages about agents and long jobs do what they say. Method: their code, as it stands there, in a real node whose `fetch` is a mock. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
@@ -11,7 +11,8 @@ import { until } from "../lib/until.ts";
 const folder = temporaryDirectory("agents");
 after(() => removeDirectory(folder));
 writeFiles(folder, { "package.json": '{ "type": "module" }' });
-for (const [name, { text }] of modules(readDocument("docs/guide/agents.md"))) writeFiles(folder, { [name]: text });
+for (const page of ["agents", "effects"])
+  for (const [name, { text }] of modules(readDocument(`docs/guide/${page}.md`))) writeFiles(folder, { [name]: text });
 
 /** The types of these programs are in the page's text. */
 type Untyped = any;

@@ -13,7 +13,7 @@ import { modules, readDocument } from "../lib/markdown.ts";
 
 const folder = temporaryDirectory("building-services");
 after(() => removeDirectory(folder));
-const pages = ["services", "await"];
+const pages = ["services", "await", "timers"];
 const blocks = modules(pages.map((page) => readDocument(`docs/guide/${page}.md`)).join("\n"));
 writeFiles(folder, {
   "package.json": '{ "type": "module" }',
@@ -62,4 +62,37 @@ test("a long job lets others have their turn", async () => {
   assert.ok(total < 50_000, "the total was asked for while the job ran");
   while ((await sales.total()) < 50_000) await delay(5);
   assert.equal(await sales.total(), 50_000);
+});
+
+test("a job by the calendar runs once, also if the node was down at that time", async () => {
+  const friday = new Date("2030-01-04T12:00Z");
+  await using system = await startSystem({ a: await appOf("sales") }, { now: friday });
+  const sales = system.client("a/sales");
+  const days = (): number[] => [...system.read("a/sales").days];
+  await sales.sell(2);
+  system.crash("a", { downMs: "1 d" });
+  await system.advance("28 h");
+  assert.deepEqual(days(), [2]);
+  await sales.sell(3);
+  await system.advance("2 d");
+  assert.deepEqual(days(), [2], "it is Monday at 17:00 in Berlin");
+  await system.advance("1 h");
+  assert.deepEqual(days(), [2, 3]);
+});
+
+test("a handler waits for an event, over restarts, and goes on when another message makes it happen", async () => {
+  await using system = await startSystem({ a: await appOf("purchases") });
+  // The types of the program are in the page's text.
+  const purchase: any = system.client("a/purchases");
+  const request = purchase("1").request("a desk");
+  const late = assert.rejects(purchase("2").request("a boat"), /no answer within/);
+  await system.advance("1 h");
+  system.crash("a");
+  await system.advance("1 h");
+  await assert.rejects(purchase("3").approve("bob"), { code: "MK_NO_SUCH_KEY" });
+  await purchase("1").approve("bob");
+  assert.equal(await request, "a desk, approved by bob");
+  await system.advance("3 d");
+  await late;
+  await assert.rejects(purchase("2").approve("bob"), /too late/);
 });

@@ -1,9 +1,8 @@
-/** Goal: the programs on the guide's pages about kinds and lists do what the pages say. Method: their code, as it stands there, in simulated nodes. */
+/** Goal: the programs on the guide's pages about kinds, lists and transactions do what the pages say. Method: their code, as it stands there, in simulated nodes. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { app } from "maceken";
 import { startSystem } from "maceken/testing";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
@@ -11,7 +10,7 @@ import { modules, readDocument } from "../lib/markdown.ts";
 const folder = temporaryDirectory("kinds-and-lists");
 after(() => removeDirectory(folder));
 writeFiles(folder, { "package.json": '{ "type": "module" }' });
-for (const page of ["kinds", "lists"])
+for (const page of ["kinds", "lists", "transactions"])
   for (const [name, { text }] of modules(readDocument(`docs/guide/${page}.md`)))
     writeFiles(folder, { [join(page, name)]: text });
 
@@ -27,8 +26,28 @@ async function start(path: string, parts = 1): Promise<Untyped> {
   return startSystem({ desk }, { parts: { desk: parts } } as Untyped);
 }
 
-// The page has a test of its own.
-await moduleOf("kinds/desk.test");
+test("the tickets of a customer who leaves are gone", async () => {
+  await using system = await start("kinds/desk", 2);
+  const acme = system.client("desk/orgs")("acme");
+  await acme.signUp();
+  const id = await acme.open("No sound");
+  assert.equal(system.read("desk/tickets")("acme", id)?.title, "No sound");
+  await acme.leave();
+  await assert.rejects(system.client("desk/tickets")("acme", id).close(), { code: "MK_NO_SUCH_KEY" });
+});
+
+test("a transfer changes both accounts or neither", async () => {
+  await using system = await start("transactions/bank");
+  const bank = system.client("desk/banks")("first");
+  const [from, to] = [await bank.open(10), await bank.open(0)];
+  await bank.transfer(from, to, 4);
+  await assert.rejects(bank.transfer(from, "unknown", 4), { code: "MK_NO_SUCH_KEY" });
+  await assert.rejects(bank.transfer(from, to, 7), /not enough money/);
+  assert.deepEqual(await bank.accounts(), [
+    { id: from, balance: 6 },
+    { id: to, balance: 4 },
+  ]);
+});
 
 test("one rule keeps each user within a tenant, by whichever URL a key is called", async () => {
   const { users } = await moduleOf("kinds/guarded");
@@ -50,16 +69,6 @@ test("one rule keeps each user within a tenant, by whichever URL a key is called
     assert.deepEqual(await (await post("ann", path)).json(), { path: "acme/1", title: "No sound", isOpen: true });
   }
   assert.equal((await post("ann", "/orgs/acme/tickets/2/create", "Not through its owner")).ok, false);
-});
-
-test("keys without a kind keep their data when they get one", async () => {
-  const { Cart, default: withKind } = await moduleOf("kinds/carts");
-  await using before = await startSystem({
-    shop: app({ version: 1 }).keyed((customer) => new Cart(customer)),
-  } as Untyped);
-  await (before as Untyped).client("shop/ann").add("tea");
-  const system: Untyped = await before.upgrade("shop", withKind);
-  assert.equal(await system.client("shop/carts")("ann").add("milk"), 2);
 });
 
 test("pages, a visit of a range and a global list agree with the keys, in parts", async () => {

@@ -50,53 +50,6 @@ async function appOf(path: string): Promise<App<any, any, any, any>> {
   return (await moduleOf(path))["default"] as App<any, any, any, any>;
 }
 
-test("a job by the calendar runs once, also if the node was down at that time", async () => {
-  const mails: string[] = [];
-  const sendMail = (_: string, content: string) => void mails.push(content);
-  const friday = new Date("2030-01-04T12:00Z");
-  await using system = await startSystem(
-    { a: await appOf("calendar-job/sales") },
-    { now: friday, effects: { a: { sendMail } } },
-  );
-  const sales = system.client("a/sales");
-  await sales.sell(2);
-  system.crash("a", { downMs: "1 d" });
-  await system.advance("4 h");
-  assert.deepEqual(mails, [], "18:00 in Berlin is 17:00 UTC, and the node is down");
-  await system.advance("1 d");
-  assert.deepEqual(mails, ["2 sold"]);
-  await sales.sell(3);
-  await system.advance("2 d");
-  assert.equal(mails.length, 1, "it is Monday at 17:00 in Berlin");
-  await system.advance("1 h");
-  assert.deepEqual(mails, ["2 sold", "3 sold"]);
-});
-
-test("a reminder comes on its date in the customer's time zone, once, unless it is moved or cancelled", async () => {
-  const mails: string[] = [];
-  const sendMail = (to: string, text: string) =>
-    void mails.push(`${new Date(system.now()).toISOString()} ${to}: ${text}`);
-  const system = await startSystem(
-    { a: await appOf("calendar-job/reminders") },
-    { now: new Date("2030-01-04T12:00Z"), effects: { a: { sendMail } } },
-  );
-  const reminders = system.client("a/reminders");
-  await reminders.set("ann", "03-01 08:30", "Europe/Berlin", "renew the contract");
-  await reminders.set("bob", "03-01 08:30", "Europe/Berlin", "never mind");
-  await reminders.set("eve", "09-17 08:30", "America/New_York", "renew the contract");
-  await system.advance("30 d");
-  system.crash("a");
-  await system.advance("1 d");
-  await reminders.set("ann", "07-01 08:30", "Europe/Berlin", "renew the contract");
-  await reminders.cancel("bob");
-  await system.advance("800 d");
-  assert.deepEqual(mails, [
-    "2030-07-01T06:30:00.000Z ann: renew the contract",
-    "2030-09-17T12:30:00.000Z eve: renew the contract",
-  ]);
-  await system.stop();
-});
-
 test("a payment that the provider reports again, after a crash too, counts once", async () => {
   process.env["WEBHOOK_SECRET"] = "secret";
   const { webhook } = await moduleOf("webhook/webhook");
@@ -116,22 +69,6 @@ test("a payment that the provider reports again, after a crash too, counts once"
   assert.equal(await tell(signature.replace(/^./, (digit) => (digit === "0" ? "1" : "0"))), 400);
   assert.equal(await tell("no signature"), 400);
   assert.deepEqual([...system.read("shop/orders").paid], [["17", 500]]);
-});
-
-test("a handler waits for an event, over restarts, and goes on when another message makes it happen", async () => {
-  await using system = await startSystem({ a: await appOf("wait-for-event/purchases") });
-  const purchases = system.client("a/purchases");
-  const request = purchases.request("a desk");
-  const late = purchases.request("a boat");
-  await system.advance("1 h");
-  system.crash("a");
-  await system.advance("1 h");
-  await assert.rejects(purchases.approve("a chair", "bob"), { name: "Rejection" });
-  await purchases.approve("a desk", "bob");
-  assert.equal(await request, "a desk, approved by bob");
-  await system.advance("3 d");
-  await assert.rejects(late, /no answer within/);
-  await assert.rejects(purchases.approve("a boat", "bob"), { name: "Rejection" });
 });
 
 test("work that is cancelled, or takes too long, gives back what it holds", async () => {
@@ -252,84 +189,44 @@ test("a card is charged once and refunded once, though the node is gone each tim
   assert.deepEqual([...done.values()], ["https://pay.example/charge/ann/5", "https://pay.example/refund/1/5"]);
 });
 
-test("no more than five requests a second reach the service with the limit, also after the node was down", async () => {
-  const asked: number[] = [];
-  const lookUp = (): number => asked.push(system.now());
-  const system = await startSystem({ a: await appOf("rate-limit/prices") }, { effects: { a: { lookUp } } });
-  const prices = Array.from({ length: 30 }, (_, i) => system.client("a/prices").priceOf(`item ${i}`));
-  await system.advance("2 s");
-  assert.equal(asked.length, 11);
-  system.crash("a", { downMs: "2 s" });
-  await system.advance("10 s");
-  assert.equal((await Promise.all(prices)).length, 30);
-  asked.forEach((at, i) => assert.ok(i < 5 || at - asked[i - 5]! >= 1_000, String(asked)));
-  await system.stop();
-});
-
 test("a user with too many requests gets 429, and others do not", async () => {
-  await using system = await startSystem({ a: await appOf("rate-limit/search") });
-  const find = async (user: string): Promise<number> => {
-    const headers = { "content-type": "application/json", "x-user": user };
-    return (await system.fetch("a", new Request("http://a/search/find", { method: "POST", body: '["tea"]', headers })))
-      .status;
-  };
-  for (let i = 0; i < 60; i++) assert.equal(await find("ann"), 200);
-  assert.deepEqual([await find("ann"), await find("bob")], [429, 200]);
+  const { refusalOf } = await moduleOf("gateway/limit");
+  for (let i = 0; i < 60; i++) assert.equal(refusalOf("ann"), undefined);
+  assert.deepEqual([refusalOf("ann")?.status, refusalOf("bob")], [429, undefined]);
 });
 
-test("a report agrees with the orders", async () => {
-  await using system = await startSystem({ a: await appOf("reports/orders") }, { now: new Date("2030-01-31T23:00Z") });
-  const orders = system.client("a/orders");
-  const first = await orders.place(500);
-  await orders.place(300);
-  await system.advance("2 h");
+test("a running total agrees with the tickets", async () => {
+  const effects = { a: { addOrg() {}, saveTicket() {} } };
+  await using system: Anything = await startSystem({ a: await appOf("joins-sums-search/desk") }, { effects });
+  const acme = system.client("a/orgs")("acme");
+  await acme.signUp("gold");
+  for (const id of ["1", "2"]) await acme.open(id, "No sound");
+  await system.client("a/tickets")("acme", "1").work(10);
   system.crash("a");
   await system.advance("1 s");
-  await orders.place(100);
-  await orders.cancel(first);
-  await assert.rejects(orders.cancel(first), { name: "Rejection" });
-  const report = await system.fetch("a", new Request("http://a/orders/report"));
-  assert.deepEqual(await (report as Response).json(), {
-    "2030-01": { orders: 1, cents: 300 },
-    "2030-02": { orders: 1, cents: 100 },
-  });
+  await system.client("a/tickets")("acme", "2").work(5);
+  assert.equal(system.read("a/orgs")("acme").minutes, 15);
 });
 
-test("a contract knows who changed it in March, also years and crashes later", async () => {
-  await using system = await startSystem(
-    { a: await appOf("history/contracts") },
-    { now: new Date("2026-02-28T23:00Z") },
-  );
-  const contracts = system.client("a/contracts", { user: "eve" });
-  await contracts.setRate(4711, 3);
+test("only an operator corrects a contract, which knows years and crashes later who changed it in March", async () => {
+  const now = new Date("2026-02-28T23:00Z");
+  await using system: Anything = await startSystem({ a: await appOf("history/contracts") }, { now });
+  const contractFor = (id: string, isOperator: boolean, key = "4711"): Anything =>
+    system.client("a/contracts", { user: { id, isOperator } })(key);
+  const [clerk, operator] = [contractFor("eve", false), contractFor("otto", true)];
+  await clerk.sign(3);
   await system.advance("2 h");
-  await contracts.setRate(4711, 4);
-  await contracts.setRate(4712, 5);
+  await contractFor("eve", false, "4712").sign(5);
+  await assert.rejects(clerk.sign(4), { code: "MK_GUARDED" });
+  await assert.rejects(clerk.correct(3, 4), /forbidden/);
+  await operator.correct(3, 4);
   system.crash("a");
   await system.advance("900 d");
-  assert.deepEqual(await contracts.history(4711, "2026-03"), [
-    { at: "2026-03-01T01:00:00.000Z", by: "eve", what: "rate 3 -> 4" },
+  await assert.rejects(operator.correct(3, 9), /it is now 4/);
+  assert.deepEqual((await clerk.history("2026-03")).rows, [
+    { at: "2026-03-01T01:00:00.000Z", by: "otto", what: "rate 3 -> 4" },
   ]);
-  assert.deepEqual(await contracts.history(1, "2026"), []);
-});
-
-test("closed orders are archived, and leave the memory only then", async () => {
-  const archived: string[] = [];
-  const archive = (orders: readonly { readonly id: number }[]) => {
-    archived.push(orders.map(({ id }) => id).join());
-    if (archived.length === 1) system.crash("a");
-  };
-  const system = await startSystem({ a: await appOf("archive/archive") }, { effects: { a: { archive } } });
-  const left = (): number[] => [...system.read("a/orders").closed.keys()];
-  const orders = system.client("a/orders");
-  for (const id of [1, 2]) await orders.close(id, "tea");
-  await system.advance("1 d");
-  await orders.close(3, "tea");
-  await system.advance("89 d");
-  assert.deepEqual(left(), [1, 2, 3]);
-  await system.advance("4 h");
-  assert.deepEqual([archived, left()], [["1,2", "1,2"], [3]]);
-  await system.stop();
+  assert.equal((await clerk.history("2026")).rows.length, 2);
 });
 
 test("a gateway encrypts, and lets each user send only what the role allows", async () => {
@@ -400,19 +297,4 @@ test("the order that is compared with other systems is shipped when it is paid, 
   await system.advance("2 d");
   assert.equal(await unpaid, "expired");
   assert.deepEqual(asked, ["reserve 1", "reserve 2", "ship 1", "release 2"]);
-});
-
-test("only an operator corrects a value, and not over a later change", async () => {
-  await using system = await startSystem({ a: await appOf("correct-a-value/clinic") });
-  const patientFor = (id: string, isOperator: boolean): Anything =>
-    (system.client("a/patients", { user: { id, isOperator } }) as Anything)("17");
-  const [vet, operator] = [patientFor("vera", false), patientFor("otto", true)];
-  await vet.admit("Rxe", "Ann");
-  await assert.rejects(vet.correct("name", "Rxe", "Rex"), /only for operators/);
-  await assert.rejects(operator.correct("corrections", "", ""), { code: "MK_ARGUMENTS_INVALID" });
-  await operator.correct("name", "Rxe", "Rex");
-  system.crash("a");
-  await system.advance("1 min");
-  await assert.rejects(operator.correct("name", "Rxe", "Max"), /name is now "Rex"/);
-  assert.deepEqual([...(system.read("a/patients") as Anything)("17").corrections], ["otto: name Rxe -> Rex"]);
 });

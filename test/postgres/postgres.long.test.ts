@@ -291,22 +291,6 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
     await (await surroundingsIn(place)).pool.end();
   });
 
-  test("a table that is kept in step shows the last state, whatever was written first", async () => {
-    const page = readDocument("docs/recipes/table-in-step.md");
-    await pool.query(sqlOf(page));
-    const { effects, pool: own, default: orders } = await recipe(page, "orders.ts");
-    const changes: unknown[][] = [];
-    const save = (...args: unknown[]) => void changes.unshift(args);
-    await using system = await startSystem({ a: orders }, { effects: { a: { save } } });
-    for (const state of ["new", "packed", "sent"]) await system.client("a/orders").change("17", state);
-    system.crash("a");
-    await system.advance("1 s");
-    await system.client("a/orders").change("17", "returned");
-    for (const args of changes) await effects["save"]!(args, contextOf(`save ${String(args)}`, "save"));
-    assert.deepEqual(await rowsOf("SELECT state, revision::int FROM order_states"), [["returned", 4]]);
-    await own.end();
-  });
-
   test("a copy of keys answers a join with a sum and a search, and a late copy does not bring a customer back", async () => {
     const page = readDocument("docs/recipes/joins-sums-search.md");
     const [tables, question] = codeBlocks(page).filter(({ language }) => language === "sql");
@@ -348,15 +332,7 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
     await own.end();
   });
 
-  test("the recipes move orders to a table once, and rows of an old outbox to the new one in their order", async () => {
-    const page = readDocument("docs/recipes/archive.md");
-    await pool.query(sqlOf(page));
-    const { effects, pool: own } = await recipe(page, "archive.ts");
-    const old = [1, 2].map((id) => ({ id, item: "tea", closedAt: 5 }));
-    for (let tries = 0; tries < 2; tries++) await effects["archive"]!([old], contextOf(`run ${tries}`, "archive"));
-    assert.deepEqual(await rowsOf("SELECT id FROM old_orders ORDER BY id"), [1, 2]);
-    await own.end();
-
+  test("the recipe moves the rows of an old outbox to the new one in their order", async () => {
     await pool.query("CREATE TABLE outbox (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, payload jsonb)");
     await pool.query(
       `INSERT INTO outbox (payload) SELECT jsonb_build_object('order', at) FROM generate_series(1, 50) at`,

@@ -9,7 +9,7 @@ const topics = [
   ["Workflows", "guide/await", "Write a workflow as an async method. It continues at its last await after a restart."],
   ["Multi-tenant apps", "guide/kinds", "Give each customer or order its own service, with sorted and paged lists."],
   ["Live pages", "guide/live-pages", "Keep a web page up to date with the state of your services."],
-  ["AI agents", "guide/agents", "Stream a model's answer, run tools, and report the progress of long jobs."],
+  ["AI agents", "guide/agents", "Stream a model's answer, run tools, and wait for approvals."],
   ["Tests with crashes", "guide/testing", "Crash nodes in a test, and let hours of virtual time pass in milliseconds."],
   ["Guarantees and limits", "guarantees", "Read what is promised, under which conditions, and what is not."],
 ];
