@@ -252,7 +252,7 @@ describe("the tutorial's services, installed", () => {
     writeFiles(project, {
       "main.ts": [
         'import { createServer } from "node:http";',
-        'import { app, startNode } from "maceken";',
+        'import { startNode } from "maceken";',
         'import { Cards } from "./cards.ts";',
         'import hall from "./hall.ts";',
         'const cinema = hall.service("cards", () => new Cards());',
