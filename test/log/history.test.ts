@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { sizeOfFile } from "#maceken/log/disk/disk.js";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { followFrom } from "#maceken/log/reading/history-start.js";
+import { groupsOf } from "#maceken/log/reading/verify.js";
 import type { TurnLogOptions } from "#maceken/log/writing/turn-log-options.js";
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { decodeTurn, directory, smallSegments, TestNode, Truth } from "./harness.ts";
@@ -127,4 +128,52 @@ test("history gives way when the disk is full", () => {
   }
   assert.deepEqual([run.node.failure, run.node.log.reserved, run.node.truth.durable], [null, true, 260]);
   assert.ok(run.first() > 180);
+});
+
+/** Reads the first turn, and lets the node replace the whole log before it reads on. Returns the turns that were read. */
+function readAcrossSnapshots(run: Run, wanted: number): number[] {
+  run.work(1);
+  for (let i = 0; i < 40; i++) {
+    run.node.append(60);
+    run.node.log.flush();
+    run.disk.settle();
+  }
+  const turns: number[] = [];
+  for (const { bytes } of followFrom(run.disk, directory, smallSegments.salt, wanted).entries()) {
+    if (turns.length === 0) run.work(3);
+    turns.push(decodeTurn(bytes).turn);
+  }
+  return turns;
+}
+
+for (const [wanted, first] of [
+  [0, 1],
+  [Infinity, 21],
+] as const) {
+  test(`a reader from turn ${first} follows segments that become history while it reads`, () => {
+    const turns = readAcrossSnapshots(new Run({ history: "unused" }), wanted);
+    assert.deepEqual(
+      turns,
+      Array.from({ length: 121 - first }, (_, i) => first + i),
+    );
+  });
+}
+
+test("a reader whose segments are freed fails, and does not end early", () => {
+  assert.throws(() => readAcrossSnapshots(new Run({ history: 0 }), Infinity), { code: "MK_LOG_READ_FAILED" });
+});
+
+test("a listing of groups goes on behind the segments that are freed while it runs", () => {
+  const run = new Run({ history: 0 });
+  for (let i = 0; i < 40; i++) {
+    run.node.append(60);
+    run.node.log.flush();
+    run.disk.settle();
+  }
+  const turns: number[] = [];
+  for (const { lastTurn, mark } of groupsOf(run.disk, directory, smallSegments.salt)) {
+    if (turns.length === 0) run.work(1);
+    if (!mark) turns.push(lastTurn);
+  }
+  assert.deepEqual([turns[0], turns.at(-1), new Set(turns).size], [1, 60, turns.length]);
 });

@@ -21,7 +21,7 @@ import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
 import { suggestion } from "../command/parse.ts";
-import { requireDirectory } from "../../observe/log/read-directory.ts";
+import { requireDirectory, whileRunning } from "../../observe/log/read-directory.ts";
 import { narrowedTo } from "../../observe/log/narrowed-turn.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";
 
@@ -95,7 +95,7 @@ async function run(input: CommandInput, { parts, log, whole }: NodeLogs): Promis
     if (part === undefined) return printLogs(logs, whole?.name, input);
     const { index, place } = part;
     const open = async (directory: string): Promise<void> => {
-      const opened = await openLog(directory, input).catch((error) => Promise.reject(inPart(index, error)));
+      const opened = await openLog(directory, index, input).catch((error) => Promise.reject(inPart(index, error)));
       if (!json && opened.read.snapshotTurn >= Math.max(1, opened.first))
         await print(`${index === undefined ? "" : `part ${index}: `}${replacedText(opened.read)}`);
       logs.push({ index, ...opened });
@@ -130,16 +130,26 @@ async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined
   else await print(`no such turns${service === undefined ? "" : ` concern ${service}`}\n`);
 }
 
-async function openLog(path: string, { numbers: { from = 1, last } }: CommandInput): Promise<Omit<OpenLog, "index">> {
+/** The turns end with the one that is the last now, because a busy node adds turns faster than they can be printed. */
+async function openLog(
+  path: string,
+  index: number | undefined,
+  { numbers: { from = 1, last } }: CommandInput,
+): Promise<Omit<OpenLog, "index">> {
   const disk = new NodeDisk();
   const { directory, manifest } = requireDirectory(disk, path);
-  const { describeTurns } = await import("../../observe/log/read-turns.ts");
-  const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
-  if (problem !== null) throw problem;
-  const first = last === undefined ? from : Math.max(from, lastTurn - last + 1);
-  const upTo = last === undefined ? Infinity : lastTurn;
-  const read = describeTurns(disk, directory, manifest, first, { upTo, dropsGarbage: true });
-  return { name: manifest.name, read, first, lastTurn };
+  const { streamTurns } = await import("../../observe/log/read-turns.ts");
+  const warnOfGap = (firstMissed: number, lastMissed: number): void => {
+    const part = index === undefined ? "" : `part ${index}: `;
+    process.stderr.write(`${part}turns ${firstMissed} to ${lastMissed} are left out: the node has just removed them\n`);
+  };
+  return whileRunning(directory, () => {
+    const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
+    if (problem !== null) throw problem;
+    const first = last === undefined ? from : Math.max(from, lastTurn - last + 1);
+    const read = streamTurns(disk, directory, manifest, { first, last: lastTurn }, warnOfGap);
+    return { name: manifest.name, read, first, lastTurn };
+  });
 }
 
 function replacedText({ snapshotTurn }: TurnsRead): string {

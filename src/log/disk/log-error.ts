@@ -92,6 +92,12 @@ export function isExhaustion(error: unknown): boolean {
   return cause instanceof DiskError && mayPass(cause);
 }
 
+/** Whether a read has failed because its file was renamed or removed, as a running node does with the files that it has replaced. */
+export function hasVanished(error: unknown): boolean {
+  const cause = error instanceof MaceKenError ? error.cause : error;
+  return cause instanceof DiskError && cause.code === "ENOENT";
+}
+
 /** Runs `action`; a DiskError in it is thrown as the MaceKenError of its kind, everything else as it is. */
 export function withLogErrors<T>(action: () => T): T {
   try {

@@ -6,25 +6,29 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { Disk } from "../disk/disk.ts";
 import { listLogFiles, listPastFiles, type NumberedFile } from "../disk/file-names.ts";
-import { withLogErrors } from "../disk/log-error.ts";
+import { hasVanished, withLogErrors } from "../disk/log-error.ts";
 import { LogFollower } from "./log-follower.ts";
 import { anchorOf } from "./recover.ts";
 import { newestSnapshot, SnapshotReader } from "./snapshot-reader.ts";
 
 /**
- * Reads the log from the latest state at or before `turn`, or from the earliest that there is. Errors: MK_LOG_READ_FAILED, and
+ * Reads the log from the latest state at or before `turn`, or from the earliest that there is. A running node may rename the segments
+ * at any time. If it removes one that is still needed, the reader throws, and never just ends. Errors: MK_LOG_READ_FAILED, and
  * MK_LOG_DAMAGED for the newest snapshot.
  */
 export function followFrom(disk: Disk, directory: string, salt: number, turn: number): LogFollower {
-  const newest = withLogErrors(() => newestSnapshot(disk, directory, salt));
-  if (newest === null || newest.atTurn <= turn) return new LogFollower(disk, directory, salt);
+  const present = withLogErrors(() => listLogFiles(disk, directory));
+  const newest = withLogErrors(() => newestSnapshot(disk, directory, salt, present));
   const filesOf = (kind: "segment" | "snapshot"): NumberedFile[] =>
     withLogErrors(() => [
       ...listLogFiles(disk, directory)[`${kind}s`],
       ...listPastFiles(disk, directory).filter((file) => file.kind === kind),
     ]).sort((a, b) => a.number - b.number);
-  const from = (snapshot: SnapshotReader | null): LogFollower =>
-    new LogFollower(disk, directory, salt, { snapshot, segments: () => filesOf("segment") });
+  const from = (snapshot: SnapshotReader | null, firstSegment = 0): LogFollower => {
+    const segments = (): NumberedFile[] => filesOf("segment").filter(({ number }) => number >= firstSegment);
+    return new LogFollower(disk, directory, salt, { snapshot, segments });
+  };
+  if (newest === null || newest.atTurn <= turn) return from(newest, present.segments[0]?.number ?? Infinity);
 
   let start: SnapshotReader | null = newest;
   const older = filesOf("snapshot").filter(({ number }) => number < newest.sequence);
@@ -36,6 +40,8 @@ export function followFrom(disk: Disk, directory: string, salt: number, turn: nu
       for (const _ of snapshot?.chunks() ?? []);
       start = snapshot;
     } catch (error) {
+      // The node has just evicted this part of its history.
+      if (hasVanished(error)) break;
       // If this snapshot is damaged, try the one before it.
       if (!(error instanceof MaceKenError) || error.code !== "MK_LOG_DAMAGED") throw error;
     }

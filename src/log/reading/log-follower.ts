@@ -7,7 +7,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { pathIn, type Disk, withFile } from "../disk/disk.ts";
 import { listLogFiles, type NumberedFile } from "../disk/file-names.ts";
-import { withLogErrors } from "../disk/log-error.ts";
+import { hasVanished, withLogErrors } from "../disk/log-error.ts";
 import { anchorOf } from "./recover.ts";
 import { SegmentWalk, type Frame, type LogEntry } from "../format/segment-walk.ts";
 import { SnapshotReader, newestSnapshot } from "./snapshot-reader.ts";
@@ -21,7 +21,7 @@ export interface FollowedGroup {
   entries(): Iterable<LogEntry>;
 }
 
-/** Where to begin in a log with its history. */
+/** Where to begin in a log with its history. A segment is then read on under its new name when it becomes history. */
 export interface EarlierStart {
   /** The snapshot to begin with; null to begin at the node's birth. */
   readonly snapshot: SnapshotReader | null;
@@ -37,6 +37,7 @@ export class LogFollower {
   /** The number of the newest snapshot that was seen. */
   #newest: number;
   readonly #firstGroup: number;
+  readonly #readsHistory: boolean;
   /** The last group that was read. */
   #group: number;
   #segment: NumberedFile | undefined;
@@ -57,6 +58,7 @@ export class LogFollower {
     const files = withLogErrors(() => listLogFiles(disk, directory));
     const earlier = typeof start === "object" ? start : undefined;
     const after = typeof start === "number" ? start : undefined;
+    this.#readsHistory = earlier !== undefined;
     this.#segments = earlier?.segments ?? (() => withLogErrors(() => listLogFiles(disk, directory)).segments);
     const segments = earlier?.segments() ?? files.segments;
     this.#snapshot =
@@ -99,9 +101,13 @@ export class LogFollower {
     return this.#snapshot?.chunks() ?? [];
   }
 
-  /** Yields the appends since the last call. The caller must consume all of them. */
+  /**
+   * Yields the appends since the last call. The caller must consume all of them. After an `EarlierStart`, it throws like `seesSnapshot`
+   * if they end early.
+   */
   *entries(): Generator<LogEntry, void> {
     for (const { entries } of this.groups()) yield* entries();
+    if (this.#readsHistory) this.seesSnapshot();
   }
 
   /** Like `entries`, but yields whole groups. The next call continues after the last group that was consumed. */
@@ -165,7 +171,18 @@ export class LogFollower {
     }
   }
 
-  #read({ name }: NumberedFile, maxBytes: number): Uint8Array {
+  #read({ name, number }: NumberedFile, maxBytes: number): Uint8Array {
+    try {
+      return this.#readFile(name, maxBytes);
+    } catch (error) {
+      const renamed = hasVanished(error) ? this.#segments().find((each) => each.number === number) : undefined;
+      if (renamed === undefined || renamed.name === name) throw error;
+      if (this.#segment?.number === number) this.#segment = renamed;
+      return this.#readFile(renamed.name, maxBytes);
+    }
+  }
+
+  #readFile(name: string, maxBytes: number): Uint8Array {
     return withLogErrors(() =>
       withFile(this.#disk, pathIn(this.#directory, name), "read", (file) => {
         const bytes = new Uint8Array(Math.max(0, Math.min(maxBytes, this.#disk.size(file) - this.#position)));

@@ -8,7 +8,7 @@ import { pathIn, type Disk, sizeOfFile } from "../disk/disk.ts";
 import { Chain } from "../format/chain.ts";
 import { blockName, listLogFiles } from "../disk/file-names.ts";
 import { frameMagic, getU32 } from "../format/group-format.ts";
-import { withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
+import { hasVanished, withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
 import { readPiece } from "../format/piece-file.ts";
 import { anchorOf } from "./recover.ts";
 import { requireSegmentLayout, readSegment } from "../format/scan.ts";
@@ -133,8 +133,25 @@ function verifyOnce(disk: Disk, directory: string, salt: number): LogReport {
   return { files, lastTurn, lastGroup, lastGroupProved: chain.durableGroup >= lastGroup, problem };
 }
 
-/** Every group and mark on disk, in the order of files and offsets. */
+/** Every group and mark on disk, in the order of files and offsets. Segments that a running node frees meanwhile are left out. */
 export function* groupsOf(disk: Disk, directory: string, salt = 0): Generator<GroupReport, void> {
+  let lastFile = "";
+  for (let tries = 1; ; tries++) {
+    const reportedUpTo = lastFile;
+    try {
+      for (const group of groupsOnce(disk, directory, salt)) {
+        if (group.file <= reportedUpTo) continue;
+        lastFile = group.file;
+        yield group;
+      }
+      return;
+    } catch (error) {
+      if (!hasVanished(error) || tries === maxTries) throw error;
+    }
+  }
+}
+
+function* groupsOnce(disk: Disk, directory: string, salt: number): Generator<GroupReport, void> {
   const listed = withLogErrors(() => listLogFiles(disk, directory));
   const snapshot = withLogErrors(() => newestSnapshot(disk, directory, salt, listed));
   const chain = new Chain(anchorOf(snapshot), listed.segments[0]?.name ?? "log");

@@ -82,7 +82,8 @@ export async function whileRunning<T>(
   }
 }
 
-function isTransient(error: unknown): boolean {
+/** Whether a running node may have caused this error of a reader by changing its files. */
+export function isTransient(error: unknown): boolean {
   if (error instanceof DiskError) return error.code === "ENOENT";
   return error instanceof MaceKenError && (error.code === "MK_LOG_DAMAGED" || error.code === "MK_LOG_READ_FAILED");
 }
@@ -98,12 +99,16 @@ export function readDirectory(path: string, upTo = Infinity, disk = new PinningD
   const sorted = new StoredReader(disk, directory);
   const kernel = kernelWithoutApp(manifest, undefined, undefined, sorted);
   const loader = new KernelLoader(kernel);
-  loadInto(loader, disk, directory, manifest, upTo);
+  const log = loadInto(loader, disk, directory, manifest, upTo);
+  // A running node may replace a sorted file at any moment, so the files are pinned right before and after the last records are read.
+  if (upTo === Infinity && manifest.backup === undefined) {
+    disk.pin(directory);
+    for (const { bytes } of log.entries()) loader.records(bytes);
+  }
   if (upTo !== Infinity && kernel.view.executed !== upTo)
     throw new MaceKenError("MK_USAGE", `the log does not show the state after turn ${upTo}`, {
       remedy: `It begins ${kernel.view.executed > upTo ? "after" : "before"} turn ${kernel.view.executed}: --history-quota says how much is kept of older turns.`,
     });
-  // The files are pinned at once, because the last record that was read is the newest only for a moment.
   disk.pin(directory);
   const unknownClasses = loader.finishForInspection();
   if (upTo !== Infinity) sorted.showsPast(upTo, kernel.view.state.sorted?.files ?? []);
@@ -180,7 +185,7 @@ export function scanIfLong(manifest: Manifest, open: () => LogFollower): LongLog
   return isLongLog(open) ? new LongLog(open(), new KernelLoader(kernelWithoutApp(manifest))) : undefined;
 }
 
-/** `onSnapshot` is called between the snapshot and the first record. */
+/** Returns the log that it has read. `onSnapshot` is called between the snapshot and the first record. */
 export function loadInto(
   loader: KernelLoader,
   disk: Disk,
@@ -188,7 +193,7 @@ export function loadInto(
   manifest: Manifest,
   upTo = Infinity,
   onSnapshot: () => void = () => {},
-): void {
+): LogFollower {
   const open = (): LogFollower => followFrom(disk, directory, manifest.salt, upTo);
   // A node keeps its own log short enough for its heap, but a backup may have been made from an archive.
   const long = manifest.backup === undefined ? undefined : scanIfLong(manifest, open);
@@ -200,4 +205,5 @@ export function loadInto(
     // Later records need the names in those that were skipped.
     if (lastTurn > upTo) break;
   }
+  return log;
 }

@@ -11,7 +11,7 @@ import type { Manifest } from "../../log/disk/manifest.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { maySleep, storedKinds } from "../../turn/view/key-view.ts";
 import { TurnDescriber, type TurnDescription } from "./describe-turn.ts";
-import { kernelWithoutApp, scanIfLong } from "./read-directory.ts";
+import { isTransient, kernelWithoutApp, scanIfLong } from "./read-directory.ts";
 
 export interface TurnsRead {
   readonly kernel: Kernel;
@@ -75,7 +75,7 @@ export function describeTurns(
       loader.records(bytes, tried === undefined ? Infinity : tried.turn - 1);
       yield* described.splice(0);
       // The node may have gone on since. Later records need the names in those that were skipped.
-      if (tried !== undefined && lastTurn >= tried.turn) break;
+      if (lastTurn >= (tried?.turn ?? upTo)) break;
     }
     watch();
     if (tried === undefined) return;
@@ -90,5 +90,54 @@ export function describeTurns(
     kinds: () => describer.state && storedKinds(describer.state),
     maySleep: (name) => maySleep(describer.state ?? {}, name),
     hasService: (name) => describer.paths.hasName(name),
+  };
+}
+
+/** Reading fails after this many tries in a row that have yielded no turn. */
+const maxTries = 10;
+
+/**
+ * Describes the turns from `first` to `last` for a reader that may be slower than a running node. If the node removes files that are still
+ * needed, it goes on with the earliest turn that is left, and `onGap` gets the turns that it has missed.
+ */
+export function streamTurns(
+  disk: Disk,
+  directory: string,
+  manifest: Manifest,
+  { first, last }: { readonly first: number; readonly last: number },
+  onGap: (first: number, last: number) => void,
+): TurnsRead {
+  const open = (from: number): TurnsRead =>
+    describeTurns(disk, directory, manifest, from, { upTo: last, dropsGarbage: true });
+  let read = open(first);
+  function* turns(): Iterable<TurnDescription> {
+    let next = Math.max(first, read.snapshotTurn + 1);
+    for (let failures = 0; ; failures++) {
+      try {
+        if (failures > 0) read = open(next);
+        const missedUpTo = Math.min(read.snapshotTurn, last);
+        if (missedUpTo >= next) onGap(next, missedUpTo);
+        next = Math.max(next, missedUpTo + 1);
+        for (const turn of read.turns) {
+          failures = 0;
+          next = turn.turn + 1;
+          yield turn;
+        }
+        return;
+      } catch (error) {
+        if (!isTransient(error) || failures + 1 === maxTries) throw error;
+      }
+    }
+  }
+  return {
+    snapshotTurn: read.snapshotTurn,
+    get kernel() {
+      return read.kernel;
+    },
+    turns: turns(),
+    services: () => read.services(),
+    kinds: () => read.kinds(),
+    maySleep: (name) => read.maySleep(name),
+    hasService: (name) => read.hasService(name),
   };
 }
