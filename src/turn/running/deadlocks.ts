@@ -1,7 +1,7 @@
 /**
  * Detects deadlocks of `exclusive` groups, as cycles in the wait-for graph: a message waits for a group, and the call that has locked the
  * group waits for that message. The message then fails, which ends the cycle. An `await` counts only if nothing else can end it. The graph
- * has the calls that are awake in this process, so a cycle through another node or part is not found.
+ * has the calls that are awake in this process, so a cycle through another node, another part or a sleeping key is not found.
  */
 import type { CallFrame } from "../../async/call-frame.ts";
 import { DurablePromise, pending } from "../../async/durable-promise.ts";
