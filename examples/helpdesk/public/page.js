@@ -31,10 +31,15 @@ const action = (run) => async (event) => {
 
 function showWelcome() {
   $("welcome").hidden = false;
+  // All tries have the same key, so a try whose answer was lost leaves no help desk that nobody can enter.
+  const accessKey = crypto.randomUUID();
   $("sign-up").onsubmit = action(async (form) => {
-    const accessKey = crypto.randomUUID();
     const { api, org } = await connect(accessKey);
-    await api.orgs(org).signUp(form.organisation.value, form.email.value);
+    try {
+      await api.orgs(org).signUp(form.organisation.value, form.email.value);
+    } catch (error) {
+      if (error.code !== "MK_GUARDED") throw error;
+    }
     $("access-key").textContent = accessKey;
     $("new-key").hidden = false;
     await showDesk(accessKey);

@@ -8,7 +8,7 @@ export function LoginForm() {
         aria-label="Your name"
         placeholder="Your name"
         required
-      />{" "}
+      />
       <button type="submit">Log in</button>
     </form>
   );

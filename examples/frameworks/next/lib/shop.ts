@@ -30,7 +30,8 @@ export class Orders extends Service<{}, string> {
   }
   cancel(id: number): void {
     const order = this.mine().find((each) => each.id === id);
-    if (order?.state !== "placed")
+    // A repetition succeeds too, because the first answer may be lost.
+    if (order === undefined || order.state === "shipped")
       throw new Rejection("this order cannot be cancelled");
     order.state = "cancelled";
   }
