@@ -189,7 +189,8 @@ function Node({
   if (!isContainer(view) || view.size === 0 || step === undefined)
     return (
       <li>
-        <span class="name">{label}</span> <Value view={view} />
+        <span class="name">{label}</span> {isContainer(view) && <span class="kind">{shown(kindText(view))}</span>}
+        <Value view={view} />
       </li>
     );
   return (

@@ -31,6 +31,7 @@ export class Ticket extends Service {
   minutes = 0;
   openedAt = new Date(0);
   tags = new Set(["new"]);
+  notes: string[] = [];
   constructor(_org: string, _id: string) {
     super();
   }

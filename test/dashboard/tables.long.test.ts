@@ -150,6 +150,7 @@ test("links lead from kinds and lists to rows, owners and keys, and no key wakes
   await shows(
     /title "ticket 7".*Timer.*put\("reminded", 1\), due.*Suspended call.*snooze.*Last turns.*7\.remind.*7\.put/s,
   );
+  await shows(/notes list\(0\)/);
   await click("acme");
   await shows(/orgs\/acme\b.*Show all its tickets/s);
 
