@@ -47,6 +47,14 @@ test("equal rows are two rows, a finished import says so, and --again sends it a
   assert.deepEqual(await desk.notes("twice"), ["a", "a", "a", "a"]);
 });
 
+test("a placeholder with a space at its edge is pointed out", async () => {
+  desk.write("padded.csv", "org,note\npad,a\npad ,b\n pad,c\n");
+  const warning = /\{org\} in line 3 begins or ends with a space.*2 rows in all/;
+  await assertSendsNothing(() => desk.import("padded.csv", "--dry-run"), 0, warning);
+  assertEnd(await desk.import("padded.csv"), 0, warning);
+  assert.deepEqual(await desk.notes("pad "), ["b"]);
+});
+
 test("a file that is broken in its last line sends nothing", async () => {
   await assertSendsNothing(() => desk.import(writeRows("broken", "a", '"b')), 2, /broken\.csv, line 3: a quote/);
 });

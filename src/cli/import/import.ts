@@ -169,20 +169,36 @@ class Bar {
   }
 }
 
-function checkFile(options: Options, visit: (row: SourceRow) => void = () => {}): ImportPlan {
-  const { text } = options;
+interface CheckedFile extends ImportPlan {
+  /** About rows that can be sent, but probably not to the key that was meant. */
+  readonly warning: string | undefined;
+}
+
+function checkFile(options: Options, visit: (row: SourceRow) => void = () => {}): CheckedFile {
+  const { text, url } = options;
   const bar = new Bar();
   let shownAt = 0;
+  let firstPadded: string | undefined;
+  let paddedCount = 0;
   try {
-    return planImport({
+    const plan = planImport({
       ...options,
       visit(row) {
         visit(row);
+        const padded = url.paddedColumn(row.placeholders);
+        if (padded !== undefined) {
+          firstPadded ??= `{${padded}} in line ${row.line}`;
+          paddedCount++;
+        }
         if (text.bytesRead === shownAt) return;
         shownAt = text.bytesRead;
         bar.show(shownAt / text.bytes, "checking the file");
       },
     });
+    const warning =
+      firstPadded &&
+      `${firstPadded} begins or ends with a space, which becomes part of the key (${formatRows(paddedCount)} in all)`;
+    return { ...plan, warning };
   } finally {
     bar.clear();
   }
@@ -204,7 +220,7 @@ async function dryRun(input: CommandInput, options: Options): Promise<number> {
   const { text, source, url } = options;
   const calls: { readonly line: number; readonly url: string; readonly argument: unknown }[] = [];
   let refused = 0;
-  const { rows, isFinished, note } = checkFile(options, (row) => {
+  const { rows, isFinished, note, warning } = checkFile(options, (row) => {
     if (refusalOfRow(row, url) !== undefined) refused++;
     else if (calls.length < shownCalls)
       calls.push({
@@ -217,6 +233,7 @@ async function dryRun(input: CommandInput, options: Options): Promise<number> {
     const reason = refusalOfRow(row, url);
     if (reason !== undefined) await printRefusal(text.path, { line: row.line, reason });
   }
+  if (warning !== undefined) await printNote(`${text.path}: ${warning}`);
   const lines = [
     `${text.path} is ${source.description}, in ${text.encoding.toUpperCase()}`,
     ...calls.map((call) => `line ${call.line}: POST ${call.url} ${JSON.stringify([call.argument]).slice(0, 500)}`),
@@ -238,7 +255,8 @@ async function importRows(input: CommandInput, options: Options, headers: string
   const { facts, counts } = progress;
   const refused = new RefusedRows(progress);
   if (!isFinished) {
-    for (const note of [source.note, plan.note]) if (note !== undefined) await printNote(`${text.path}: ${note}`);
+    for (const note of [source.note, plan.note, plan.warning])
+      if (note !== undefined) await printNote(`${text.path}: ${note}`);
     await sendRows(input, options, headers, plan, refused);
   }
   await refused.publish(source, (each) => printRefusal(text.path, each));

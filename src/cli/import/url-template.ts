@@ -46,6 +46,14 @@ export class UrlTemplate {
     return undefined;
   }
 
+  /** The first placeholder whose value begins or ends with white space, which a spreadsheet does not show. */
+  paddedColumn(values: readonly unknown[]): string | undefined {
+    return this.columns.find((_, i) => {
+      const value = values[i];
+      return typeof value === "string" && value !== value.trim() && value.trim() !== "";
+    });
+  }
+
   /** The values must have no refusal. */
   fill(values: readonly unknown[]): string {
     let path = this.#pieces[0]!;
