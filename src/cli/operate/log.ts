@@ -148,7 +148,7 @@ async function openLog(
     if (problem !== null) throw problem;
     const first = last === undefined ? from : Math.max(from, lastTurn - last + 1);
     const read = streamTurns(disk, directory, manifest, { first, last: lastTurn }, warnOfGap);
-    return { name: manifest.name, read, first, lastTurn };
+    return { name: manifest.name, read, first, lastTurn: Math.max(lastTurn, read.snapshotTurn) };
   });
 }
 

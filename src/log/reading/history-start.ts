@@ -40,10 +40,9 @@ export function followFrom(disk: Disk, directory: string, salt: number, turn: nu
       for (const _ of snapshot?.chunks() ?? []);
       start = snapshot;
     } catch (error) {
-      // The node has just evicted this part of its history.
-      if (hasVanished(error)) break;
-      // If this snapshot is damaged, try the one before it.
-      if (!(error instanceof MaceKenError) || error.code !== "MK_LOG_DAMAGED") throw error;
+      // If this snapshot is damaged, or the node has just removed it, try the one before it.
+      const isDamaged = error instanceof MaceKenError && error.code === "MK_LOG_DAMAGED";
+      if (!isDamaged && !hasVanished(error)) throw error;
     }
   }
   return from(start);
