@@ -256,7 +256,8 @@ test("pages skip the rows of woken keys, wherever these are in the group", () =>
   const ends = (reverse: boolean): string[] => node.read("a", "own", "open", { limit: 2, reverse }).rows;
   node.fill("a", 1, 150, "closed");
   node.fill("a", 200, 299, "closed");
-  for (let times = 0; times < 2; times++) {
+  // The pages skip 248 rows each time, until that has cost as much as a flush.
+  for (let times = 0; times < 100; times++) {
     node.scannedEntries = 0;
     assert.deepEqual([...ends(false), ...ends(true)], ["a 0 0", "a 150 0", "a 299 0", "a 199 0"]);
   }

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { simulate } from "#maceken/sim/sim.js";
 import { Sleepers } from "#maceken/turn/sorted/sleepers.js";
-import { SortedStore } from "#maceken/turn/sorted/sorted-store.js";
+import { WriteBuffer } from "#maceken/turn/sorted/write-buffer.js";
 import { sleepingWorld } from "./world.ts";
 
 const seeds = 6 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
@@ -16,9 +16,9 @@ for (const parts of [1, 2])
       if (what.includes("sorted files are merged")) seen.merges++;
     };
     const visits = t.mock.method(Sleepers.prototype, "replace");
-    const { flush } = SortedStore.prototype;
-    t.mock.method(SortedStore.prototype, "flush", function (this: SortedStore) {
-      if (this.bufferUse > 0) seen.flushes++;
+    const { flush } = WriteBuffer.prototype;
+    t.mock.method(WriteBuffer.prototype, "flush", function (this: WriteBuffer) {
+      if ((this.tables.buffer?.entries.size ?? 0) > 0) seen.flushes++;
       return flush.call(this);
     });
     const { violation } = await simulate(sleepingWorld(parts), { seeds, onTrace, shrink: false });

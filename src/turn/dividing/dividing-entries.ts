@@ -13,7 +13,7 @@ import type { Heap } from "../../heap/heap.ts";
 import { GroupEditor } from "../../heap/loading/group-editor.ts";
 import { callingServiceOf, type ServiceOrigin } from "../work/open-answers.ts";
 import { encodeCount } from "../lists/row-counts.ts";
-import { withBuffered, WriteBuffer } from "../sorted/write-buffer.ts";
+import { WriteBuffer } from "../sorted/write-buffer.ts";
 import { countKeyOf, isRowKey, rowInEntry, tableInKey } from "../lists/row-entries.ts";
 import { groupOfRow, positionOfRow, splitPosition } from "../lists/row-format.ts";
 import { decodeSequence } from "../lists/sortable.ts";
@@ -44,7 +44,6 @@ export class OldEntries {
   readonly #reader: SortedReader;
   readonly #onRead: (bytes: number) => void;
   readonly #files: readonly SortedFileId[];
-  readonly #deleted: ReadonlySet<string>;
   readonly #buffer: WriteBuffer;
   readonly #counts: ReadonlyMap<string, number>;
   readonly #index: number;
@@ -55,11 +54,11 @@ export class OldEntries {
     this.#reader = reader;
     this.#onRead = onRead;
     this.#files = Array.from(state.sorted?.files ?? [], ({ number, salt }) => ({ number, salt }));
-    this.#deleted = new Set(state.sorted?.deleted);
     const entries = new Map(state.sorted?.buffer?.entries);
     // The count of a group marks its end, and a group may have rows only in the buffer.
     for (const key of [...entries.keys()]) if (isRowKey(key)) entries.set(countKeyOf(key), "");
-    this.#buffer = new WriteBuffer({ entries, bytes: 0, changes: 0 });
+    const deleted = new Set([...(state.sorted?.deleted ?? []), ...entries.keys()]);
+    this.#buffer = new WriteBuffer({ deleted, buffer: { entries, bytes: 0, changes: 0 } });
     this.#counts = new Map(state.sleep?.counts);
     this.#index = state.part?.index ?? 0;
     this.#plan = plan;
@@ -74,9 +73,8 @@ export class OldEntries {
     return home === undefined ? this.#index : home % this.#plan.count;
   }
 
-  *scan(range: KeyRange): Iterable<[key: string, value: Uint8Array]> {
-    const isDeleted = (key: string): boolean => this.#deleted.has(key) || this.#buffer.state.entries.has(key);
-    yield* withBuffered(this.#inFiles(range), range, { buffer: this.#buffer, isDeleted });
+  scan(range: KeyRange): Iterable<[key: string, value: Uint8Array]> {
+    return this.#buffer.over(this.#inFiles(range), range);
   }
 
   *#inFiles(range: KeyRange): Iterable<[key: string, value: Uint8Array]> {
@@ -94,7 +92,9 @@ export class OldEntries {
 
   /** Only sleepers with this tag have such an entry. */
   #get(tag: string, key: string): Uint8Array | undefined {
-    return this.#counts.has(tag) && !this.#deleted.has(key) ? this.#reader.get(this.#files, key, false) : undefined;
+    return this.#counts.has(tag) && !this.#buffer.hasTombstone(key)
+      ? this.#reader.get(this.#files, key, false)
+      : undefined;
   }
 
   /** Adds the sleeping keys to `keys`, which has a number for each new part. */

@@ -7,7 +7,8 @@
 import type { Kinds } from "../../service/kinds.ts";
 import type { MayWait } from "../running/needs.ts";
 import { decodeTexts, encodeTexts } from "../sorted/sleeper-format.ts";
-import { maxBatch, type SortedBatch, type SortedStore } from "../sorted/sorted-store.ts";
+import type { SortedStore } from "../sorted/sorted-store.ts";
+import { maxBatch, type SortedBatch } from "../sorted/write-buffer.ts";
 import type { ListCopy, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { copiedRowsKey, deleteRowEntries, moveToDisk, moveToHeap, packRows, tablesOf } from "./row-entries.ts";

@@ -1,14 +1,14 @@
 /**
- * Counts the rows that each group of a list has in the sorted files. The files have a count for each group, which
- * includes the rows that are in `state.sorted.deleted` and have no tombstone yet. A reader subtracts those, and adds the rows
- * in the write buffer. So a turn never changes a count: each new file brings the counts of the groups that it changes, and the name of a group leaves
- * the files together with its last row.
+ * Counts the rows that each group of a list has in the sorted files. The files have a count for each group. A reader subtracts the rows
+ * that have a tombstone in the write buffer, and adds the buffer's own rows. So a turn never changes a count: each new file brings the
+ * counts of the groups that it changes, and the name of a group leaves the files together with its last row.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { MayWait } from "../running/needs.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
+import type { SortedBatch } from "../sorted/write-buffer.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { TableIndex } from "../state/table-watcher.ts";
 import { countKeyOf, findsDroppedRows, isRowKey } from "./row-entries.ts";
@@ -37,7 +37,7 @@ export function decodeCount(bytes: Uint8Array): number | undefined {
   return bytes.length === 0 ? undefined : new Reader(bytes).uint();
 }
 
-/** An index of `deleted` or of the write buffer, in memory. */
+/** An index of the write buffer's entries or of its tombstones, in memory. */
 class RowsByGroup implements TableIndex<string, string> {
   readonly #byCountKey = new Map<string, Set<string>>();
 
@@ -87,35 +87,28 @@ export class RowCounts {
   }
 
   /**
-   * Adds the counts that a new file changes to its entries, and returns the keys of those that become 0. Yields after each slice. Turns may
-   * run in between, because they change neither the files nor whether one of these entries is deleted.
+   * Adds the counts that a new file changes to its entries. Yields after each slice. Turns may run in between, because they change neither
+   * the files nor whether one of these entries has a tombstone.
    */
-  *addTo(
-    state: NodeState,
-    entries: Map<string, Uint8Array>,
-    tombstones: readonly string[],
-  ): Generator<undefined, string[]> {
+  *addTo(state: NodeState, entries: SortedBatch["entries"]): Generator<undefined, void> {
     const isDropped = findsDroppedRows(state);
     const changes = new Map<string, number>();
     let work = 0;
-    for (const key of [...entries.keys(), ...tombstones]) {
+    for (const [key, value] of entries) {
       if (++work % perSlice.entries === 0) yield;
-      const change = Number(entries.has(key)) - Number(state.sorted?.deleted.has(key) === true);
-      if (change === 0 || !isRowKey(key) || isDropped(key)) continue;
+      if (!isRowKey(key) || isDropped(key)) continue;
+      const change = Number(value !== null) - Number(this.#store.buffer?.hasTombstone(key) === true);
       const group = countKeyOf(key);
       changes.set(group, (changes.get(group) ?? 0) + change);
     }
-    const emptied: string[] = [];
     work = 0;
     for (const [key, change] of changes) {
       if (change === 0) continue;
       if (++work % perSlice.counts === 0) yield;
       const stored = this.#tryStoredCount(key);
       if (stored === undefined) entries.set(key, unknownCount);
-      else if (stored + change > 0) entries.set(key, encodeCount(stored + change));
-      else emptied.push(key);
+      else entries.set(key, stored + change > 0 ? encodeCount(stored + change) : null);
     }
-    return emptied;
   }
 
   /** A damaged block must not stop sweeps. */

@@ -33,7 +33,7 @@ import { isUnchanged, leaveHeap, type PackedRequest, packUnfinished } from "../s
 import { requestEntryKey } from "../sorted/idempotency-format.ts";
 import { SharedNumbers, sharedTag } from "../sorted/shared-objects.ts";
 import { firstTimerOf, type SleepingTimer } from "../sorted/sleeping-timers.ts";
-import { maxBatch, type SortedBatch } from "../sorted/sorted-store.ts";
+import { maxBatch, type SortedBatch } from "../sorted/write-buffer.ts";
 import { erasureOf } from "../state/erasures.ts";
 import { EffectState, EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";

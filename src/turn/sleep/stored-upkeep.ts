@@ -48,13 +48,9 @@ export function flushedEntries(state: NodeState, store: SortedStore): SortedEntr
   const counts = new RowCounts(store);
   for (const key of deleted) counts.deleted.add(key);
   for (const key of state.sorted?.buffer?.entries.keys() ?? []) counts.buffered.add(key);
-  const values = new Map<string, Uint8Array>();
-  const steps = counts.addTo(state, values, deleted);
-  let step = steps.next();
-  while (step.done !== true) step = steps.next();
-  return [...new Set([...deleted, ...step.value, ...values.keys()])]
-    .sort()
-    .map((key) => [key, values.get(key) ?? null]);
+  const entries = new Map<string, Uint8Array | null>(deleted.map((key) => [key, null]));
+  for (const _ of counts.addTo(state, entries));
+  return [...entries.keys()].sort().map((key) => [key, entries.get(key) ?? null]);
 }
 
 /** In a system turn of a stopped node: lists the result of merging all files with the `flushedEntries`. */

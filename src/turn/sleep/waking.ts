@@ -35,7 +35,7 @@ export interface WakingPorts {
 /** The key's handlers must not run in this turn, because the barrier ignores new objects. */
 export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper): void {
   assert(!turn.state.keyed!.has(sleeper.name), "a key is either asleep or awake");
-  const places = placesOfSleeper(turn.state, ports.sleepers.store, sleeper.entries);
+  const places = placesOfSleeper(ports.sleepers.store, sleeper.entries);
   const group = restoreKey(turn, ports.sleepers, sleeper, { decodes: true });
   const { outputs } = turn;
   for (const root of group.roots) if (root instanceof TimerState) outputs.timers = appended(outputs.timers, root);

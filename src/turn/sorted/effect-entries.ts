@@ -146,17 +146,13 @@ export function placeOfEffect(store: Store, { entry }: EffectOfSleeper): Sleepin
 }
 
 /** The places of a sleeper's effects by their numbers, without those that an operator has dropped. Call it before its `entries` are deleted. */
-export function placesOfSleeper(
-  { sorted }: NodeState,
-  store: SortedStore,
-  entries: readonly string[],
-): Map<number, QueuePlace> {
+export function placesOfSleeper(store: SortedStore, entries: readonly string[]): Map<number, QueuePlace> {
   const places = new Map<number, QueuePlace>();
   for (const entry of entries) {
     if (!entry.startsWith("q")) continue;
     const bytes = entry.endsWith("+") ? store.getUnlessDamaged(entry) : undefined;
     const place = placeInEntry(entry, bytes === undefined ? [] : decodeTexts(bytes));
-    if (!sorted!.deleted.has(effectEntryKey(place.call))) places.set(place.call, place);
+    if (!store.buffer!.hasTombstone(effectEntryKey(place.call))) places.set(place.call, place);
   }
   return places;
 }

@@ -74,7 +74,7 @@ export class SleepingTimers {
       this.damagedFrom = afterAllTimers;
       this.#next.clear();
     }
-    while (this.#next.length > 0 && sorted!.deleted.has(this.#next.peek()!.entry)) this.#next.shift();
+    while (this.#next.length > 0 && this.#store.buffer!.hasTombstone(this.#next.peek()!.entry)) this.#next.shift();
     if (this.#next.length === 0 && this.#from !== afterAllTimers) this.#readMore(state);
     return this.#next.peek();
   }
