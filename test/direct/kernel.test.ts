@@ -84,10 +84,11 @@ test("a turn that writes to sleepers runs once, and leaves them asleep", () => {
   assert.equal(node.call("site.get", [["0", "49", "50"]]), "m0,m49,n50");
 });
 
-/** The sleepers have just been written, so the next write wakes them. */
+/** The sleepers have just been written twice, so the next write wakes them. */
 function startInUse(count: number) {
   const node = start(count, "o#");
-  for (let from = 0; from < count; from += 100) node.call("site.set", [range(count).slice(from, from + 100), "n#"]);
+  for (const name of ["p#", "n#"])
+    for (let from = 0; from < count; from += 100) node.call("site.set", [range(count).slice(from, from + 100), name]);
   seen.runs = 0;
   return node;
 }

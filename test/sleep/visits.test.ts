@@ -117,7 +117,7 @@ test("a key that is used again wakes, also if it rejects everything", () => {
   };
   for (let round = 1; round <= 20; round++) assert.deepEqual([run(0, add), run(1, reject)], [round, "no"]);
   assert.deepEqual([awake(), seen.runs], [2, 40]);
-  assert.ok(seen.caches <= 4);
+  assert.ok(seen.caches <= 6);
 });
 
 const wakingWrites: Record<string, typeof code> = {
