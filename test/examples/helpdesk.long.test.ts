@@ -191,3 +191,23 @@ test("the page returns to the first tickets when a deployment changes their orde
   writeFileSync(file, readFileSync(file, "utf8").replace("[ticket.status], order: ", "$&100 - "));
   await shows(/Live .* Closed 0 #1 .* #10 [^#]* Page 1/);
 });
+
+test("a second try after a lost answer to the sign-up enters the first try's help desk", { skip }, async (t) => {
+  const { url } = await startHelpdesk(t, []);
+  const { browser, shows, submit } = await openPage(t, url);
+  await shows(/Start a help desk/);
+  await browser.evaluate(`{
+    const send = fetch;
+    let isLost = true;
+    window.fetch = async (...args) => {
+      const response = await send(...args);
+      if (!isLost) return response;
+      isLost = false;
+      return Response.json({ code: "REJECTED", message: "The answer is lost" }, { status: 409 });
+    };
+  }`);
+  await submit("sign-up", { organisation: "First", email: "help@acme.test" });
+  await shows(/The answer is lost/);
+  await submit("sign-up", { organisation: "Second" });
+  await shows(/First Live/);
+});
