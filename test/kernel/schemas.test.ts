@@ -68,3 +68,23 @@ test("the message of a peer passes the same schemas", () => {
   world.pass(1_000);
   assert.deepEqual(peer.value("relay.answers"), ["MK_ARGUMENTS_INVALID", 1]);
 });
+
+test("the message names each invalid property, up to five", () => {
+  const reasonsOf = (schema: z.ZodType, argument: unknown) =>
+    new TestWorld()
+      .node("shop", shop({ args: [schema] }))
+      .call("shop.put", [argument])
+      .error?.message.replace("argument 1 of shop.put: ", "");
+  const number = z.number("no number");
+  const row = z.object({ "E-Mail": z.email("no address"), fees: z.array(z.object({ cents: number })) });
+  assert.equal(reasonsOf(number, "x"), "no number");
+  assert.equal(
+    reasonsOf(row, { "E-Mail": "", fees: [{ cents: 1 }, {}] }),
+    '"E-Mail": no address; "fees.1.cents": no number',
+  );
+  assert.match(reasonsOf(z.array(number), [..."abcdefg"])!, /^"0": .*; "4": no number; and 2 more$/);
+  assert.equal(
+    reasonsOf(z.record(z.string(), number), { ["\n".repeat(5_000)]: "x" }),
+    `"${"\\n".repeat(100)}…": no number`,
+  );
+});

@@ -117,11 +117,21 @@ function invalid(what: string, index: number, issues: readonly StandardSchemaV1.
     path: Array.from(issue.path ?? [], (piece) => String(typeof piece === "object" ? piece.key : piece)),
     message: issue.message,
   }));
-  return new MaceKenError(
-    "MK_ARGUMENTS_INVALID",
-    `argument ${index + 1} of ${what}: ${issues[0]?.message ?? "invalid"}`,
-    { details: found },
-  );
+  const shown = found.slice(0, maxShownIssues).map(formatIssue);
+  if (found.length > shown.length) shown.push(`and ${found.length - shown.length} more`);
+  const reasons = shown.join("; ") || "invalid";
+  return new MaceKenError("MK_ARGUMENTS_INVALID", `argument ${index + 1} of ${what}: ${reasons}`, { details: found });
+}
+
+const maxShownIssues = 5;
+const maxShownPathLength = 100;
+
+/** Puts the property in front, because most libraries leave it out of their message. The caller may have chosen its name. */
+function formatIssue({ path, message }: { readonly path: readonly string[]; readonly message: string }): string {
+  if (path.length === 0) return message;
+  const whole = path.join(".");
+  const shown = whole.length > maxShownPathLength ? `${whole.slice(0, maxShownPathLength)}…` : whole;
+  return `${JSON.stringify(shown)}: ${message}`;
 }
 
 /** Runs code that may only read; a write in it is an error. */
