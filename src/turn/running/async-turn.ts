@@ -35,6 +35,7 @@ import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { whoWaitsFor } from "../contract/who-waits.ts";
 import { withTrueCause } from "./call-handler.ts";
+import { noteUnheard } from "./unheard-failures.ts";
 
 /** Calls that end in this turn with an error. */
 export interface LostCalls {
@@ -157,7 +158,10 @@ export class TurnWork {
       this.#note(what, withTrueCause(value));
       if (!this.#turn.isAnswered(origin)) this.#addDeadLetter(promise, value, what, call.caller, call.args);
     }
-    if (origin === null) return;
+    if (origin === null) {
+      if (!ok && value instanceof Rejection) noteUnheard(this.#turn.outputs, what, value);
+      return;
+    }
     try {
       // The call returned its own deferred reply: the caller gets its answer when that is settled.
       if (value instanceof DeferredState && value.origin === origin) return;
