@@ -6,6 +6,7 @@
 import { posix } from "node:path";
 import { splitClassName } from "../base/frame-class.ts";
 import { MaceKenError } from "../base/error.ts";
+import { formatName } from "../base/service-key.ts";
 import { classOfInstance, namesakesOf } from "../heap/classes/class-registry.ts";
 import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
 import type { AppDefinition } from "../service/app.ts";
@@ -30,7 +31,7 @@ export function requireNewClasses(state: NodeState, app: AppDefinition, node: st
     const path = posix.relative(posix.dirname(newModule), oldModule);
     throw new MaceKenError(
       "MK_UPGRADE_FAILED",
-      `${node} would not be upgraded: ${name} is a ${className} of ${oldModule}, and the new app has another ${className}, of ${newModule}`,
+      `${node} would not be upgraded: ${formatName(name)} is a ${className} of ${oldModule}, and the new app has another ${className}, of ${newModule}, but does not list the old module in \`retired\``,
       {
         remedy: `Tell the new app which module it replaces: app({ version: ${app.version}, retired: ["${path.startsWith(".") ? path : `./${path}`}.ts"] }). Or do without the old module, and start with data that the old version has written: startSystem(apps, { from: { ${node}: "DIR" } }).`,
       },

@@ -236,8 +236,10 @@ export class SystemUnderTest {
     address: Address,
     use: (node: NodeUnderTest, service: string, isOfKind: boolean) => T,
   ): T | ((...params: unknown[]) => T) {
-    if (typeof address !== "string")
-      throw new MaceKenError("MK_ADDRESS_INVALID", `${formatGiven(address)} is not an address`);
+    if (typeof address !== "string" || !address.includes("/"))
+      throw new MaceKenError("MK_ADDRESS_INVALID", `${formatGiven(address)} is not an address`, {
+        remedy: 'Write "node/service" or "node/kind", with a node that was given to startSystem.',
+      });
     const node = this.#node(nodeOfAddress(address));
     const service = serviceOfAddress(address);
     const kind = node.app.kinds.all.get(service);

@@ -10,8 +10,8 @@ import { app, effect, startNode, type MaceKenError } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { hallWith } from "./hall.ts";
-import hallBefore from "./hall.v1.ts";
+import { halls, hallWith } from "./hall.ts";
+import hallBefore, { halls as hallsBefore } from "./hall.v1.ts";
 import { ann as user, carts, orders, ordersOf, stock } from "./shop.ts";
 import { appOf, Clock, type Counter, EffectUser, Relay, script, Scripted } from "../lib/services.ts";
 
@@ -258,11 +258,16 @@ describe("what a test can ask for", () => {
 });
 
 test("an upgrade from a copy of the old module is refused, until the new app lists it as retired", async () => {
+  // This comes first, because a module stays retired for the rest of the process.
+  await using keyed = await startSystem({ halls: hallsBefore });
+  await keyed.client("halls/hall@bonn").sell();
+  await assert.rejects(keyed.upgrade("halls", halls), { message: /: hall@bonn is a Hall of / });
+
   await using system = await startSystem({ hall: hallBefore });
   await system.client("hall/hall").sell();
   await assert.rejects(system.upgrade("hall", hallWith([])), {
     code: "MK_UPGRADE_FAILED",
-    message: /hall is a Hall of .*hall\.v1, and the new app has another Hall, of .*\/hall$/,
+    message: /hall is a Hall of .*hall\.v1, and the new app has another Hall, of .*\/hall, .* `retired`$/,
     remedy: /app\({ version: 2, retired: \["\.\/hall\.v1\.ts"\] }\).*startSystem\(apps, { from: { hall: /,
   });
   assert.equal(await system.client("hall/hall").sell(), 8);
@@ -446,6 +451,8 @@ describe("a mistake is named", () => {
     await using system = await startSystem({ orders, stock });
     // @ts-expect-error: no such service
     assert.throws(() => system.client("orders/order"), { message: /did you mean orders\?/ });
+    // @ts-expect-error: the node is missing
+    assert.throws(() => system.client("orders"), { message: '"orders" is not an address', remedy: /node\/service/ });
     // @ts-expect-error: no such node
     assert.throws(() => system.crash("stocks"), { message: /did you mean stock\?/ });
     // @ts-expect-error: no such unit
