@@ -515,8 +515,11 @@ class Judge {
       ids.set(idempotencyKey, id);
     }
     for (const asked of this.#all("effect")) {
-      // The effects of an erasing turn outlive that erasure, and all later ones.
-      const mayBeCancelled = !this.#turnHas(asked, "erase") && this.#isErasedSince(asked.key, asked);
+      // The effects that a key asks for in the turn of its erasure outlive that erasure, and all later ones.
+      const isLast = this.#byAttempt
+        .get(asked.attempt)!
+        .some(({ what, key }) => what === "erase" && isAtOrBelow(asked.key, key));
+      const mayBeCancelled = !isLast && this.#isErasedSince(asked.key, asked);
       this.#expect(
         effectsDone.has(asked.id) || mayBeCancelled || dropped.has(asked.id),
         "7: an effect has never run",
