@@ -81,7 +81,7 @@ export interface KernelView {
 export interface SleepView {
   readonly wokenCount: number;
   readonly visitCount: number;
-  readonly sweeper: Readonly<Pick<HeapSweeper, "sleptCount" | "flushCount" | "stuck" | "hasMeasuredKeys">>;
+  readonly sweeper: Readonly<Pick<HeapSweeper, "sleptCount" | "flushCount" | "stuck" | "hasMeasuredKeys" | "isBehind">>;
   pathOfShared(stuck: StuckKeys): string;
 }
 

@@ -3,11 +3,16 @@
  * sleep whenever they can, and whose effects end when the test says so.
  */
 import assert from "node:assert/strict";
+import { performance } from "node:perf_hooks";
 import { test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
+import { delay } from "#maceken/base/timers-node.js";
 import { app, effect, type EffectOptions, type Messages, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { kindsRecordFormat, workRecordFormat } from "#maceken/kernel/records/record.js";
+import type { NodeReader, NodeWriter } from "#maceken/node/operators/command-row.js";
+import { commandTable } from "#maceken/node/operators/command-table.js";
+import { operateOnEffects } from "#maceken/node/operators/effect-commands.js";
 import { KeyView } from "#maceken/turn/view/key-view.js";
 import { KernelOnFiles } from "./kernel-on-files.ts";
 
@@ -156,6 +161,34 @@ test("a backoff sleeps with its time, its tries and its error, until an operator
   assert.equal(asleep().length, 1);
   node.restart();
   assert.equal(finish(), "a0?");
+});
+
+test("`effects retry` wakes no sleeping keys while the sweep is behind", async () => {
+  const { node, renew, fail, asleep } = start();
+  renew("a0");
+  fail(60_000);
+  const operate: NodeWriter["operate"] = async (operation) => node.operate(operation);
+  const { sweeper } = node.kernel.sleep!;
+  sweeper.isBehind = () => true;
+  const writer = { kernel: node.kernel.view, operate } as NodeWriter;
+  const answer = operateOnEffects(writer, "retry", { ids: [asleep()[0]!.id] });
+  await delay(20);
+  assert.equal(node.kernel.state.keyed!.size, 0);
+  sweeper.isBehind = () => false;
+  assert.deepEqual([(await answer).done, node.tries.length], [1, 1]);
+});
+
+test("a page of `effects ls` ends early if its keys take long to read", async (t) => {
+  const { node, renew, pause } = start();
+  pause("pauseEffect");
+  renew("a0 a1 a2 a3");
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => (nowMs += 800));
+  const limits = { maxMeasured: 0, maxSleepers: 0, maxEntries: 1_000, yieldsToTurns: false };
+  const reader: NodeReader = { kernel: node.kernel.view, limits, process: {} };
+  const first = await commandTable["effects ls"].answer(reader, {});
+  const second = await commandTable["effects ls"].answer(reader, { after: first.effects.at(-1)!.id });
+  assert.deepEqual([first.more, second.more, first.effects.length + second.effects.length], [true, false, 4]);
 });
 
 test("owners in a backoff do not crowd out one that has work", () => {

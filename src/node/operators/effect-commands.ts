@@ -4,11 +4,13 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
+import { delay } from "../../base/timers-node.ts";
 import { type EffectReport, effectReport, effectsByStep, type FoundEffect } from "../../observe/state/effects.ts";
 import { storedOwnersOf } from "../../observe/format/typed-keys.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import { storedKinds } from "../../turn/view/key-view.ts";
 import type { NodeReader, NodeWriter } from "./command-row.ts";
+import { inBatches } from "../process/slices.ts";
 import { anyEffectName } from "../../turn/operator-turns.ts";
 import { canRetry } from "../../turn/work/letter-view.ts";
 import { topOfName } from "../../base/service-key.ts";
@@ -60,20 +62,28 @@ export function reportOfListed(listed: FoundEffect | UnreadEffect, kernel: Kerne
   return effectReport({ effect }, kernel, kernel.effects.progressOf(effect.key, effect.call));
 }
 
+/** An operation on a sleeping effect wakes its key, and system turns do not wait for room. So the command waits for the sweep between batches. */
+const batches = { goalMs: 100, maxCount: 16 };
+const sweepPollMs = 5;
+/** The sweep of a node that has stopped never ends. The next operation then fails. */
+const maxSweepPolls = 1_000;
+
 /** What an operation needs of an effect, awake or asleep. */
 interface ChosenEffect {
   readonly effect: Pick<EffectState, "key" | "call">;
   readonly letter?: number;
+  readonly isAsleep?: true;
 }
 
 /**
  * Errors: MK_USAGE for an effect that does not exist or cannot run again; then nothing is done. Also those of `operate`.
  */
 export async function operateOnEffects(
-  { kernel: { state, effects, keys }, operate }: NodeWriter,
+  { kernel, operate }: NodeWriter,
   action: "retry" | "drop",
   { ids, all }: EffectChoice,
 ): Promise<EffectAnswer> {
+  const { state, effects, keys } = kernel;
   const wanted = new Set(ids);
   const known = new Map<number, ChosenEffect>();
   for (const found of effectsByStep(state))
@@ -83,22 +93,27 @@ export async function operateOnEffects(
   let cannotRun = 0;
   for (const id of wanted) {
     const asleep = known.has(id) ? undefined : keys.effects.find(id);
-    const found = asleep === undefined ? known.get(id) : { effect: asleep };
+    const found: ChosenEffect | undefined = asleep === undefined ? known.get(id) : { effect: asleep, isAsleep: true };
     const isLost = isRetry && found?.letter !== undefined && !canRetry(state, state.dead.get(found.letter)!);
     if (found !== undefined && !isLost) chosen.push(found);
     else if (all !== true) throw found === undefined ? noSuchEffect(id) : cannotRetry(id);
     else if (isLost) cannotRun++;
   }
-  const done = await Promise.all(
-    chosen.map(async ({ effect, letter }) => {
-      if (letter !== undefined) await operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id: letter });
-      else if (isRetry && effects.progressOf(effect.key, effect.call)?.nextTryAt === undefined) return false;
-      else await operate({ kind: isRetry ? "hurryEffect" : "dropEffect", key: effect.key, id: effect.call });
-      return true;
-    }),
-  );
-  const count = done.filter(Boolean).length;
-  return { done: count, underWay: done.length - count, cannotRun };
+  const isUnderWay = ({ effect, letter }: ChosenEffect): boolean =>
+    isRetry && letter === undefined && effects.progressOf(effect.key, effect.call)?.nextTryAt === undefined;
+  const operateOn = ({ effect, letter }: ChosenEffect): Promise<void> =>
+    letter === undefined
+      ? operate({ kind: isRetry ? "hurryEffect" : "dropEffect", key: effect.key, id: effect.call })
+      : operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id: letter });
+  const isCrowded = (): boolean => kernel.sleep?.sweeper.isBehind(false) === true;
+  const todo = chosen.filter((each) => !isUnderWay(each));
+  const sleeping = todo.filter(({ isAsleep }) => isAsleep === true);
+  await Promise.all(todo.filter(({ isAsleep }) => isAsleep !== true).map(operateOn));
+  await inBatches(sleeping, batches, async (batch) => {
+    for (let polls = 0; polls < maxSweepPolls && isCrowded(); polls++) await delay(sweepPollMs);
+    await Promise.all(batch.map(operateOn));
+  });
+  return { done: todo.length, underWay: chosen.length - todo.length, cannotRun };
 }
 
 /**

@@ -51,6 +51,8 @@ export interface SleeperListing<Report> {
 const maxSleeperEntries = 1_000;
 /** A page ends after this time, even without entries, so that its caller neither times out nor lacks progress. */
 const sleeperPageMs = 250;
+/** Reports that read large sleeping keys may take so long that a page on the control socket has to end early. */
+const maxReportingMs = 2_000;
 
 export interface ListingSpec<Field extends string, C, Entry, Report, Extra> {
   /** The field of the answer that holds the reports. */
@@ -96,14 +98,18 @@ export function listing<
     // The scan sees an entry twice if a turn has moved it to the end of its table.
     const entries = [...new Map(lowest.first).values()];
     const reports: Report[] = [];
-    const addReport = (entry: Entry): void => {
+    const endMs = node.process === undefined || yieldsToTurns ? Infinity : performance.now() + maxReportingMs;
+    let leftCount = entries.length;
+    const addReport = (entry: Entry): boolean => {
       const report = spec.report(entry, node, args);
       if (report !== undefined) reports.push(report);
+      leftCount--;
+      return reports.length === 0 || performance.now() < endMs;
     };
     // A report may have to read a sleeping key.
     if (state.sleep !== undefined) await inSlices(entries, addReport);
     else for (const entry of entries) addReport(entry);
-    const more = lowest.count > maxEntries;
+    const more = lowest.count > maxEntries || leftCount > 0;
     const sleepers = more ? undefined : sleeping && (await addSleepers(node, sleeping, afterKey, reports));
     return {
       [field]: reports,
