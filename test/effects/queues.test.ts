@@ -138,12 +138,23 @@ test("short of memory, effects start one at a time or not at all", async () => {
   ask("aabbb");
   await advance(100);
   runner.operate(() => queues.limitReleases("one"));
-  assert.deepEqual([queues.hasReleased(ownerOf("a")), queues.hasReleased(ownerOf("b"))], [true, false]);
+  assert.deepEqual([queues.hasReleased("job", ownerOf("a")), queues.hasReleased("job", ownerOf("b"))], [true, false]);
   await advance(15);
   runner.operate(() => queues.limitReleases("all"));
   await advance(100);
   assert.equal(starts(), "a@100 b@110 a@115 b@115 b@115");
-  assert.equal(queues.hasReleased(ownerOf("a")), false);
+  assert.equal(queues.hasReleased("job", ownerOf("a")), false);
+});
+
+test("an effect with a long queue and no limit does not use up the starts of the others", () => {
+  const hang = () => effect(() => new Promise(() => {}), { concurrency: Infinity });
+  const { runner, queues } = runnerOf({ letter: hang(), password: hang() });
+  runner.operate(() => queues.limitReleases("none"));
+  for (let at = 0; at < 600; at++) runner.run({ key: `${at}`, name: "letter", args: [] });
+  runner.run({ key: "urgent", name: "password", args: [] });
+  runner.operate(() => queues.limitReleases("all"));
+  runner.operate(() => {});
+  assert.equal(runner.progressOf("urgent")?.isRunning, true);
 });
 
 test("only a run for which another one waits gets the slot that is lent", async () => {

@@ -191,6 +191,21 @@ export class KernelOnFiles {
     }
   }
 
+  /** The tries that are under way never end. */
+  hangEffects(): void {
+    this.#started.length = 0;
+  }
+
+  /** Lets the tries succeed that are under way, and runs a single step after this time. */
+  step(ms: number): void {
+    const outcome = { ok: true, value: null } as const;
+    for (const key of this.#started.splice(0)) this.#inputs.push({ kind: "effectDone", key, outcome });
+    this.#nowMs += ms;
+    if (this.#inputs.length === 0) this.#inputs.push({ kind: "tick" });
+    let steps = 0;
+    this.settleUntil(() => steps++ === 1);
+  }
+
   /** Lets the first try fail that is under way. */
   failEffect(afterMs: number): void {
     const event = {

@@ -23,11 +23,13 @@ import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
 import type { EffectDone, EffectEvent, TryFailure } from "../contract/kernel-input.ts";
 import type { KernelCounters, KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
 import type { RunLedger } from "../records/run-ledger.ts";
+import type { MemoryUse } from "../waiting/memory-use.ts";
 import { poisonEffect, poisonNote } from "../waiting/parking.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import { type EffectLane, ownerOfEffect, type Run } from "./effect-lane.ts";
 import { EffectQueue, type QueuePorts } from "./effect-queue.ts";
 import { EffectFigures, type QueuedEffectsView } from "./effect-figures.ts";
+import { type AddedWork, HeldLoops } from "./held-loops.ts";
 import { SlotLending } from "./slot-lending.ts";
 import { beginningOfMarks, type LogAtStart, markingOf, mayHaveRunBefore } from "./start-marks.ts";
 
@@ -48,7 +50,7 @@ const maxSkippedLanes = 64;
 /** The backoff during an outage can be short, because only effects that have a slot retry. */
 const maxOutageBackoffMs = 1_000;
 
-/** How many runs memory allows. "one": one for each effect at a time, and only for an owner that has no other. */
+/** How many runs memory allows. "one": one for each effect at a time, and none for an owner whose last outcome of that effect waits. */
 export type ReleaseLimit = "all" | "one" | "none";
 
 export interface EffectQueuePorts {
@@ -61,7 +63,8 @@ export interface EffectQueuePorts {
   readonly limits: KernelLimits;
   readonly counters: KernelCounters;
   readonly ledger: RunLedger;
-  readonly queue: Pick<TurnQueue, "addEffectOutcome" | "keepEffectOutcome">;
+  readonly memory: Pick<MemoryUse, "verdict">;
+  readonly queue: Pick<TurnQueue, "addEffectOutcome" | "keepEffectOutcome" | "backlog">;
   readonly executor: { readonly sorted: SortedStore };
   readonly sleep:
     | {
@@ -87,19 +90,24 @@ type Unsynced =
       readonly isConsumed: boolean;
     };
 
+const busyKeyOf = (name: string, owner: string): string => `${owner} ${name}`;
+
 export class EffectQueues implements QueuedEffectsView {
   readonly #kernel: EffectQueuePorts;
   readonly #queuePorts: QueuePorts;
   readonly #queues = new Map<string, EffectQueue>();
+  /** The order in which a step fills them. One that uses up the releases or the seeks of a step goes to the end. */
+  readonly #fillOrder = new Set<EffectQueue>();
   /** By the key of the effect. */
   readonly #runs = new Map<string, Run>();
   readonly #lending: SlotLending;
+  readonly #loops: HeldLoops;
   readonly #figures: EffectFigures;
   readonly #unsynced = new Queue<Unsynced>();
   /** The runs of this step that need a mark. */
   #unmarked: Run[] = [];
-  /** How many runs of each owner have a slot, or an outcome that waits for its turn. */
-  readonly #busyByOwner = new Map<string, number>();
+  /** By effect and owner (`busyKeyOf`): how many runs have a slot, or an outcome that waits for its turn. */
+  readonly #busyCounts = new Map<string, number>();
   readonly #busy = new Set<Run>();
   /** How many runs have a generator or values in the driver. */
   #senderCount = 0;
@@ -133,6 +141,7 @@ export class EffectQueues implements QueuedEffectsView {
     };
     this.#figures = new EffectFigures(kernel, this.#runs, this.#queues, (name) => this.#queueOf(name));
     this.#lending = new SlotLending({ find: (key) => this.#runs.get(key), now, note: (note) => kernel.note(note) });
+    this.#loops = new HeldLoops(kernel, (name) => this.#queueOf(name).waitingCount);
   }
 
   // ---- the start
@@ -175,6 +184,7 @@ export class EffectQueues implements QueuedEffectsView {
     if (queue === undefined) {
       queue = new EffectQueue(name, this.#policyOf(name), this.#queuePorts);
       this.#queues.set(name, queue);
+      this.#fillOrder.add(queue);
     }
     return queue;
   }
@@ -182,7 +192,8 @@ export class EffectQueues implements QueuedEffectsView {
   // ---- turns
 
   /** Call it after a turn has committed. */
-  committed({ effectKeys, abandonedKeys, consumedEffect, wokenEffects, sleptEffects }: TurnOutputs): void {
+  committed(outputs: TurnOutputs): void {
+    const { effectKeys, abandonedKeys, consumedEffect, wokenEffects, sleptEffects } = outputs;
     const { state, executed: turn } = this.#kernel;
     const hasErasedSleepers = abandonedKeys.some((key) => !this.#runs.has(key));
     for (const key of abandonedKeys) {
@@ -196,7 +207,8 @@ export class EffectQueues implements QueuedEffectsView {
     }
     const looping = consumedEffect === undefined ? undefined : this.#runs.get(consumedEffect);
     if (looping !== undefined) this.#tookBatch(looping);
-    for (const key of effectKeys) this.#asked(state.effects.get(key)!, turn);
+    const work = this.#loops.workOf(outputs);
+    for (const key of effectKeys) this.#asked(state.effects.get(key)!, turn, work);
     for (const key of sleptEffects) this.#fellAsleep(this.#runs.get(key)!);
     // Each goes to the front of its lane if it is older than the run there.
     for (const { effect, place } of wokenEffects.toSorted(
@@ -235,10 +247,11 @@ export class EffectQueues implements QueuedEffectsView {
     this.#settle(run);
   }
 
-  #asked(effect: EffectState, turn: number): void {
+  #asked(effect: EffectState, turn: number, work: AddedWork | undefined): void {
     const known = this.#runs.get(effect.key);
     if (known !== undefined) known.effect = effect;
     const run = known ?? this.#add(effect);
+    if (work !== undefined && !this.#lending.isAwaited(run) && this.#loops.hold(run, work)) return;
     const queue = this.#queueOf(effect.name);
     // Its mark comes after this turn, and can share the sync.
     const needsMark =
@@ -264,6 +277,7 @@ export class EffectQueues implements QueuedEffectsView {
   #forget(run: Run): void {
     this.#runs.delete(run.effect.key);
     this.#lending.remove(run);
+    this.#loops.forget(run);
   }
 
   #remove(run: Run): void {
@@ -288,10 +302,10 @@ export class EffectQueues implements QueuedEffectsView {
     if (isBusy === this.#busy.has(run)) return;
     if (isBusy) this.#busy.add(run);
     else this.#busy.delete(run);
-    const owner = ownerOfEffect(run.effect);
-    const count = (this.#busyByOwner.get(owner) ?? 0) + (isBusy ? 1 : -1);
-    if (count === 0) this.#busyByOwner.delete(owner);
-    else this.#busyByOwner.set(owner, count);
+    const key = busyKeyOf(run.effect.name, ownerOfEffect(run.effect));
+    const count = (this.#busyCounts.get(key) ?? 0) + (isBusy ? 1 : -1);
+    if (count === 0) this.#busyCounts.delete(key);
+    else this.#busyCounts.set(key, count);
   }
 
   // ---- what the driver reports
@@ -364,15 +378,34 @@ export class EffectQueues implements QueuedEffectsView {
       this.#seeksLeft = maxSeeksInRow;
     }
     this.#isReport = false;
+    if (this.#loops.dueAt <= this.#kernel.clock.processMs)
+      for (const run of this.#loops.takeDue()) this.#unsynced.push({ kind: "ask", turn: this.#kernel.executed, run });
     if (this.#unsynced.length > 0) this.#passDurable();
     if (!this.#hasChanged && this.#dueAt > this.#kernel.clock.processMs) return;
     this.#dueAt = Infinity;
     this.#hasChanged = true;
     if (this.#limit === "none" || this.#durable < this.#firstTurn) return;
-    let isDone = true;
-    for (const queue of this.#queues.values()) isDone = this.#fill(queue) && isDone;
-    this.#hasChanged = !isDone;
+    this.#hasChanged = !this.#fillAll();
     if (this.#unmarked.length > 0) this.#mark();
+  }
+
+  /** Returns false if a later step has to go on. */
+  #fillAll(): boolean {
+    let isDone = true;
+    let exhausting: EffectQueue | undefined;
+    for (const queue of this.#fillOrder) {
+      const wasExhausted = this.#isExhausted;
+      isDone = this.#fill(queue) && isDone;
+      if (!wasExhausted && this.#isExhausted) exhausting = queue;
+    }
+    if (exhausting === undefined) return isDone;
+    this.#fillOrder.delete(exhausting);
+    this.#fillOrder.add(exhausting);
+    return isDone;
+  }
+
+  get #isExhausted(): boolean {
+    return this.#releasesLeft <= 0 || this.#seeksLeft <= 0;
   }
 
   /** Without a log, nothing has to wait. */
@@ -383,14 +416,15 @@ export class EffectQueues implements QueuedEffectsView {
 
   /** Whether another step would start more runs. */
   get hasReady(): boolean {
-    return this.#hasChanged && (this.#releasesLeft <= 0 || this.#seeksLeft <= 0);
+    return this.#hasChanged && this.#isExhausted;
   }
 
   /** When a step is needed although nothing happens, in node time. */
   get dueAt(): number {
-    if (this.#dueAt === Infinity) return Infinity;
+    const dueAt = Math.min(this.#dueAt, this.#loops.dueAt);
+    if (dueAt === Infinity) return Infinity;
     const { now, processMs } = this.#kernel.clock;
-    return now + Math.ceil(this.#dueAt - processMs);
+    return now + Math.ceil(dueAt - processMs);
   }
 
   #passDurable(): void {
@@ -451,7 +485,7 @@ export class EffectQueues implements QueuedEffectsView {
   }
 
   #nextOf(queue: EffectQueue): Run | undefined {
-    const mayStart = (owner: string): boolean => this.#limit === "all" || !this.hasReleased(owner);
+    const mayStart = (owner: string): boolean => this.#limit === "all" || !this.hasReleased(queue.name, owner);
     for (let skipped = 0; skipped < maxSkippedLanes && this.#releasesLeft > 0; ) {
       const lane = queue.nextLane();
       if (lane === undefined) break;
@@ -592,9 +626,9 @@ export class EffectQueues implements QueuedEffectsView {
 
   // ---- memory
 
-  /** Whether an effect of this owner has a slot, or an outcome that waits for its turn. */
-  hasReleased(owner: string): boolean {
-    return this.#busyByOwner.has(owner);
+  /** Whether this owner has a run of the effect with a slot, or with an outcome that waits for its turn. */
+  hasReleased(name: string, owner: string): boolean {
+    return this.#busyCounts.has(busyKeyOf(name, owner));
   }
 
   /** Tries that are under way go on. */

@@ -7,6 +7,7 @@
  * the budget, so a node without a backlog pays nothing.
  */
 import { formatName, topOfName } from "../../base/service-key.ts";
+import type { EffectState } from "../../turn/state/node-state.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { MemoryUse } from "./memory-use.ts";
@@ -15,10 +16,12 @@ import type { MemoryUse } from "./memory-use.ts";
 const recountMs = 250;
 /** Until memory is short, a heavy owner may begin this many inputs in each interval. Its backlog may be waiting for one of them. */
 const inputsPerInterval = 5;
-/** During a pause, an outcome's turn may add this much, because it frees about as much. */
+/** During a pause, an outcome's turn may add this much and the size of the effect's arguments, because it frees about as much. */
 const freedPerOutcomeBytes = 1_024;
 /** When a backlog has left the heap, the shortage that it has caused may last this long, until a garbage collection shows the room. */
 const measuringLagMs = 5_000;
+/** With more heavy owners, each key may be an owner of its own. Ever new owners would then go on filling the heap. */
+const maxHeavyOwners = 100;
 const noteIntervalMs = 10 * 60_000;
 
 /** What one owner's waiting work takes in the heap. */
@@ -62,8 +65,8 @@ export class Backlog {
   #intervalEndsAt = 0;
   /** An input is asked about several times: when its key wakes, and when it runs. */
   readonly #lastAdmitted = { timer: 0, message: 0 };
-  /** During a pause: what the outcomes of each owner have added to the heap, beyond what they have freed. */
-  readonly #growth = new Map<string, number>();
+  /** During a pause: what the outcomes of each owner have added to the heap, beyond what they have freed, and of which effects they were. */
+  readonly #growth = new Map<string, { bytes: number; readonly effects: Set<string> }>();
   #noNoteBefore = 0;
 
   constructor(ports: BacklogPorts) {
@@ -99,10 +102,12 @@ export class Backlog {
   admits(sort: "timer" | "message", service: string, id: number): boolean {
     const name = topOfName(service);
     const owner = this.#heavy.get(name);
-    if (owner === undefined || (sort === "message" && !owner.holdsMessages)) return true;
+    const isShort = this.#ports.memory.verdict.shortage !== undefined;
     if (id !== 0 && id === this.#lastAdmitted[sort]) return true;
+    if (owner === undefined) return sort === "message" || !isShort || this.#heavy.size <= maxHeavyOwners;
+    if (sort === "message" && !owner.holdsMessages) return true;
     const begun = this.#begun.get(name) ?? 0;
-    if (begun === inputsPerInterval || this.#ports.memory.verdict.shortage !== undefined) return false;
+    if (begun === inputsPerInterval || isShort) return false;
     this.#begun.set(name, begun + 1);
     this.#lastAdmitted[sort] = id;
     return true;
@@ -179,16 +184,19 @@ export class Backlog {
 
   // ---- during a pause
 
-  /** Whether the outcomes of this service's owner may go on. They may not if their turns keep growing the heap. */
-  mayFinish(service: string): boolean {
-    return (this.#growth.get(topOfName(service)) ?? 0) < this.#budgetBytes / 256;
+  /** If the turns of an owner's outcomes keep growing the heap, the outcomes of the effects that have grown it must wait. */
+  mayFinish({ name, service = "" }: EffectState): boolean {
+    const growth = this.#growth.get(topOfName(service));
+    return growth === undefined || growth.bytes < this.#budgetBytes / 256 || !growth.effects.has(name);
   }
 
-  /** Call it after the turn of an outcome. */
-  finished(service: string, addedBytes: number): void {
+  /** Call it after the turn of an outcome. `addedBytes`: what the turn has added, less the arguments that it has freed. */
+  finished({ name, service = "" }: EffectState, addedBytes: number): void {
     const owner = topOfName(service);
-    const grownBytes = (this.#growth.get(owner) ?? 0) + addedBytes - freedPerOutcomeBytes;
-    if (grownBytes > 0) this.#growth.set(owner, grownBytes);
+    const growth = this.#growth.get(owner) ?? { bytes: 0, effects: new Set() };
+    growth.bytes += addedBytes - freedPerOutcomeBytes;
+    if (addedBytes > freedPerOutcomeBytes) growth.effects.add(name);
+    if (growth.bytes > 0) this.#growth.set(owner, growth);
     else this.#growth.delete(owner);
   }
 }

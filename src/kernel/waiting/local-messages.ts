@@ -1,8 +1,9 @@
 /** The lane of the messages that a node sends to itself: which owner each belongs to, which may begin, and how long they have waited. */
 import { Queue } from "../../base/queue.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
+import { isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import { keptFor } from "../../turn/work/set-aside.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { Backlog } from "./backlog.ts";
 import { MessageQueue, type MessageRoute } from "./message-queue.ts";
@@ -33,6 +34,11 @@ export class LocalMessages {
   /** For some of the waiting messages, in order: when they were sent, or when this process found them. */
   readonly #sentAt = new Queue<{ readonly id: number; readonly at: number }>();
   #nextSentAt = 0;
+  /**
+   * The message that drives the rebuild of lists, if it is among those that keep one order. It overtakes a message that is not admitted,
+   * because the work that makes that receiver heavy may be waiting for a list.
+   */
+  #rebuildId: number | undefined;
 
   constructor(ports: LocalMessagePorts) {
     this.#ports = ports;
@@ -40,7 +46,7 @@ export class LocalMessages {
   }
 
   get isEmpty(): boolean {
-    return this.#queue.isEmpty;
+    return this.#queue.isEmpty && this.#overtaking === undefined;
   }
 
   /** Queues the messages that a start has found. */
@@ -60,6 +66,7 @@ export class LocalMessages {
       const isInherited = this.#isInherited(id);
       const peer = isInherited ? undefined : keptFor(local.get(id)!);
       if (isInherited) this.#lastInOrder = Math.max(this.#lastInOrder, id);
+      if (peer === undefined && id <= this.#lastInOrder && drivesRebuild(local.get(id)!)) this.#rebuildId = id;
       if (peer === undefined) this.#queue.add(id, this.#routeOf(id));
       else this.#ports.putAside({ kind: "local", id }, peer);
     }
@@ -99,12 +106,24 @@ export class LocalMessages {
         if (lane === undefined) return input;
         this.#ports.putAside(input, lane.name);
       }
-      this.shift();
+      this.take(id);
     }
-    return undefined;
+    const id = this.#overtaking;
+    return id === undefined ? undefined : { kind: "local", id };
   }
 
-  shift(): void {
+  get #overtaking(): number | undefined {
+    const id = this.#rebuildId;
+    if (id === undefined || !this.#ports.state().local.has(id)) return undefined;
+    return this.#ports.aside.laneFor({ kind: "local", id }) === undefined ? id : undefined;
+  }
+
+  /** Removes the message that `peek` has returned. One that has overtaken others leaves their queue when `peek` comes to it. */
+  take(id: number): void {
+    if (id === this.#rebuildId) {
+      this.#rebuildId = undefined;
+      if (id !== this.#queue.firstInOrder) return;
+    }
     const wasInherited = this.hasInherited;
     this.#queue.shift();
     if (wasInherited && !this.hasInherited) this.#ports.inheritedDone();
@@ -157,4 +176,8 @@ export class LocalMessages {
     this.#dropTimesBefore(id);
     return this.#sentAt.peek()?.at;
   }
+}
+
+function drivesRebuild(message: LocalMessage): boolean {
+  return "request" in message && message.request.method === "rebuild" && isUpkeep(message.request);
 }

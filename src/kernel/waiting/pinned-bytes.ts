@@ -57,7 +57,7 @@ function* estimate<T>(
     const sampled = owners.get(owner) ?? { count: 0, measuredBytes: 0 };
     owners.set(owner, sampled);
     sampled.count++;
-    if (sampled.count <= maxMeasured) sampled.measuredBytes += measure(entry as object, args);
+    if (sampled.count <= maxMeasured) sampled.measuredBytes += measureArguments(entry as object, args);
   }
   for (const [owner, { count, measuredBytes }] of owners) {
     const meanBytes = bytesPerEntry + (heapBytesPerByte * measuredBytes) / Math.min(count, maxMeasured);
@@ -81,7 +81,8 @@ function sample<T>(table: ReadonlyMap<unknown, T>, stride: number): T[] {
 /** A backlog is counted again and again, and its arguments may be large. */
 const measured = new WeakMap<object, number>();
 
-function measure(entry: object, args: readonly unknown[]): number {
+/** The stored size of the arguments of an effect or a message. */
+export function measureArguments(entry: object, args: readonly unknown[]): number {
   if (!measured.has(entry)) measured.set(entry, lengthIfSendable(args));
   return measured.get(entry)!;
 }

@@ -16,7 +16,7 @@ import { requestOf, type SystemInput, type TurnInput } from "../../turn/contract
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
 import type { ChooseOwner, KernelObserver } from "../contract/kernel-observer.ts";
@@ -32,7 +32,7 @@ import { type Lane, Lanes, makeLane } from "./lanes.ts";
 import { LocalMessages } from "./local-messages.ts";
 import type { MemoryUse } from "./memory-use.ts";
 import { OutcomeQueue } from "./outcome-queue.ts";
-import { countPinned } from "./pinned-bytes.ts";
+import { countPinned, measureArguments } from "./pinned-bytes.ts";
 import { PostponedRequests } from "./postponed-requests.ts";
 import { RetryLanes } from "./retry-lanes.ts";
 import { upcomingServices } from "./upcoming-services.ts";
@@ -42,6 +42,7 @@ const maxMisses = 3;
 /** What the entry of a sleeping key's timer takes in the heap. */
 const sleepingTimerBytes = 160;
 
+type LocalInput = Extract<TurnInput, { kind: "local" }>;
 type DeferredInput = Extract<TurnInput, { kind: "deferred" }>;
 
 /** The input whose turn is next, and the facts about its origin that the kernel needs. */
@@ -105,8 +106,8 @@ export class TurnQueue {
   /** The size of each outbox, and the number of dead letters, when an input last began to wait for room there. */
   readonly #fullOutboxBytes = new Map<string, number>();
   #fullLetterCount = 0;
-  /** During a pause: the service whose outcome runs, and the kernel's `addedBytes` before its turn. */
-  #finishing: { readonly service: string; readonly addedBytes: number } | undefined;
+  /** During a pause: the effect whose outcome runs, and the kernel's `addedBytes` before its turn. */
+  #finishing: { readonly effect: EffectState; readonly addedBytes: number } | undefined;
   /**
    * The lane for each kind of input, except the kinds that only come from peers. After a restart, `restore` refills the
    * lanes.
@@ -130,7 +131,7 @@ export class TurnQueue {
     local: makeLane("local", true, {
       isEmpty: () => this.local.isEmpty,
       peek: () => this.local.peek(),
-      take: () => this.local.shift(),
+      take: (input) => this.local.take((input as LocalInput).id),
     }),
     timer: makeLane("timers", true, {
       isEmpty: () => this.timers.dueAt > this.#ports.now(),
@@ -346,23 +347,24 @@ export class TurnQueue {
     const lane = this.#finishingLane();
     // Nothing may overtake a deferred message whose guard holds.
     const next = lane && (this.#headOf(this.#laneOf.deferred) ?? this.#headOf(lane));
-    if (next?.input.kind === "effect")
-      this.#finishing = { service: this.#serviceOfEffect(next.input.key), addedBytes: this.#ports.memory.addedBytes };
+    const effect = next?.input.kind === "effect" ? this.#ports.state().effects.get(next.input.key) : undefined;
+    if (effect !== undefined) this.#finishing = { effect, addedBytes: this.#ports.memory.addedBytes };
     return next;
   }
 
   #finishingLane(): Lane | undefined {
     if (this.#ports.memory.verdict.mayFinish !== true) return undefined;
     const { effect, local } = this.#laneOf;
-    this.#effectOutcomes.passOver((key) => this.backlog.mayFinish(this.#serviceOfEffect(key)));
+    this.#effectOutcomes.passOver((key) => this.#mayFinish(key));
     if (effect.pausedUntil === 0 && !effect.isEmpty()) return effect;
     const message = local.pausedUntil === 0 ? local.peek() : undefined;
     if (message === undefined) return undefined;
     return this.backlog.isOfMessages || requestOf(message, this.#ports.state()) === undefined ? local : undefined;
   }
 
-  #serviceOfEffect(key: string): string {
-    return this.#ports.state().effects.get(key)?.service ?? "";
+  #mayFinish(effectKey: string): boolean {
+    const effect = this.#ports.state().effects.get(effectKey);
+    return effect === undefined || this.backlog.mayFinish(effect);
   }
 
   // ---- inputs whose data are on disk
@@ -457,7 +459,9 @@ export class TurnQueue {
   done({ lane }: NextTurn): void {
     if (lane.pausedUntil === 0 && !lane.isEmpty()) this.lanes.wake(lane);
     if (this.#finishing === undefined) return;
-    this.backlog.finished(this.#finishing.service, this.#ports.memory.addedBytes - this.#finishing.addedBytes);
+    const { effect, addedBytes } = this.#finishing;
+    const freedBytes = this.#ports.state().effects.has(effect.key) ? 0 : measureArguments(effect, effect.args);
+    this.backlog.finished(effect, this.#ports.memory.addedBytes - addedBytes - freedBytes);
     this.#finishing = undefined;
   }
 

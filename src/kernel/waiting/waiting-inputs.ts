@@ -72,6 +72,10 @@ export class WaitingInputs {
     return this.#queue.countPinned();
   }
 
+  get hasHeavyOwners(): boolean {
+    return this.#queue.backlog.hasHeavyOwners;
+  }
+
   /** Whether the owner's timers and messages wait, because it has more than its share of the waiting work in memory. */
   isHeavy(owner: string): boolean {
     return this.#queue.backlog.isHeavy(owner);

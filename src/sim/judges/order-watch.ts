@@ -49,6 +49,8 @@ export class OrderWatch {
   #keepsOrder(earlier: LocalMessage, later: LocalMessage): boolean {
     if (keptFor(earlier) !== undefined || keptFor(later) !== undefined) return false;
     const hasSameSender = !this.#view.options.app.fair || earlier.by === undefined || earlier.by === later.by;
+    // The rebuild of lists passes a message that waits for its receiver's backlog.
+    if (this.#view.backlog.hasHeavyOwners && isRebuild(later)) return false;
     const service = serviceOf(earlier);
     const hasSameService = service !== undefined && service === serviceOf(later);
     if (this.#mayBeOvertaken) return hasSameSender && hasSameService && service !== upkeepService;
@@ -70,6 +72,10 @@ export class OrderWatch {
       (other) => isEarlier(other) && (!options.app.fair || ownerOf(state, other) === owner),
     );
   }
+}
+
+function isRebuild(message: LocalMessage): boolean {
+  return "request" in message && message.request.service === upkeepService && message.request.method === "rebuild";
 }
 
 function findAmongOldest<T>(

@@ -1,0 +1,82 @@
+/**
+ * Backpressure for a loop that is driven by an effect, such as one that reads a stream and starts a mail for each value. Outcomes are never
+ * held back (waiting/backlog.ts), so such a loop would fill the heap. If a turn adds to a backlog that is too large, the effect that it
+ * awaits is therefore asked for later: after a delay, and during a shortage only when that backlog has shrunk.
+ */
+import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
+import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
+import type { Backlog } from "../waiting/backlog.ts";
+import type { MemoryUse } from "../waiting/memory-use.ts";
+import type { Run } from "./effect-lane.ts";
+
+const delayMs = 250;
+/** A run that is held keeps its key awake, so these runs must not become a backlog themselves. */
+const maxHeld = 256;
+
+export interface HeldLoopPorts {
+  readonly state: NodeState;
+  readonly clock: { readonly processMs: number };
+  readonly options: { readonly app: { readonly fair: boolean } };
+  readonly memory: Pick<MemoryUse, "verdict">;
+  readonly queue: { readonly backlog: Pick<Backlog, "hasHeavyOwners" | "isHeavy" | "isOfMessages"> };
+}
+
+/** The work that a turn has added. */
+export interface AddedWork {
+  readonly effectNames: ReadonlySet<string>;
+  readonly hasMessages: boolean;
+}
+
+export class HeldLoops {
+  /** When `takeDue` has to be called, in ms since the start of the process. */
+  dueAt = Infinity;
+  readonly #kernel: HeldLoopPorts;
+  readonly #waitingCountOf: (name: string) => number;
+  readonly #held = new Map<Run, AddedWork>();
+
+  constructor(kernel: HeldLoopPorts, waitingCountOf: (name: string) => number) {
+    this.#kernel = kernel;
+    this.#waitingCountOf = waitingCountOf;
+  }
+
+  /** Undefined if the turn has added too little to be held, or if the node has no large backlog. */
+  workOf({ effectKeys, localIds }: TurnOutputs): AddedWork | undefined {
+    const { state, queue } = this.#kernel;
+    if (effectKeys.length === 0 || effectKeys.length + localIds.length < 2) return undefined;
+    if (!queue.backlog.hasHeavyOwners && !queue.backlog.isOfMessages) return undefined;
+    const effectNames = new Set(effectKeys.map((key) => state.effects.get(key)!.name));
+    return { effectNames, hasMessages: localIds.length > 1 };
+  }
+
+  /** Returns false if the run need not wait. `work`: that of the turn which has asked for it. */
+  hold(run: Run, work: AddedWork): boolean {
+    const { state, clock } = this.#kernel;
+    const isAwaited = state.calls.has(run.effect.call);
+    if (!isAwaited || this.#held.size === maxHeld || !this.#isAhead(run.effect, work)) return false;
+    this.#held.set(run, work);
+    this.dueAt = Math.min(this.dueAt, clock.processMs + delayMs);
+    return true;
+  }
+
+  /** Without `fair`, messages do not say who has sent them, and all wait together. */
+  #isAhead({ name, service = "" }: EffectState, { effectNames, hasMessages }: AddedWork): boolean {
+    const { queue, options } = this.#kernel;
+    const isHeavy = queue.backlog.isHeavy(service);
+    if (hasMessages && queue.backlog.isOfMessages && (isHeavy || !options.app.fair)) return true;
+    return isHeavy && [...effectNames].some((other) => this.#waitingCountOf(other) > this.#waitingCountOf(name));
+  }
+
+  forget(run: Run): void {
+    this.#held.delete(run);
+  }
+
+  /** Returns the runs that may go on. */
+  takeDue(): Run[] {
+    const { memory, clock } = this.#kernel;
+    const isShort = memory.verdict.shortage !== undefined;
+    const due = [...this.#held].filter(([run, work]) => !isShort || !this.#isAhead(run.effect, work));
+    for (const [run] of due) this.#held.delete(run);
+    this.dueAt = this.#held.size === 0 ? Infinity : clock.processMs + delayMs;
+    return due.map(([run]) => run);
+  }
+}
