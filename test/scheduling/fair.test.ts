@@ -134,6 +134,26 @@ describe("timers", () => {
     });
   }
 
+  test("a refill reads about as many timers as it takes, and not the whole backlog", () => {
+    const node = new Tenants(true, { awakeBytes: 4 * 150 * 160 });
+    const due = node.now + 60_000;
+    const sizes = { a: 400, b: 2_500, c: 400 };
+    for (const [owner, size] of Object.entries(sizes)) {
+      for (const id of range(size)) node.ask(`${seat(owner, id)}.ring`, [[due]]);
+      node.settle();
+    }
+    node.sweep();
+    node.scannedEntries = 0;
+    node.jump(60_000);
+    node.settleUntil(() => node.events.includes(`c/399 ${due}`) && node.events.includes(`a/399 ${due}`));
+    for (const owner of Object.keys(sizes))
+      assert.deepEqual(
+        node.events.filter((event) => event.startsWith(owner)).slice(0, 300),
+        range(300).map((id) => `${owner}/${id} ${due}`),
+      );
+    assert.ok(node.scannedEntries < 10_000, `${node.scannedEntries} entries were read`);
+  });
+
   test("the overdue timers of an owner that has to wait stay within its window, however often its keys are read", () => {
     const node = new Tenants(true, { ...tinyWindows, backlogBytes: 20_000 });
     const due = node.now + 60_000;

@@ -25,6 +25,8 @@ export interface TimerPorts {
   readonly backlog: Backlog;
   state(): NodeState;
   now(): number;
+  /** Whether this step has used up its time, so that the network is served next. */
+  isStepLong(): boolean;
   /** Undefined in a kernel whose keys never sleep. */
   sleep(): SleepingTimerSource | undefined;
   /** The stored name of the service that an input is for, if that is known. */

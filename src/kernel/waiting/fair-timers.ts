@@ -14,8 +14,10 @@ import { type DueTimers, isCurrent, type TimerCursor, type TimerPorts } from "./
 import { rotateToChosen } from "./rotation.ts";
 import { copyOfEntry, type DueEntry, isDueBefore, TimerQueue } from "./timer-queue.ts";
 
-/** How many timers one step deals, and how many it reads for a refill. Each takes about 2 µs. */
-const timersPerStep = 1_000;
+/** How many timers one step deals, and how many it reads for a refill. Each takes 2 to 4 µs. */
+const timersPerStep = 2_000;
+/** A refill reads at least this many timers before it looks for a shortcut, because a jump costs about as much. */
+const minReadsPerJump = 100;
 /** Dealing stops while this many owners have due timers. */
 const maxOwners = 10_000;
 /** An owner may have this many timers of sleeping keys in memory, whatever the others have. */
@@ -30,6 +32,15 @@ interface TimerOwner {
   trimmedLength: number;
   /** From here on its sleeping timers were skipped, so no later timer may fire. */
   skipped: (DueEntry & { readonly entry: string }) | undefined;
+  /** The last entry that was skipped. */
+  lastSkipped: string;
+}
+
+interface Refill {
+  cursor: TimerCursor;
+  /** The owners that still have room. */
+  readonly owners: Set<TimerOwner>;
+  readsUntilJump: number;
 }
 
 export class FairTimers implements DueTimers {
@@ -49,7 +60,7 @@ export class FairTimers implements DueTimers {
   readonly #held = new Set<TimerOwner>();
   /** The owners that need a refill. */
   readonly #starved = new Set<TimerOwner>();
-  #refill: { readonly cursor: TimerCursor; readonly owners: Set<TimerOwner> } | undefined;
+  #refill: Refill | undefined;
   #waitsForDisk = false;
 
   constructor(ports: TimerPorts, maxAsleep: number) {
@@ -127,6 +138,8 @@ export class FairTimers implements DueTimers {
       this.release();
     }
     if (this.#undealt.length > 0) this.#undealt.compact(this.#ports.state().timers);
+    // Each outcome of an effect is a step, and many may come in one round of the event loop.
+    if (this.#ports.isStepLong()) return;
     this.#deal(timersPerStep);
     if (this.#starved.size > 0 || this.#refill !== undefined) this.#continueRefill();
   }
@@ -232,16 +245,18 @@ export class FairTimers implements DueTimers {
   }
 
   #pushOrSkip(owner: TimerOwner, timer: SleepingTimer): void {
-    if (owner.skipped !== undefined && timer.entry >= owner.skipped.entry) return;
-    if (this.#hasRoom(owner)) this.#push(owner, timer);
-    else owner.skipped = timer;
+    const isBehindSkipped = owner.skipped !== undefined && timer.entry >= owner.skipped.entry;
+    if (!isBehindSkipped && this.#hasRoom(owner)) return this.#push(owner, timer);
+    if (!isBehindSkipped) owner.skipped = timer;
+    if (timer.entry > owner.lastSkipped) owner.lastSkipped = timer.entry;
   }
 
   #ownerOf(service: string): TimerOwner {
     const name = topOfName(service);
     const known = this.#owners.get(name);
     if (known !== undefined) return known;
-    const owner: TimerOwner = { name, due: new TimerQueue(), asleepCount: 0, trimmedLength: 0, skipped: undefined };
+    const due = new TimerQueue<DueEntry | SleepingTimer>();
+    const owner: TimerOwner = { name, due, asleepCount: 0, trimmedLength: 0, skipped: undefined, lastSkipped: "" };
     this.#owners.set(name, owner);
     this.#rotation.push(owner);
     return owner;
@@ -276,28 +291,46 @@ export class FairTimers implements DueTimers {
   #continueRefill(): void {
     const sleep = this.#ports.sleep()!;
     this.#refill ??= this.#beginRefill();
-    const { cursor, owners } = this.#refill;
+    const refill = this.#refill;
+    const { owners } = refill;
     for (let count = 0; count < timersPerStep && owners.size > 0; count++) {
-      const timer = cursor.peek();
+      const timer = refill.cursor.peek();
       if (!sleep.canReadTimers) return;
-      if (timer === undefined || timer.entry >= this.#dealtBelow) return this.#endRefill(owners);
-      cursor.shift();
+      if (timer === undefined || timer.entry >= this.#dealtBelow) {
+        for (const owner of owners) this.#endSkipping(owner, owners);
+        break;
+      }
+      refill.cursor.shift();
       const owner = this.#owners.get(topOfName(timer.name));
       if (owner !== undefined && owners.has(owner) && timer.entry >= owner.skipped!.entry)
         this.#offer(owner, timer, owners);
+      refill.readsUntilJump--;
+      if (refill.readsUntilJump === 0) this.#jump(refill, timer.entry);
     }
     if (owners.size === 0) this.#refill = undefined;
   }
 
-  #beginRefill(): { readonly cursor: TimerCursor; readonly owners: Set<TimerOwner> } {
+  #beginRefill(): Refill {
     const owners = new Set<TimerOwner>();
-    let from = this.#dealtBelow;
-    for (const owner of this.#owners.values()) {
-      if (owner.skipped === undefined || !(this.#starved.has(owner) || this.#hasRoom(owner))) continue;
-      owners.add(owner);
-      if (owner.skipped.entry < from) from = owner.skipped.entry;
-    }
-    return { cursor: this.#ports.sleep()!.timersFrom(from), owners };
+    for (const owner of this.#owners.values())
+      if (owner.skipped !== undefined && (this.#starved.has(owner) || this.#hasRoom(owner))) owners.add(owner);
+    const cursor = this.#ports.sleep()!.timersFrom(this.#firstSkipped(owners));
+    return { cursor, owners, readsUntilJump: Math.max(minReadsPerJump, owners.size) };
+  }
+
+  #firstSkipped(owners: Iterable<TimerOwner>): string {
+    let first = this.#dealtBelow;
+    for (const { skipped } of owners) if (skipped!.entry < first) first = skipped!.entry;
+    return first;
+  }
+
+  /** An owner's timers are often neighbours. Without jumps from owner to owner, each refill would read the whole backlog. */
+  #jump(refill: Refill, lastRead: string): void {
+    const { owners } = refill;
+    for (const owner of owners) if (owner.lastSkipped <= lastRead) this.#endSkipping(owner, owners);
+    const from = this.#firstSkipped(owners);
+    if (from > `${lastRead}\0`) refill.cursor = this.#ports.sleep()!.timersFrom(from);
+    refill.readsUntilJump = Math.max(minReadsPerJump, owners.size);
   }
 
   /** An owner without room leaves the refill. One that is starved always has room, because all its entries may lie behind this one. */
@@ -311,12 +344,10 @@ export class FairTimers implements DueTimers {
     }
   }
 
-  /** The refill has caught up with the dealing, so these owners have skipped nothing. */
-  #endRefill(owners: ReadonlySet<TimerOwner>): void {
-    this.#refill = undefined;
-    for (const owner of owners) {
-      owner.skipped = undefined;
-      this.#endStarving(owner);
-    }
+  /** The refill has passed all that this owner has skipped. */
+  #endSkipping(owner: TimerOwner, refilled: Set<TimerOwner>): void {
+    refilled.delete(owner);
+    owner.skipped = undefined;
+    this.#endStarving(owner);
   }
 }

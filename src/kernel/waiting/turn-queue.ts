@@ -65,6 +65,7 @@ export interface TurnQueuePorts extends Required<DeferredPorts> {
   readonly isFair: boolean;
   state(): NodeState;
   now(): number;
+  isStepLong(): boolean;
   /** The stored name of the service that an input is for, if that is known. */
   receiverOf(input: TurnInput): string | undefined;
   readonly outboxes: Pick<OutboxWatch, "crowded">;
