@@ -222,7 +222,7 @@ export class FallingAsleep {
     while (candidates.length > 0 && hasRoom()) {
       if (this.#sharing.work >= this.#sliceEnd) yield this.#endSlice();
       const key = this.#pack(candidates.pop()!, entries);
-      this.#sharing.work += imageWorkFactor * (key?.objects.length ?? 1);
+      this.#sharing.work += imageWorkFactor * (key === undefined ? 1 : key.objects.length + objectsPerKey);
       if (key === undefined) continue;
       packed.push(key);
       objects += key.objects.length + objectsPerKey;
