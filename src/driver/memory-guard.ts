@@ -20,10 +20,11 @@ const pollMs = 200;
 /**
  * In a node that refuses requests, nothing causes a garbage collection or a snapshot, which would show that there is room
  * again. So the guard repeats them after this time, and spends at most a hundredth of the time on collections and a
- * tenth on snapshots.
+ * tenth on snapshots. During a pause, collections may take a tenth too, because they delay almost no work.
  */
 const repeatMs = 5_000;
 const repeatFactor = 100;
+const repeatFactorInPause = 10;
 /** Requests are refused once they have waited this long for a snapshot that cannot be written. */
 const snapshotTimeoutMs = 10_000;
 const waitNoteIntervalMs = 10 * 60_000;
@@ -124,7 +125,8 @@ export class MemoryGuard implements MemoryGauge {
     else if (beganMs >= this.#nextCollectionMs) {
       this.#pressure.measure(this.#work);
       const endedMs = scheduler.nowMs();
-      this.#nextCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * repeatFactor);
+      const factor = this.#pressure.level === "critical" ? repeatFactorInPause : repeatFactor;
+      this.#nextCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * factor);
     }
     this.#notifyKernel();
   }

@@ -58,7 +58,7 @@ export const ownWorks: readonly OwnWork[] = [
   tooLarge({ by: "messages", makes: "keyed services", steps: 36 }),
 ];
 
-/** On a busy machine, the garbage collection that ends a pause comes only every half minute. */
+/** On a busy machine, the garbage collection that ends a pause may come late. */
 const maxPauseMs = 60_000;
 const heldBackMs = 3_000;
 
