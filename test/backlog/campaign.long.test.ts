@@ -1,11 +1,16 @@
 /** Goal: a small year of the campaign about backlogs ends with each charge once, and its judge can fail. Method: year.ts, and plain requests. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { findPostgres } from "../lib/postgres.ts";
 import { Provider } from "./provider.ts";
-import { runYear } from "./year.ts";
+import { layouts, runYear } from "./year.ts";
 
-for (const layout of ["alone", "parts"] as const)
-  test(`${layout}: a year with all troubles charges each subscription once a month, and refuses no small tenant`, async () => {
+const skipsLog = findPostgres() === undefined && process.env["CI"] === undefined && "PostgreSQL is not installed";
+
+for (const layout of layouts)
+  test(`${layout}: a year with all troubles charges each subscription once a month, and refuses no small tenant`, {
+    skip: layout === "log" && skipsLog,
+  }, async () => {
     const report = await runYear({
       layout,
       seed: 1,

@@ -59,7 +59,7 @@ export async function runYear(options: YearOptions): Promise<YearReport> {
     providerPort: provider.port,
     heapMebibytes: 128,
     options: ["--awake-memory", options.awakeMemory, ...(options.layout === "parts" ? ["--parts", "2"] : [])],
-    log: database?.url,
+    log: database && `${database.url}?copies=1`,
   });
   try {
     return await new Year(options, node, provider, root).run();
@@ -210,6 +210,9 @@ class Year {
     const owner = ["--owner", `orgs/${buggy}`];
     const hasFailed = async (): Promise<boolean> =>
       JSON.parse(await node.command("dead", "ls", ...node.place, ...owner, "--json")).length > 0;
+    // Asking the provider is far cheaper than running the command.
+    const lastGoodCharge = `${buggy}/${this.#sizes.get(buggy)! - 1}/${monthOfBug - 1}`;
+    await this.#whileProgressing("the month of the bug has not come", () => this.#provider.charges.has(lastGoodCharge));
     await this.#whileProgressing("no call of the tenant with the bug is held", hasFailed);
     await this.#restart("SIGTERM", 2);
     await node.command("dead", "retry", ...node.place, ...owner);
