@@ -155,4 +155,13 @@ export const found: Readonly<Record<string, Program>> = {
     effects: { throttles: "effect" },
     fair: false,
   },
+  "a sleeper that refuses a direct call and is then read keeps one copy of its rows": {
+    ...plain,
+    sleep: "idle",
+    history: [
+      request("orgs/b", "waiting", { op: "direct", callee: "/tasks/1", body: [] }),
+      request("orgs/b", "plain", { op: "tryDirect", callee: "/tasks/1", body: script(["refuse"]) }, "join"),
+      { op: "upgrade", isClean: false },
+    ],
+  },
 };
