@@ -297,7 +297,8 @@ test("a message that wakes its key has one span and one time under its name, and
   const { kernel } = nodeInternals(node);
   await node.client("tallies")("a").add();
   await until("the key sleeps", () => kernel.view.state.keyed!.size === 0);
-  // The first write leaves the key asleep.
+  // Two writes leave the key asleep.
+  await node.client("tallies")("a").add();
   await node.client("tallies")("a").add();
   exporter.reset();
   await node.client("tallies")("a").add();
@@ -305,7 +306,7 @@ test("a message that wakes its key has one span and one time under its name, and
   assert.match(spans.map(({ name }) => name).join(", "), /^(loading from disk, )+tallies\.add$/);
   assert.ok(spans.every(({ status }) => status.code === SpanStatusCode.UNSET));
   const metrics = await (await fetch(`http://${at(node.address.admin!.port)}/metrics`)).text();
-  assert.match(metrics, /^maceken_turn_seconds_count\{handler="tallies.add"\} 3$/m);
+  assert.match(metrics, /^maceken_turn_seconds_count\{handler="tallies.add"\} 4$/m);
 });
 
 const errorsOfSpans = (): string[] =>
