@@ -2,8 +2,8 @@
  * `npm run bench -- backlog`: renewals that all fall due at once, and effects that wait behind a paused provider, each at two sizes. The
  * exit code is 1 if a target is missed.
  */
-import { formatVisits } from "../test/backlog/small-tenant.ts";
 import { campaignOptions, wrong } from "../test/lib/campaign-command.ts";
+import { Readings, saveOption } from "./lib/readings.ts";
 import { measurePaused, measureRenewals, type Renewals } from "./lib/renewals.ts";
 
 const command = "npm run bench -- backlog";
@@ -15,6 +15,7 @@ const options = campaignOptions({
     renewals: { default: 100_000, help: "the size of the larger backlog; the targets are for 1000000" },
     heap: { default: 128, help: "the node's --max-old-space-size" },
     "awake-memory": { default: 16, help: "the node's option of this name, in MiB; 0 leaves it out" },
+    save: saveOption,
   },
   again: "The figures of a busy machine are too low, and its latencies too high.",
 });
@@ -26,35 +27,35 @@ const budget = options["awake-memory"];
 const setup = { heapMebibytes: options.heap, options: budget === 0 ? [] : ["--awake-memory", `${budget}MB`] };
 const sizes = [Math.floor(options.renewals / 10), options.renewals];
 
-function judge(target: string, isMet: boolean): void {
-  console.log(`${isMet ? "met   " : "MISSED"}  ${target}`);
-  if (!isMet) process.exitCode = 1;
+const readings = new Readings();
+const columnOf = (size: number): string => `a backlog of ${size.toLocaleString("en-US")}`;
+
+let smaller: Renewals | undefined;
+for (const size of sizes) {
+  const renewals = await measureRenewals(setup, size, smaller?.subscribeMs ?? 0.3);
+  const { perSecond, visits } = renewals;
+  readings.column = columnOf(size);
+  readings.add("renewals a second", perSecond, "");
+  readings.add("refused requests of the small tenant", visits.refusals.length, "", { target: { max: 0 } });
+  readings.add("the median of its requests", visits.medianMs, "ms");
+  readings.add("their 99th percentile", visits.p99Ms, "ms", { target: { max: 100 } });
+  if (smaller !== undefined)
+    readings.add("the rate, to that of the smaller backlog", perSecond / smaller.perSecond, "", {
+      target: { min: 0.8 },
+    });
+  smaller = renewals;
 }
 
-const runs: Renewals[] = [];
-for (const size of sizes) {
-  runs.push(await measureRenewals(setup, size, runs.at(-1)?.subscribeMs ?? 0.3));
-  const { perSecond, visits } = runs.at(-1)!;
-  console.log(`${size} renewals due together: ${Math.round(perSecond)} a second\n  ${formatVisits(visits)}`);
-}
-const heaps: number[] = [];
-for (const size of sizes) {
-  const { heapUsed, rss } = await measurePaused(setup, size);
-  heaps.push(heapUsed / mebibyte);
-  console.log(
-    `${size} paused effects: ${Math.round(heapUsed / mebibyte)} MiB of heap, ${Math.round(rss / mebibyte)} MiB resident`,
-  );
-}
-const [small, large] = [runs[0]!, runs[1]!];
-const rateShare = large.perSecond / small.perSecond;
-console.log();
-judge(`the larger backlog has 80 % of the rate of the smaller one: ${Math.round(100 * rateShare)} %`, rateShare >= 0.8);
-judge("the small tenant is never refused", small.visits.refusals.length + large.visits.refusals.length === 0);
-judge(`its 99th percentile is below 100 ms: ${large.visits.p99Ms} ms`, large.visits.p99Ms < 100);
 // The awake keys vary between none and their budget, depending on the time since the last sweep.
 const variation = budget || options.heap / 4;
-const growth = heaps[1]! - heaps[0]!;
-judge(
-  `ten times the effects need no more heap, give or take ${variation} MiB: ${Math.round(growth)} MiB more`,
-  growth <= variation,
-);
+let smallerHeap: number | undefined;
+for (const size of sizes) {
+  const heap = (await measurePaused(setup, size)).heapUsed / mebibyte;
+  readings.column = columnOf(size);
+  readings.add("heap while all charges wait for a paused provider", heap, "MiB");
+  if (smallerHeap !== undefined)
+    readings.add("its growth from the smaller backlog", heap - smallerHeap, "MiB", { target: { max: variation } });
+  smallerHeap = heap;
+}
+readings.save(options.save);
+if (readings.hasMissedTarget) process.exitCode = 1;

@@ -12,6 +12,7 @@ import { freePort } from "../test/lib/free-ports.ts";
 import { postUntilAnswered } from "../test/lib/keyed-requests.ts";
 import { PostgresServer } from "../test/lib/postgres.ts";
 import { Child } from "./lib/child.ts";
+import { Readings, saveOption } from "./lib/readings.ts";
 import { summarise } from "./lib/statistics.ts";
 import { processorMsOf } from "./peers/process-usage.ts";
 import { content, customers } from "./programs/orders.ts";
@@ -29,6 +30,7 @@ const options = campaignOptions({
       help: "keeps the nodes' data here, so that a later run need not make them",
       value: "DIRECTORY",
     },
+    save: saveOption,
   },
   again: "Each run chooses other keys at random.",
 });
@@ -40,6 +42,7 @@ interface System {
   readonly pids: readonly number[];
 }
 
+const readings = new Readings();
 const connections = 64;
 const awakeKeys = 100;
 const hourMs = 3_600_000;
@@ -126,18 +129,35 @@ for (let number = 0; number <= options.rounds; number++) {
   if (number > 0) rounds.push(round);
 }
 
+const titles: Readonly<Record<string, string>> = {
+  awake: "awake keys",
+  cold: "sleeping keys",
+  parts: "sleeping keys in two parts",
+  lists: "sleeping keys with two lists",
+  rows: "rows in PostgreSQL",
+  indexes: "rows with two indexes",
+};
+const columns = { us: "processor time of a write", perSecond: "writes a second" } as const;
+const medianOf = (figure: (round: Round) => number): number => summarise(rounds.map(figure)).median;
+for (const name of systems.keys())
+  for (const figure of ["us", "perSecond"] as const) {
+    const median = medianOf((round) => round.get(name)![figure]);
+    readings.add(titles[name]!, median, figure === "us" ? "µs" : "", { column: columns[figure] });
+  }
+
 const ratios = [
-  ["processor time of a cold write, to an awake one", "us", "cold", "awake"],
-  ["the same, to a row in PostgreSQL", "us", "cold", "rows"],
-  ["with two lists, to a row with two indexes", "us", "lists", "indexes"],
-  ["cold writes a second, to PostgreSQL", "perSecond", "cold", "rows"],
-  ["the same in two parts", "perSecond", "parts", "rows"],
+  ["ratio of sleeping to awake keys", "us", "cold", "awake", { max: 2 }],
+  ["ratio of sleeping keys to rows", "us", "cold", "rows", { max: 0.75 }],
+  ["ratio of two lists to two indexes", "us", "lists", "indexes", { max: 1.1 }],
+  ["ratio of one part to rows", "perSecond", "cold", "rows", { min: 1 }],
+  ["ratio of two parts to rows", "perSecond", "parts", "rows", { min: 1 }],
 ] as const;
-for (const [what, figure, name, other] of ratios) {
+for (const [what, figure, name, other, target] of ratios) {
   if (!systems.has(name) || !systems.has(other)) continue;
-  const { median } = summarise(rounds.map((round) => round.get(name)![figure] / round.get(other)![figure]));
-  console.log(`${what.padEnd(56)}${median.toFixed(2)}`);
+  const median = medianOf((round) => round.get(name)![figure] / round.get(other)![figure]);
+  readings.add(what, median, "", { column: columns[figure], target });
 }
+readings.save(options.save);
 await Promise.all(nodes.map((node) => node.kill() && once(node, "exit")));
 await client.stop();
 await database?.front.kill();

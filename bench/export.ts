@@ -12,17 +12,24 @@ import { fileURLToPath } from "node:url";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { freePort } from "../test/lib/free-ports.ts";
 import { postUntilAnswered } from "../test/lib/keyed-requests.ts";
+import { Readings, saveOption } from "./lib/readings.ts";
 
-const { keys, data: keptData } = campaignOptions({
+const {
+  keys,
+  data: keptData,
+  save,
+} = campaignOptions({
   command: "npm run bench -- export",
   about: "Measures exports and a sum. The targets for a million keys are a minute and 256 MiB.",
   options: {
     keys: { default: 100_000, help: "the number of tickets, in organisations of a thousand" },
     data: { default: "", help: "keeps the tickets here; a later run adds to them", value: "DIRECTORY" },
+    save: saveOption,
   },
   again: "Each run has the same data.",
 });
 
+const readings = new Readings();
 const ticketsPerOrg = 1_000;
 const orgs = Math.ceil(keys / ticketsPerOrg);
 const main = fileURLToPath(new URL("../dist/bundle/maceken.js", import.meta.url));
@@ -34,8 +41,8 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => 
 const usageReporter = `data:text/javascript,import { writeSync } from "node:fs";
   process.on("exit", () => writeSync(3, JSON.stringify(process.resourceUsage())));`;
 
-/** Runs a command with --json. */
-function maceken(...args: string[]): { readonly answer: any; readonly figures: string } {
+/** Runs a command with --json. Its figures are added under the name `what`, if that is given. */
+function maceken(args: readonly string[], what?: string): any {
   const began = performance.now();
   const { status, output } = spawnSync(process.execPath, ["--import", usageReporter, main, ...args, "--json"], {
     stdio: ["ignore", "pipe", "pipe", "pipe"],
@@ -44,8 +51,13 @@ function maceken(...args: string[]): { readonly answer: any; readonly figures: s
   const seconds = (performance.now() - began) / 1_000;
   assert.equal(status, 0, output[2]!);
   const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(output[3]!) as NodeJS.ResourceUsage;
-  const figures = [seconds.toFixed(1), ((userCPUTime + systemCPUTime) / 1e6).toFixed(1), (maxRSS / 1024).toFixed(0)];
-  return { answer: JSON.parse(output[1]!), figures: figures.map((figure) => figure.padStart(14)).join("") };
+  if (what !== undefined) {
+    const memoryTarget = args[0] === "export" ? { max: 256 } : undefined;
+    readings.add(what, seconds, "s", { column: "elapsed time", target: { max: 60 } });
+    readings.add(what, (userCPUTime + systemCPUTime) / 1e6, "s", { column: "processor time" });
+    readings.add(what, maxRSS / 1024, "MiB", { column: "peak memory", target: memoryTarget });
+  }
+  return JSON.parse(output[1]!);
 }
 
 async function fill(firstOrg: number): Promise<void> {
@@ -65,28 +77,26 @@ async function fill(firstOrg: number): Promise<void> {
   await once(node, "exit");
 }
 
-const countTickets = (): { keys: number; asleep?: number } => maceken("status", data).answer.kinds[1];
+const countTickets = (): { keys: number; asleep?: number } => maceken(["status", data]).kinds[1];
 const existing = existsSync(data) ? countTickets().keys : 0;
 if (existing < orgs * ticketsPerOrg) await fill(Math.floor(existing / ticketsPerOrg));
 const { keys: total, asleep = 0 } = countTickets();
 console.log(`${total} tickets, of which ${asleep} sleep`);
-console.log("".padEnd(24) + ["seconds", "processor, s", "peak, MiB"].map((head) => head.padStart(14)).join(""));
 
 function measureExport(what: string, rows: number, ...options: string[]): void {
   const folder = join(scratch, "export");
-  const { answer, figures } = maceken("export", data, folder, ...options);
+  const answer = maceken(["export", data, folder, ...options], what);
   assert.equal(answer.files[1].rows, rows);
   rmSync(folder, { recursive: true });
-  console.log(what.padEnd(24) + figures);
 }
 
 for (const format of ["jsonl", "csv", "parquet"]) measureExport(`export as ${format}`, total, "--format", format);
 measureExport("export of one owner", ticketsPerOrg, "--owner", "orgs/org0");
 const sum = "SELECT plan, sum(minutes) AS minutes FROM tickets JOIN orgs USING (org) GROUP BY 1";
-const { answer: plans, figures } = maceken("sql", data, sum);
+const plans = maceken(["sql", data, sum], "a sum with a join");
 const minutesPerOrg = Array.from({ length: ticketsPerOrg }, (_, number) => number % 60).reduce((a, b) => a + b);
 assert.equal(
   (plans as { minutes: number }[]).reduce((all, { minutes }) => all + minutes, 0),
   (minutesPerOrg * total) / ticketsPerOrg,
 );
-console.log("a sum with a join".padEnd(24) + figures);
+readings.save(save);

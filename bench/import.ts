@@ -13,17 +13,20 @@ import { app, type Messages, Service, startNode } from "#maceken/index.js";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { Child } from "./lib/child.ts";
 import type { LoadResult } from "./lib/load.ts";
+import { Readings, saveOption } from "./lib/readings.ts";
 
-const { rows, urls } = campaignOptions({
+const { rows, urls, save } = campaignOptions({
   command: "npm run bench -- import",
   about: "Measures `maceken import` beside a minimal HTTP client, and its memory for two lengths of a file.",
   options: {
     rows: { default: 1_000_000, help: "the rows of the long file; the short one has a quarter" },
     urls: { default: 1_000, help: "the rows are spread over this many keys" },
+    save: saveOption,
   },
   again: "The rate of the import includes its start and its check of the whole file.",
 });
 
+const readings = new Readings();
 const connections = 64;
 const main = fileURLToPath(new URL("../dist/bundle/maceken.js", import.meta.url));
 const reportsMemory =
@@ -95,13 +98,12 @@ const shortRows = Math.ceil(rows / 4);
 const short = await withNode((port, folder) => measureImport(shortRows, port, folder));
 const floor = await withNode(rateOfClient);
 const long = await withNode((port, folder) => measureImport(rows, port, folder));
-console.log(`a minimal client, ${rows} requests: ${Math.round(floor)} a second`);
-console.log(`maceken import, ${rows} rows: ${Math.round(long.perSecond)} a second`);
-console.log(`ratio: ${(long.perSecond / floor).toFixed(2)}; the target is at least 0.5`);
-console.log(
-  `peak memory: ${Math.round(short.mebibytes)} MiB for ${shortRows} rows, ${Math.round(long.mebibytes)} MiB for ${rows}`,
-);
-console.log(
-  `processor time of a row: ${long.cpuUs.toFixed(0)} µs in the command, ${long.nodeCpuUs.toFixed(0)} µs in the node`,
-);
+readings.add("a minimal HTTP client", floor, "requests a second");
+readings.add("`maceken import`", long.perSecond, "rows a second");
+readings.add("their ratio", long.perSecond / floor, "", { target: { min: 0.5 } });
+readings.add(`peak memory for ${shortRows.toLocaleString("en-US")} rows`, short.mebibytes, "MiB");
+readings.add(`peak memory for ${rows.toLocaleString("en-US")} rows`, long.mebibytes, "MiB");
+readings.add("processor time of a row in the command", long.cpuUs, "µs");
+readings.add("processor time of a row in the node", long.nodeCpuUs, "µs");
+readings.save(save);
 process.exit(0);

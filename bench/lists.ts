@@ -10,10 +10,11 @@ import { MaceKenError, startNode } from "#maceken/index.js";
 import { TurnExecutor } from "#maceken/turn/executor.js";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { findPostgres, PostgresServer } from "../test/lib/postgres.ts";
+import { Readings, saveOption } from "./lib/readings.ts";
 import { summarise } from "./lib/statistics.ts";
 import { deskApp, pageRows } from "./programs/listed.ts";
 
-const { keys, tickets, awake } = campaignOptions({
+const { keys, tickets, awake, save } = campaignOptions({
   command: "npm run bench -- lists",
   about:
     "Measures writes, pages and erasing in a node with a list, beside the same node without it, and beside PostgreSQL with an index.",
@@ -21,11 +22,14 @@ const { keys, tickets, awake } = campaignOptions({
     keys: { default: 50_000, help: "the tickets of all organisations together; also try 1000000" },
     tickets: { default: 50_000, help: "the tickets of one organisation" },
     awake: { default: false, help: "no ticket sleeps, however many there are" },
+    save: saveOption,
   },
   again: "Each run takes the same keys.",
 });
 
 const orgs = Math.ceil(keys / tickets);
+const readings = new Readings();
+readings.column = `${(orgs * tickets).toLocaleString("en-US")} tickets${awake ? ", none asleep" : ""}`;
 const rounds = 5;
 const callsInFlight = 1_000;
 const fillBatch = 5_000;
@@ -85,15 +89,6 @@ async function maxTurnMsOf(work: () => Promise<void>): Promise<number> {
   return maxMs;
 }
 
-function print(what: string, figure: number, unit: string): void {
-  console.log(
-    `${what.padEnd(64)}${figure
-      .toPrecision(3)
-      .replace(/.*e.*/, (text) => `${Number(text)}`)
-      .padStart(8)} ${unit}`,
-  );
-}
-
 /** Returns the processor time of a write. */
 async function measureNode(hasList: boolean): Promise<number> {
   const data = mkdtempSync(fileURLToPath(new URL("../.maceken-lists-", import.meta.url)));
@@ -108,15 +103,12 @@ async function measureNode(hasList: boolean): Promise<number> {
     if (hasList) {
       const { rows, total } = await org("org0").page(tickets);
       assert.deepEqual([rows.length, total], [pageRows, tickets]);
-      print(
-        "a page of 25 with its count, node.client()",
-        await latencyOf((key) => org(key.org).page(key.n), 2_000),
-        "µs",
-      );
-      print("one write at a time, synced, node.client()", await latencyOf(write, 300), "µs");
+      const pageTime = await latencyOf((key) => org(key.org).page(key.n), 2_000);
+      readings.add("a page of 25 with its count", pageTime, "µs", { target: { max: 200 } });
+      readings.add("one write at a time", await latencyOf(write, 300), "µs");
     }
     const writeTime = await processorTimeOf(write, 10_000);
-    print(`processor time of a write, ${hasList ? "which moves a row" : "without a list"}`, writeTime, "µs");
+    readings.add(`processor time of a write, ${hasList ? "which moves a row" : "without a list"}`, writeTime, "µs");
     if (hasList) await measureErasing(org("org0"));
     return writeTime;
   } finally {
@@ -136,8 +128,8 @@ async function measureErasing(org: {
     await org.leave();
     await untilAccepted(() => org.fill(true, 0, 1));
   });
-  print(`erasing an organisation with ${tickets} tickets`, (performance.now() - began) / 1_000, "s");
-  print("its longest turn", maxMs, "ms");
+  readings.add("erasing one organisation", (performance.now() - began) / 1_000, "s", { target: { max: 3.6 } });
+  readings.add("the longest turn of that erasure", maxMs, "ms", { target: { max: 20 } });
   assert.equal((await org.page(tickets)).total, 1);
 }
 
@@ -171,10 +163,10 @@ async function measurePostgres(): Promise<void> {
       prepared("counted", `SELECT *, (SELECT count(*) ${open}) FROM (${rows}) page`, [org, n]);
     const toggle =
       "UPDATE tickets SET status = CASE status WHEN 'open' THEN 'closed' ELSE 'open' END WHERE org = $1 AND id = $2";
-    print("PostgreSQL over loopback: a page of 25", await latencyOf(page, 1_000), "µs");
-    print("PostgreSQL over loopback: a page of 25 with its count", await latencyOf(countedPage, 100), "µs");
-    print(
-      "PostgreSQL over loopback: one write at a time, synced",
+    readings.add("PostgreSQL: a page of 25", await latencyOf(page, 1_000), "µs");
+    readings.add("PostgreSQL: a page of 25 with its count", await latencyOf(countedPage, 100), "µs");
+    readings.add(
+      "PostgreSQL: one write at a time",
       await latencyOf(({ org, n }) => prepared("write", toggle, [org, `${n}`]), 300),
       "µs",
     );
@@ -186,6 +178,8 @@ async function measurePostgres(): Promise<void> {
 
 console.log(`${orgs * tickets} tickets, ${tickets} in each organisation; medians of ${rounds} rounds`);
 const withoutList = await measureNode(false);
-print("so a row that moves costs", (await measureNode(true)) - withoutList, "µs");
+const withList = await measureNode(true);
+readings.add("processor time that a moving row adds", withList - withoutList, "µs", { target: { max: 25 } });
 if (findPostgres() === undefined) console.log("PostgreSQL is not installed, so it is not measured.");
 else await measurePostgres();
+readings.save(save);

@@ -16,6 +16,7 @@ import { postUntilAnswered } from "../test/lib/keyed-requests.ts";
 import { createPair } from "../test/lib/postgres.ts";
 import { pause } from "./lib/case.ts";
 import { Child } from "./lib/child.ts";
+import { Readings, saveOption, type Target } from "./lib/readings.ts";
 import { summarise } from "./lib/statistics.ts";
 import type { OrdersUsage } from "./nodes/orders.ts";
 import { content } from "./programs/orders.ts";
@@ -24,6 +25,8 @@ const {
   keys: maxKeys,
   data: keptData,
   heap,
+  "awake-memory": awakeMebibytes,
+  save,
   steps,
   profile,
   "fill-without-idempotency": fillsWithoutIdempotency,
@@ -36,16 +39,24 @@ const {
     keys: { default: 100_000, help: "the number of orders; the node is also measured at each power of ten on the way" },
     data: { default: "", help: "keeps the orders here; a later run adds to them", value: "DIRECTORY" },
     heap: { default: 128, help: "the node's --max-old-space-size" },
+    "awake-memory": {
+      default: 32,
+      help: "the node's option of this name in MiB, as in the templates; 0 leaves it out",
+    },
     steps: { default: 20_000, help: "the requests of each measurement" },
     "fill-without-idempotency": { default: false, help: "places the orders without idempotency keys, which is faster" },
     "new-machine": { default: false, help: "at the end, copies the node into PostgreSQL and starts it from there" },
     profile: { default: false, help: "writes a .cpuprofile of the node's first process, which then is not killed" },
+    save: saveOption,
   },
   again: "Each run chooses other keys at random.",
 });
 
+const readings = new Readings();
 const connections = 64;
 const kills = 5;
+const coldWrite = "a write to an order chosen at random";
+const targets: Readonly<Record<string, Target>> = { [coldWrite]: { max: 0.5 } };
 /** Orders are added in batches of this size, so an interrupted run leaves only one batch incomplete. */
 const batchSize = 100_000;
 const hourMs = 3_600_000;
@@ -62,12 +73,8 @@ let maxStallMs = 0;
 function startOrders(location = data, environment: Record<string, string> = {}): Promise<Child> {
   const module = new URL("nodes/orders.ts", import.meta.url);
   const nodeArgs = [`--max-old-space-size=${heap}`, "--max-semi-space-size=16", ...(profile ? ["--cpu-prof"] : [])];
-  const args = [location, String(port)];
+  const args = [location, String(port), String(awakeMebibytes)];
   return Child.start({ module, published: true, args, nodeArgs, environment, startTimeoutMs: hourMs });
-}
-
-function print(what: string, figure: number, unit: string): void {
-  console.log(`${what.padEnd(64)}${String(Number(figure.toPrecision(3))).padStart(8)} ${unit}`);
 }
 
 async function usage(): Promise<OrdersUsage> {
@@ -88,8 +95,8 @@ async function measure(what: string, method: string, ...batches: readonly Batch[
   const seconds = (performance.now() - began) / 1_000;
   const after = await usage();
   const requests = batches.reduce((sum, batch) => sum + batch.requests, 0);
-  const details = `${Math.round(requests / seconds)} a second, longest stall ${Math.round(after.maxStallMs)} ms`;
-  print(what, (after.processorMs - before.processorMs) / requests, `ms of processor time (${details})`);
+  readings.add(what, (after.processorMs - before.processorMs) / requests, "ms", { target: targets[what] });
+  console.log(`  ${Math.round(requests / seconds)} a second, longest stall ${Math.round(after.maxStallMs)} ms`);
 }
 
 function files(): string[] {
@@ -123,7 +130,8 @@ async function restartMs(keys: number): Promise<number> {
 
 /** Adds orders until the node has `keys` of them, and measures it at that size. */
 async function measureAt(keys: number, existing: number): Promise<void> {
-  console.log(`\n${keys} orders`);
+  readings.column = `${keys.toLocaleString("en-US")} orders`;
+  console.log(`\n${readings.column}`);
   peakBytes = 0;
   maxStallMs = 0;
   const body = JSON.stringify([content]);
@@ -136,10 +144,10 @@ async function measureAt(keys: number, existing: number): Promise<void> {
   await node.call("pages", { count: 500, keys });
   const pages = await node.call<{ ms: number; total: number }>("pages", { count: 2_000, keys });
   assert.equal(pages.total, keys);
-  print("a page of 25 with its count, node.client()", pages.ms, "ms");
+  readings.add("a page of 25 with its count, elapsed time", pages.ms, "ms", { target: { max: 2 } });
   const atRandom = { requests: steps, keys, isRandom: true };
   await measure("a read of an order chosen at random", "summary", atRandom);
-  await measure("a write to an order chosen at random", "toggle", atRandom);
+  await measure(coldWrite, "toggle", atRandom);
   if (dropFromPageCache())
     await measure("the same with a cold page cache", "toggle", { ...atRandom, requests: steps / 10 });
   await measure("a write to one of 100 orders, which stay awake", "toggle", { requests: steps, keys: 100 });
@@ -147,13 +155,14 @@ async function measureAt(keys: number, existing: number): Promise<void> {
     const restarts: number[] = [];
     for (let i = 0; i < kills; i++) restarts.push((await restartMs(keys)) / 1_000);
     const range = `${Math.min(...restarts).toFixed(2)} to ${Math.max(...restarts).toFixed(2)}`;
-    print("kill -9 to the first answer, median", summarise(restarts).median, `s (${range})`);
+    const options = { note: range, target: { max: 1.5 } };
+    readings.add("`kill -9` to the first answer, median of five", summarise(restarts).median, "s", options);
   }
   await usage();
-  print("peak memory of the process", peakBytes / mebibyte, "MiB");
-  print("longest stall", maxStallMs, "ms");
+  readings.add("peak memory of the process", peakBytes / mebibyte, "MiB", { target: { max: 256 } });
+  readings.add("longest stall", maxStallMs, "ms", { target: { max: 150 } });
   const sizes = files().map((file) => statSync(file, { throwIfNoEntry: false })?.size ?? 0);
-  print("the data directory", sizes.reduce((sum, size) => sum + size, 0) / mebibyte, "MiB");
+  readings.add("the data directory", sizes.reduce((sum, size) => sum + size, 0) / mebibyte, "MiB");
 }
 
 /** The node must be stopped. A process with an empty `TMPDIR` has no working copy of the log, like a new machine. */
@@ -165,14 +174,14 @@ async function measureNewMachine(keys: number): Promise<void> {
     const command = fileURLToPath(new URL("../bin/maceken.js", import.meta.url));
     await promisify(execFile)(process.execPath, [command, "restore", data, "shop", "--log", url]);
     const [stored] = await primary.run("SELECT sum(length(bytes)) AS bytes FROM maceken_pieces");
-    print("the files in the database", Number(stored!["bytes"]) / mebibyte, "MiB");
+    readings.add("with `--log`, the files in the database", Number(stored!["bytes"]) / mebibyte, "MiB");
     for (const what of ["a new machine", "the same machine again"]) {
       const began = performance.now();
       node = await startOrders(url, { TMPDIR: machine });
       await writeOnce();
       const seconds = (performance.now() - began) / 1_000;
       const memory = Math.round((await usage()).peakBytes / mebibyte);
-      print(`${what}: from the start to the first answer`, seconds, `s (peak memory ${memory} MiB)`);
+      readings.add(`with \`--log\`, the first answer on ${what}`, seconds, "s", { note: `${memory} MiB of memory` });
       const { total } = await node.call<{ total: number }>("pages", { count: 0, keys });
       assert.equal(total, keys);
       await node.stop();
@@ -196,3 +205,4 @@ do {
 await node.stop();
 await client.stop();
 if (measuresNewMachine) await measureNewMachine(maxKeys);
+readings.save(save);

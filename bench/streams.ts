@@ -8,11 +8,13 @@ import { fileURLToPath } from "node:url";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { pause } from "./lib/case.ts";
 import { Child } from "./lib/child.ts";
+import { Readings, saveOption } from "./lib/readings.ts";
+import { round } from "./lib/report.ts";
 import { quantile } from "./lib/statistics.ts";
 import type { ChatUsage } from "./nodes/chat.ts";
 import { tokenMs } from "./programs/tokens.ts";
 
-const { idle, conversations, seconds, profile } = campaignOptions({
+const { idle, conversations, seconds, profile, save } = campaignOptions({
   command: "npm run bench -- streams",
   about:
     "Measures live pages beside idle ones, and answers that an effect yields token by token. Takes about five minutes.",
@@ -21,12 +23,14 @@ const { idle, conversations, seconds, profile } = campaignOptions({
     conversations: { default: 200, help: "the conversations that stream at once; 0 leaves out all that has tokens" },
     seconds: { default: 60, help: "the length of each measurement; in a minute, each page renews its request" },
     profile: { default: false, help: "writes a .cpuprofile of each node" },
+    save: saveOption,
   },
   again: "Each run does the same work.",
 });
 
 /** A page shows this many messages of 400 bytes beside the answer that grows. */
 const shownMessages = 20;
+const readings = new Readings();
 const hourMs = 3_600_000;
 const folder = mkdtempSync(fileURLToPath(new URL("../.maceken-streams-", import.meta.url)));
 process.on("exit", () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
@@ -57,11 +61,6 @@ async function openPages({ child, port }: ChatNode, pages: Child, keys: string[]
   await pages.call("open", { port, keys });
 }
 
-function print(what: string, figure: number, unit: string, limit?: number): void {
-  const verdict = limit === undefined ? "" : ` (limit ${limit}${figure > limit ? ", missed" : ""})`;
-  console.log(`${what.padEnd(64)}${String(Number(figure.toPrecision(3))).padStart(8)} ${unit}${verdict}`);
-}
-
 /** Two nodes get changes in turn, so both meet the same load of the machine. Only one of them has the idle pages. */
 async function measureIdlePages(): Promise<void> {
   const [alone, crowded, page] = await Promise.all([startChat(), startChat(), startPages()]);
@@ -73,7 +72,7 @@ async function measureIdlePages(): Promise<void> {
   const heapBefore = await crowded.child.call<number>("heapBytes");
   const openingMs = performance.now();
   await idlePages.call("open", { port: crowded.port, keys }, hourMs);
-  print(`opening ${idle} pages`, (performance.now() - openingMs) / 1_000, "s");
+  readings.add(`opening ${idle.toLocaleString("en-US")} idle pages`, (performance.now() - openingMs) / 1_000, "s");
   const heapBytes = (await crowded.child.call<number>("heapBytes")) - heapBefore;
 
   const times = { alone: [] as number[], crowded: [] as number[] };
@@ -93,12 +92,14 @@ async function measureIdlePages(): Promise<void> {
   );
   for (const [name, share] of Object.entries({ median: 0.5, "99th percentile": 0.99 })) {
     const [aloneMs, crowdedMs] = [quantile(times.alone, share), quantile(times.crowded, share)];
-    print(`from a change to its page, alone, ${name}`, aloneMs, "ms");
-    print("  beside the idle pages", crowdedMs, "ms");
-    print("  ratio", crowdedMs / aloneMs, "times", share === 0.5 ? 2 : undefined);
+    const options = {
+      note: `${round(crowdedMs)} to ${round(aloneMs)} ms`,
+      target: share === 0.5 ? { max: 2 } : undefined,
+    };
+    readings.add(`from a change to its page, beside them to alone, ${name}`, crowdedMs / aloneMs, "times", options);
   }
-  print("processor time that the idle pages add", extraMs / (performance.now() - beginMs), "cores");
-  print("heap of an idle page", heapBytes / idle / 1024, "KiB");
+  readings.add("processor time that the idle pages add", extraMs / (performance.now() - beginMs), "cores");
+  readings.add("heap of an idle page", heapBytes / idle / 1024, "KiB");
   await Promise.all([page, idlePages].map((each) => each.stop()));
   await Promise.all([alone, crowded].map(({ child }) => child.stop()));
 }
@@ -134,23 +135,25 @@ async function measureTokens(): Promise<void> {
   const lengths = [Math.ceil(tokens / 15), tokens];
   for (const length of lengths) {
     const { delaysMs, wireBytesPerToken, logBytesPerToken } = await stream(node, pages, [`single${length}`], length);
-    console.log(`one answer of ${length} tokens`);
-    print("a token on the wire", wireBytesPerToken, "bytes", 100);
-    print("a token in the log", logBytesPerToken, "bytes");
-    print("from `yield` to the page, 99th percentile", quantile(delaysMs, 0.99), "ms");
+    const one = `one answer of ${length.toLocaleString("en-US")} tokens`;
+    readings.add(`${one}: a token on the wire`, wireBytesPerToken, "bytes", { target: { max: 100 } });
+    readings.add(`${one}: a token in the log`, logBytesPerToken, "bytes");
+    readings.add(`${one}: from \`yield\` to the page, 99th percentile`, quantile(delaysMs, 0.99), "ms");
   }
   // The first round lets the engine compile the code.
   await stream(node, pages, keysOf("warm", conversations), 250);
   const many = await stream(node, pages, keysOf("chat", conversations), tokens);
-  console.log(`${conversations} conversations of ${1_000 / tokenMs} tokens a second, ${tokens} tokens each`);
-  print("processor time of the node", many.cores, "cores", 1);
-  print("from `yield` to the page, median", quantile(many.delaysMs, 0.5), "ms");
-  print("from `yield` to the page, 99th percentile", quantile(many.delaysMs, 0.99), "ms", 100);
-  print("a token on the wire", many.wireBytesPerToken, "bytes", 100);
-  print("a token in the log", many.logBytesPerToken, "bytes");
+  const all = `${conversations} conversations`;
+  const [medianMs, slowMs] = [quantile(many.delaysMs, 0.5), quantile(many.delaysMs, 0.99)];
+  readings.add(`${all}: processor time of the node`, many.cores, "cores", { target: { max: 1 } });
+  readings.add(`${all}: from \`yield\` to the page, median`, medianMs, "ms");
+  readings.add(`${all}: from \`yield\` to the page, 99th percentile`, slowMs, "ms", { target: { max: 100 } });
+  readings.add(`${all}: a token on the wire`, many.wireBytesPerToken, "bytes", { target: { max: 100 } });
+  readings.add(`${all}: a token in the log`, many.logBytesPerToken, "bytes");
   await pages.stop();
   await node.child.stop();
 }
 
 if (idle > 0) await measureIdlePages();
 if (conversations > 0) await measureTokens();
+readings.save(save);

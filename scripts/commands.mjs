@@ -72,6 +72,7 @@ export const commands = {
       ["parts", "bench/parts.ts", "how throughput changes with the number of parts"],
       ["servers", "bench/servers/main.ts", "what the loader adds to the start of Express, Fastify, Hono and others"],
       ["next", "bench/servers/next.ts", "what MaceKen adds to the first page of a Next.js application"],
+      ["publish", "bench/publish.ts", "all the published figures, into docs/"],
       [
         "page",
         "bench/page.ts",

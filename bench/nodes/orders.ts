@@ -1,4 +1,7 @@
-/** The node of `npm run bench -- sleep`, as a process. Its arguments are the data directory or the URL of a database, and the HTTP port. */
+/**
+ * The node of `npm run bench -- sleep`, as a process. Its arguments are the data directory or the URL of a database, the HTTP port, and
+ * the memory for awake keys in MiB, where 0 sets none.
+ */
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { startNode } from "maceken";
 import { obey } from "../lib/obey.ts";
@@ -11,9 +14,17 @@ export interface OrdersUsage {
   readonly maxStallMs: number;
 }
 
-const [location, port] = process.argv.slice(2) as [string, string];
+const [location, port, awake] = process.argv.slice(2) as [string, string, string];
+const memory = awake === "0" ? {} : { awakeMemoryBytes: Number(awake) * 1024 * 1024 };
 const storage = location.startsWith("postgres:") ? { log: location } : { data: location };
-const node = await startNode({ app: shop, name: "shop", ...storage, http: `127.0.0.1:${port}`, slowTurnMs: 0 });
+const node = await startNode({
+  app: shop,
+  name: "shop",
+  ...storage,
+  ...memory,
+  http: `127.0.0.1:${port}`,
+  slowTurnMs: 0,
+});
 const delays = monitorEventLoopDelay({ resolution: 5 });
 delays.enable();
 

@@ -8,6 +8,8 @@ import { freePort } from "../../test/lib/free-ports.ts";
 import { NextProject } from "../../test/builds/next-project.ts";
 import { campaignOptions } from "../../test/lib/campaign-command.ts";
 import { removeDirectory, repository, writeFiles } from "../../test/lib/consumer-project.ts";
+import { Readings, saveOption } from "../lib/readings.ts";
+import { round } from "../lib/report.ts";
 import { summarise } from "../lib/statistics.ts";
 
 const options = campaignOptions({
@@ -18,10 +20,12 @@ const options = campaignOptions({
     libraries: { default: false, help: "the server also imports six libraries" },
     built: { default: false, help: "next start after next build, instead of next dev with an empty cache" },
     webpack: { default: false, help: "instead of Turbopack" },
+    save: saveOption,
   },
   again: "The figures are medians. A busy machine says little about wall time.",
 });
 
+const readings = new Readings();
 const libraries = ["zod", "lodash", "luxon", "immer", "decimal.js", "valibot"];
 
 const withoutMaceken = {
@@ -90,11 +94,12 @@ for (let run = 0; run < options.runs; run++)
   for (const { project, times } of ways) times.push(await firstPage(project));
 
 console.log(`medians of ${options.runs} runs, Node ${process.version}`);
-const floor = summarise(ways[0]!.times).median;
-for (const { name, times } of ways) {
+const [without, withMaceken] = ways.map(({ name, times }) => {
   const { median, min, max } = summarise(times);
-  const range = `${min.toFixed(0)} .. ${max.toFixed(0)}`;
-  console.log(
-    `${name.padEnd(16)} ${median.toFixed(0).padStart(6)} ms  ${range.padEnd(14)} x${(median / floor).toFixed(2)}`,
-  );
-}
+  readings.add(`the first page ${name}`, median / 1_000, "s", {
+    note: `${round(min / 1_000)} to ${round(max / 1_000)}`,
+  });
+  return median;
+});
+readings.add("their ratio", withMaceken! / without!, "");
+readings.save(options.save);
