@@ -25,13 +25,10 @@
 // - Handlers and effects can add to their span with
 //   trace.getActiveSpan()?.setAttribute("order", id). An effect's calls over
 //   HTTP or to a database appear below its span.
-// - tracestate is passed on, up to 512 characters. A peer older than 0.4.0
-//   drops it, and if such a version takes over stored work that has one, that
-//   work begins a new trace.
+// - tracestate is passed on, up to 512 characters.
 // - A request continues the trace in its traceparent header. Periodic timers
-//   begin new traces, and so do messages to nodes of MaceKen 0.1.0. If a node
-//   crashes before it has delivered a message whose answer nobody awaits,
-//   that message begins a new trace too.
+//   begin new traces. If a node crashes before it has delivered a message
+//   whose answer nobody awaits, that message begins a new trace too.
 // - Tracing every turn costs about a tenth of the throughput of very short
 //   handlers. OTEL_TRACES_SAMPLER traces only a part.
 import { NodeSDK } from "@opentelemetry/sdk-node";
