@@ -1,7 +1,7 @@
 -- The role for nodes that keep their log in PostgreSQL (--log).
 CREATE ROLE maceken LOGIN PASSWORD '…';
 
--- A node creates its tables (maceken_nodes, maceken_files, maceken_pieces) in
+-- A node creates its tables, whose names all begin with maceken_, in
 -- the first schema of its search_path, and many nodes can share them. It
 -- keeps them if the role's path changes later; ?options=-csearch_path=staging
 -- in the URL chooses others.

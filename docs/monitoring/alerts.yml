@@ -1,9 +1,9 @@
 # Alerts for Prometheus: add this file to `rule_files`. Each names the command that shows more.
 # Name the scrape job `maceken`, and include the standbys. A Rejection does not count as a failure.
-# Severity `page`: a process is down or nobody runs the node; requests, handlers or effects keep failing; the disk, the database
+# Severity `page`: a process is down or nobody runs the node; requests, handlers or effects keep failing; memory is short; the disk, the database
 # or its replica is slow; the archive fails or is behind; data are damaged; a part is down or cut off; the parts run different versions.
 # Severity `ticket`: a part hangs; a standby is missing or behind; a peer is away; a backlog is old; there are dead letters, slow handlers or untracked writes;
-# old turns cannot be removed from the archive.
+# sorted files cannot be merged; an outbox grows; old turns cannot be removed from the archive.
 groups:
   - name: maceken
     rules:
