@@ -3,7 +3,7 @@
  * hostile: a bad length throws a DecodeError before memory of that length is reserved, and never causes a crash or an
  * endless loop.
  */
-import { readAscii } from "./ascii.ts";
+import { readAscii, readNarrow } from "./narrow-text.ts";
 import { rememberName, repeatedName } from "./repeated-names.ts";
 
 export class DecodeError extends Error {
@@ -147,7 +147,7 @@ export class Reader {
       const { bytes, at } = this;
       const codes = codeLists[units]!;
       let i = 0;
-      // The loop is unrolled four times, for the reason given in writer.ts.
+      // The loop is unrolled four times, for the reason given in narrow-text.ts.
       for (; i + 4 <= units; i += 4) {
         codes[i] = bytes[at + i]!;
         codes[i + 1] = bytes[at + i + 1]!;
@@ -158,17 +158,16 @@ export class Reader {
       this.at = at + units;
       return String.fromCharCode.apply(null, codes);
     }
-    return this.#longString(units, wide);
+    return wide ? this.#wideString(units) : this.#longString(units);
   }
 
-  #longString(units: number, wide: boolean): string {
-    if (!wide) {
-      const ascii = readAscii(this.bytes.subarray(this.at, this.at + units));
-      if (ascii !== undefined) {
-        this.at += units;
-        return ascii;
-      }
-    }
+  #longString(units: number): string {
+    const bytes = this.bytes.subarray(this.at, this.at + units);
+    this.at += units;
+    return readAscii(bytes) ?? readNarrow(bytes);
+  }
+
+  #wideString(units: number): string {
     const { bytes } = this;
     let text = "";
     let left = units;
@@ -176,13 +175,11 @@ export class Reader {
     const codes = new Uint16Array(Math.min(units, chunkUnits));
     while (left > 0) {
       const count = Math.min(left, chunkUnits);
-      if (wide) {
-        for (let i = 0; i < count; i++, this.at += 2) {
-          const unit = bytes[this.at]! | (bytes[this.at + 1]! << 8);
-          codes[i] = unit;
-          if (unit > 0xff) anyWide = true;
-        }
-      } else for (let i = 0; i < count; i++) codes[i] = bytes[this.at++]!;
+      for (let i = 0; i < count; i++, this.at += 2) {
+        const unit = bytes[this.at]! | (bytes[this.at + 1]! << 8);
+        codes[i] = unit;
+        if (unit > 0xff) anyWide = true;
+      }
       text += String.fromCharCode.apply(
         null,
         (count === codes.length ? codes : codes.subarray(0, count)) as unknown as number[],
@@ -191,7 +188,7 @@ export class Reader {
     }
     // Every string has one encoding: in the wide form without a wide character, equal values would have different
     // bytes.
-    if (wide && !anyWide) this.fail("string is not in its shortest form");
+    if (!anyWide) this.fail("string is not in its shortest form");
     return text;
   }
 }

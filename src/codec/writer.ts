@@ -4,7 +4,7 @@
  * one byte a unit when all units are below 256, two (little endian) otherwise, so equal strings have equal bytes.
  */
 import { assert } from "../base/assert.ts";
-import { writeAscii } from "./ascii.ts";
+import { putNarrow, writeAscii } from "./narrow-text.ts";
 
 /** From this length on, calling the engine's encoder is faster. */
 const longUnits = 64;
@@ -143,11 +143,6 @@ export class Writer {
   }
 }
 
-/*
- * The engine looks up the length and the memory of an array again in each round of a loop, which costs several times as
- * much as storing a byte. So `putNarrow` stores four bytes in a round.
- */
-
 /** Returns where the integer ends. */
 function putUint(bytes: Uint8Array, from: number, whole: number): number {
   let at = from;
@@ -156,27 +151,4 @@ function putUint(bytes: Uint8Array, from: number, whole: number): number {
   for (; value >= 0x80; value >>>= 7) bytes[at++] = value | 0x80;
   bytes[at] = value;
   return at + 1;
-}
-
-/** Stores a byte for each unit. Returns false if one of them needs two. */
-function putNarrow(bytes: Uint8Array, at: number, text: string): boolean {
-  const units = text.length;
-  let i = 0;
-  for (; i + 4 <= units; i += 4) {
-    const a = text.charCodeAt(i);
-    const b = text.charCodeAt(i + 1);
-    const c = text.charCodeAt(i + 2);
-    const d = text.charCodeAt(i + 3);
-    if ((a | b | c | d) > 0xff) return false;
-    bytes[at + i] = a;
-    bytes[at + i + 1] = b;
-    bytes[at + i + 2] = c;
-    bytes[at + i + 3] = d;
-  }
-  for (; i < units; i++) {
-    const unit = text.charCodeAt(i);
-    if (unit > 0xff) return false;
-    bytes[at + i] = unit;
-  }
-  return true;
 }

@@ -77,3 +77,10 @@ test("an integer of any length takes its shortest form, also when it is written 
     assert.deepEqual(writer.bytes.slice(writer.patchUintBefore(end, value), end), bytes);
   }
 });
+
+test("long text with every value of a byte is what it was", () => {
+  for (const length of [256, 4_095, 4_096, 4_097, 10_000]) {
+    const text = Array.from({ length }, (_, at) => String.fromCharCode((at * 7) % 256)).join("");
+    assert.equal(new Reader(defined(text)).string(), text);
+  }
+});

@@ -11,6 +11,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "kept-bytes",
     "message-reader",
     "message-writer",
+    "narrow-text",
     "newer-content",
     "primitive",
     "outcome-bytes",

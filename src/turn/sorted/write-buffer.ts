@@ -7,6 +7,7 @@
  * A key has a tombstone exactly if the files have an entry for it that no longer counts. It may have a new entry in the buffer as well.
  */
 import type { KeyRange } from "../../base/sorted-files.ts";
+import { putNarrow, readNarrow } from "../../codec/narrow-text.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { BufferState, SortedState } from "../state/key-tables.ts";
 import { SortedTexts } from "../state/sorted-texts.ts";
@@ -32,17 +33,10 @@ const bytesPerEntry = 80;
 const bytesPerTombstone = 120;
 /** A slice of a flush converts this many entries. */
 const entriesPerSlice = 1_000;
-/** A call can take only so many arguments. */
-const maxCharacters = 8_192;
-
-export function textOfBytes(bytes: Uint8Array): string {
-  if (bytes.length <= maxCharacters) return String.fromCharCode.apply(null, bytes as unknown as number[]);
-  return textOfBytes(bytes.subarray(0, maxCharacters)) + textOfBytes(bytes.subarray(maxCharacters));
-}
 
 /** `bytes` must have the length of the text. */
 export function bytesOfText(text: string, bytes = new Uint8Array(text.length)): Uint8Array {
-  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
+  putNarrow(bytes, 0, text);
   return bytes;
 }
 
@@ -132,7 +126,7 @@ export class WriteBuffer {
   put(key: string, value: Uint8Array): number {
     const bytes = key.length + value.length + bytesPerEntry;
     this.#removeEntry(key);
-    this.tables.buffer!.entries.set(key, textOfBytes(value));
+    this.tables.buffer!.entries.set(key, readNarrow(value));
     this.#noteChange(key, bytes);
     return bytes;
   }
