@@ -103,6 +103,7 @@ test("a row without an answer is not sent again after the answers have expired, 
     1,
     /not safe to continue: line 3 may have run/,
   );
+  await assertSendsNothing(() => desk.import(file, "--keep-answers", "24"), 2, /a time such as "7 d", not "24"/);
   assertEnd(await desk.import(file, "--keep-answers", "1 ms", "--skip-uncertain"), 12, /line 3: .*may have run/);
   assert.deepEqual(await desk.notes("late"), ["a", "b", "c"]);
 });

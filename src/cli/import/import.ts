@@ -5,6 +5,7 @@
 import { dirname, join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { TextDecoder } from "node:util";
+import { type Duration, millisecondsOf, unitRemedy } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { clearInterval, setInterval, wallMs } from "../../base/timers-node.ts";
 import { visibleLine } from "../../base/visible-text.ts";
@@ -45,8 +46,7 @@ export const command: CommandSpec = {
     "dry-run": { type: "boolean", help: "check the file and show the first calls, but send and write nothing" },
     again: { type: "boolean", help: "send all rows anew, although they were imported before" },
     "keep-answers": {
-      type: "number",
-      unit: "ms",
+      type: "string",
       value: "TIME",
       help: 'how long the node keeps answers to idempotency keys, such as "7 d"; default "24 h"',
     },
@@ -98,6 +98,7 @@ async function run(input: CommandInput): Promise<number> {
   const url = new UrlTemplate(input.arguments["URL"]!);
   const headers = importHeaders(input.lists["header"]!, url.origin);
   const delimiter = delimiterIn(values["delimiter"]);
+  const keepMs = keepMsIn(values["keep-answers"]);
   const text = new SourceText(file, encodingIn(values["encoding"]));
   try {
     const source = isJson(text, values["format"])
@@ -108,7 +109,7 @@ async function run(input: CommandInput): Promise<number> {
       source,
       url,
       progressPath: values["progress"] ?? defaultProgressPath(file, url),
-      keepMs: numbers["keep-answers"],
+      keepMs,
       isAgain: flags["again"] === true,
       skipsUncertain: flags["skip-uncertain"] === true,
     };
@@ -118,6 +119,15 @@ async function run(input: CommandInput): Promise<number> {
   } finally {
     text.close();
   }
+}
+
+/** As in `maceken run`, a number without a unit is refused. */
+function keepMsIn(given: string | undefined): number | undefined {
+  if (given === undefined) return undefined;
+  const ms = Math.ceil(millisecondsOf(given as Duration));
+  if (ms > 0 && Number.isSafeInteger(ms)) return ms;
+  const message = `--keep-answers is a time such as "7 d", not ${JSON.stringify(given)}`;
+  throw new MaceKenError("MK_USAGE", message, { remedy: unitRemedy });
 }
 
 function delimiterIn(given: string | undefined): string | undefined {
