@@ -30,7 +30,7 @@ export const errorCodes = {
     "Do less in one turn: split the work into several turns with this.turn.send or schedule, or move it to an effect.",
   ),
   MK_TURN_TOO_LONG: code(
-    "Start the node again: the data are intact, and a message that keeps ending the process becomes a dead letter after six crashes at the latest (`maceken dead ls DIR`). Fix the handler or split its work into several turns; --max-turn-ms N allows more time, 0 removes the limit.",
+    "Start the node again: the data are intact, and a message that keeps ending the process becomes a dead letter after six crashes at the latest, or seven with --log (`maceken dead ls DIR`). Fix the handler or split its work into several turns; --max-turn-ms N allows more time, 0 removes the limit.",
   ),
   MK_AWAIT_UNCOMPILED: code(
     "Await replies in async methods of services, or in functions that are wrapped in durable(…). Elsewhere, use this.turn.when(reply, this.method).",
