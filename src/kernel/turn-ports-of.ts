@@ -10,7 +10,7 @@ function warnsOnce(kernel: KernelCore): (message: string) => void {
   return (message) => {
     if (given.has(message)) return;
     given.add(message);
-    kernel.note({ level: "warn", message, isMistake: true });
+    kernel.note({ level: "warn", message, mistake: message });
   };
 }
 

@@ -198,9 +198,9 @@ export class PartUnderTest {
     this.calls = new OutsideCalls(this.machine, timeline);
   }
 
-  #noted({ code, message, isMistake }: Note): void {
-    if (isMistake === true && !printedMistakes.has(message)) {
-      printedMistakes.add(message);
+  #noted({ code, message, mistake }: Note): void {
+    if (mistake !== undefined && !printedMistakes.has(mistake)) {
+      printedMistakes.add(mistake);
       process.stderr.write(`maceken: ${this.label}: warning: ${message}\n`);
     }
     if (code === "MK_HEAP_UNTRACKED_WRITE") process.stderr.write(`maceken: ${this.label}: ${code}: ${message}\n`);

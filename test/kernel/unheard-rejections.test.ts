@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, list, type Messages, ref, Rejection, Service } from "#maceken/index.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
+import { startSystem } from "maceken/testing";
 import { TestWorld } from "../lib/test-world.ts";
 
 class Club extends Service {
@@ -73,3 +74,14 @@ for (const job of [
     assert.deepEqual(notesOf("run", job), []);
   });
 }
+
+test("a test system prints the warning once for a method, however many keys have it", async (t) => {
+  const write = t.mock.method(process.stderr, "write", () => true);
+  await using system = await startSystem({ clubs });
+  for (const id of ["a", "b"]) await system.client("clubs/clubs")(id).later("at once");
+  await system.advance("5 s");
+  assert.deepEqual(
+    write.mock.calls.map((call) => call.arguments[0]),
+    ["maceken: clubs: warning: clubs/a.run failed, and no caller waits for the answer: declined\n"],
+  );
+});

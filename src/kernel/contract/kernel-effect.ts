@@ -103,6 +103,6 @@ export interface Note {
   /** The service that wrote the note with `this.turn.log`. */
   readonly service?: string;
   readonly fields?: object;
-  /** True for a warning of a likely mistake in the program. Only development and tests have these. */
-  readonly isMistake?: true;
+  /** Identifies a likely mistake in the program, of which this note warns. A test system prints one note for each mistake. */
+  readonly mistake?: string;
 }

@@ -30,6 +30,8 @@ export interface TurnNote {
   readonly service?: string;
   readonly message: string;
   readonly fields: object | undefined;
+  /** Identifies a likely mistake in the program, of which this note warns. */
+  readonly mistake?: string;
 }
 
 /** Everything a turn gives out, beside its patch. */
