@@ -42,7 +42,11 @@ for (const release of releases()) {
     const lines = await newest.node("lines.ts", "lines", folder("lines"), ...options);
     const most = 1_000;
     await old.post("line/begin", ["lines", most]);
-    await lines.post("line/begin", ["old", most]);
+    // A part that is still starting refuses the request without running it.
+    await eventually("the line begins", async () => {
+      const { status, body } = await lines.post("line/begin", ["old", most]);
+      return status < 300 || body;
+    });
     const stateOf = (node: RunningNode) =>
       node.post("line/state", []).then(
         ({ body }) => body,
