@@ -164,4 +164,15 @@ export const found: Readonly<Record<string, Program>> = {
       { op: "upgrade", isClean: false },
     ],
   },
+  "a key that ends in a visit leaves no count of its earlier visits": {
+    ...plain,
+    sleep: "idle",
+    history: [
+      request(item, "plain"),
+      { op: "night" },
+      request(item, "plain"),
+      { op: "night" },
+      request(item, "plain", "end"),
+    ],
+  },
 };
