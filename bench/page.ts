@@ -17,8 +17,7 @@ campaignOptions({
   about:
     "Writes docs/benchmarks/results.md, its plots, and the figures in README.md and other pages, from the committed results. Measures nothing.",
   options: {},
-  again:
-    "New results come from `npm run bench -- --save FILE`, `npm run bench -- plots`, `npm run bench -- parts` and `npm run bench -- peers --save FILE`.",
+  again: "New results come from `npm run bench -- publish`.",
 });
 
 const committed = readCommitted();
@@ -29,8 +28,8 @@ for (const [name, workload] of Object.entries(compared))
 const page = new URL("results.md", benchmarks);
 writeFileSync(page, resultsPage(committed));
 console.log(`written: ${fileURLToPath(page)}`);
-for (const [path, passage] of Object.entries(passagesOf(committed))) {
-  const file = new URL(`../${path}`, import.meta.url);
+for (const passage of passagesOf(committed)) {
+  const file = new URL(`../${passage.path}`, import.meta.url);
   writeFileSync(file, withPassage(readFileSync(file, "utf8"), passage));
   console.log(`written: ${fileURLToPath(file)}`);
 }

@@ -1,28 +1,53 @@
 /**
- * The passages with measured figures in pages that are otherwise written by hand. A page has one passage, between two comments, and
+ * The passages with measured figures in pages that are otherwise written by hand. A passage stands between two comments, and
  * `npm run bench -- page` writes it from the committed results. So a new measurement cannot leave an old figure behind.
  */
 import type { Figure } from "./lib/figure.ts";
+import { publishedRuns, type RunName } from "./lib/published.ts";
+import { cellsOf, type SavedReadings } from "./lib/readings.ts";
 import { roughly, round } from "./lib/report.ts";
-import { markdown, workflowsRun, type Committed } from "./lib/results-page.ts";
+import { markdown, readResult, where, workflowsRun, type Committed } from "./lib/results-page.ts";
 import { medianOf, workflowsOf } from "./peers/results.ts";
 
 const opening = "<!-- `npm run bench -- page` writes the figures from here on. -->";
 const closing = "<!-- End of the figures. -->";
 
-/** By the page's path in the repository. */
-export function passagesOf(committed: Committed): Record<string, string> {
-  return {
-    "README.md": headline(committed),
-    "docs/guide/when-to-use.md": `${markdown(workflowsOf(committed.workflows))}\n\n${workflowsRun(committed.workflows)}`,
-    "docs/benchmarks/README.md": summary(committed),
-  };
+export interface Passage {
+  /** The page's path in the repository. */
+  readonly path: string;
+  /** The line of the heading under which the passage stands. */
+  readonly heading: string;
+  readonly text: string;
 }
 
-export function withPassage(page: string, passage: string): string {
-  const [from, to] = [page.indexOf(opening), page.indexOf(closing)];
-  if (from === -1 || to < from) throw new Error(`the page must have ${opening} and then ${closing}`);
-  return `${page.slice(0, from)}${opening}\n\n${passage}\n\n${page.slice(to)}`;
+const overview = "docs/benchmarks/README.md";
+
+/** The sections of the overview that have a table, and the runs whose figures it has. */
+const tables: Readonly<Record<string, readonly RunName[]>> = {};
+
+export function passagesOf(committed: Committed): Passage[] {
+  const workflows = `${markdown(workflowsOf(committed.workflows))}\n\n${workflowsRun(committed.workflows)}`;
+  return [
+    { path: "README.md", heading: "## How fast", text: headline(committed) },
+    { path: "docs/guide/when-to-use.md", heading: "## Speed", text: workflows },
+    { path: overview, heading: "# How fast it is", text: summary(committed) },
+    ...Object.entries(tables).map(([heading, runs]) => ({ path: overview, heading, text: tableOf(runs) })),
+  ];
+}
+
+export function withPassage(page: string, { heading, text }: Omit<Passage, "path">): string {
+  const section = `\n${page}`.indexOf(`\n${heading}\n`);
+  const [from, to] = [page.indexOf(opening, section), page.indexOf(closing, section)];
+  if (section === -1 || from === -1 || to < from || page.slice(section, from).includes("\n## "))
+    throw new Error(`the page must have "${heading}", and below it ${opening} and then ${closing}`);
+  return `${page.slice(0, from)}${opening}\n\n${text}\n\n${page.slice(to)}`;
+}
+
+function tableOf(names: readonly RunName[]): string {
+  const runs = names.map((name) => readResult(name) as SavedReadings);
+  const commands = names.map((name) => `[\`npm run bench -- ${publishedRuns[name].args}\`](${name}.json)`);
+  const table = markdown(cellsOf(runs.flatMap(({ readings }) => readings)));
+  return `${table}\n\nMeasured on ${runs[0]!.at.slice(0, 10)} with ${commands.join(", ")}. Machine: ${where(runs[0]!.machine)}.`;
 }
 
 function figureOf({ suite }: Committed, name: string): Figure {

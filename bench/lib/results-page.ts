@@ -1,5 +1,5 @@
 /** docs/benchmarks/results.md as text, from the results that are committed beside it. Draws and measures nothing. */
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { flushesOf, leadsOf, ordersOf, ratesOf, workflowCostsOf, type PeerResults } from "../peers/results.ts";
 import { isKept } from "./figure.ts";
 import type { Machine } from "./machine.ts";
@@ -15,20 +15,22 @@ export interface Committed {
   readonly peers: PeerResults;
   readonly orders: PeerResults;
   readonly workflows: PeerResults;
-  readonly parts: PartsResults | undefined;
+  readonly parts: PartsResults;
   readonly sweeps: Readonly<Record<string, { readonly at: string; readonly machine: Machine; readonly axis: string }>>;
 }
 
+export function readResult(name: string): unknown {
+  return JSON.parse(readFileSync(new URL(`${name}.json`, benchmarks), "utf8"));
+}
+
 export function readCommitted(): Committed {
-  const read = (name: string): unknown => JSON.parse(readFileSync(new URL(name, benchmarks), "utf8"));
-  const parts = existsSync(new URL("parts.json", benchmarks)) ? read("parts.json") : undefined;
   return {
-    suite: read("suite.json"),
-    peers: read("peers.json"),
-    orders: read("peers-orders.json"),
-    workflows: read("peers-workflows.json"),
-    sweeps: read("sweeps.json"),
-    parts,
+    suite: readResult("suite"),
+    peers: readResult("peers"),
+    orders: readResult("peers-orders"),
+    workflows: readResult("peers-workflows"),
+    sweeps: readResult("sweeps"),
+    parts: readResult("parts"),
   } as Committed;
 }
 
@@ -79,7 +81,7 @@ export function resultsPage({ suite, peers, orders, workflows, sweeps, parts }: 
     "Two nodes send durable messages back and forth.",
     ...drawn,
     `Machine: ${where(Object.values(sweeps)[0]!.machine)}. Data: [sweeps.json](sweeps.json)`,
-    ...(parts === undefined ? [] : partsSection(parts, where(parts.machine))),
+    ...partsSection(parts, where(parts.machine)),
     "## The suite",
     `Measured on ${suite.at.slice(0, 10)}: ${describeRun(suite)}. Data: [suite.json](suite.json)`,
     "The *floor* of a figure is the best that it could be, such as the disk or the network alone; a ratio of 1 is the floor itself. The *limit* is what the project has set itself.",
@@ -88,7 +90,7 @@ export function resultsPage({ suite, peers, orders, workflows, sweeps, parts }: 
   ].join("\n\n")}\n`;
 }
 
-function where({ processor, cores, node, fileSystem, loadBefore }: Machine): string {
+export function where({ processor, cores, node, fileSystem, loadBefore }: Machine): string {
   return `${cores} x ${processor}, Node ${node}, ${fileSystem}, load before ${loadBefore}`;
 }
 

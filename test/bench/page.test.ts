@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { cellsOf } from "../../bench/lib/readings.ts";
 import { withSpread } from "../../bench/lib/report.ts";
 import { readCommitted, resultsPage } from "../../bench/lib/results-page.ts";
 import { summarise } from "../../bench/lib/statistics.ts";
@@ -16,15 +17,29 @@ test("the page of results is what `npm run bench -- page` writes", () => {
   assert.equal(readDocument("docs/benchmarks/results.md"), resultsPage(committed));
 });
 
-for (const [path, passage] of Object.entries(passagesOf(committed)))
-  test(`the figures in ${path} are what \`npm run bench -- page\` writes`, () => {
-    const page = readDocument(path);
+for (const passage of passagesOf(committed))
+  test(`the figures under "${passage.heading}" in ${passage.path} are what \`npm run bench -- page\` writes`, () => {
+    const page = readDocument(passage.path);
     assert.equal(page, withPassage(page, passage));
-    assert.ok(!withPassage(page, "other figures").includes(passage));
+    assert.ok(!withPassage(page, { ...passage, text: "other figures" }).includes(passage.text));
   });
 
 test("a page that has lost its comments is an error", () => {
-  assert.throws(() => withPassage("# A page\n", "figures"), /the page must have/);
+  assert.throws(() => withPassage("# A page\n", { heading: "# A page", text: "figures" }), /the page must have/);
+});
+
+test("a table has a row for each figure, a column for each size, and marks what misses its target", () => {
+  const memory = { what: "memory", unit: "MiB", target: { max: 256 } };
+  const cells = cellsOf([
+    { ...memory, value: 256, column: "small" },
+    { ...memory, value: 1_234.5, column: "large", note: "at the end" },
+    { what: "ratio", value: 0.5, unit: "", column: "large", target: { min: 1 } },
+  ]);
+  assert.deepEqual(cells, [
+    ["", "small", "large", "target"],
+    ["memory", "256 MiB", "1,230 MiB (at the end; missed)", "at most 256 MiB"],
+    ["ratio", "", "0.500 (missed)", "at least 1"],
+  ]);
 });
 
 test("the published workflows are one run of all systems, with a spread and without failures", () => {
