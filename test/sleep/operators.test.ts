@@ -174,6 +174,29 @@ test("a call that has long waited for a reply needs attention although its key s
   assert.match(found.find(({ what }) => what === "orders.--4.ask waits")!.why, /^for reply of shop\/gate\.hold/);
 });
 
+test("the keys of a kind share one notice for a slow handler, and one for stuck calls", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "maceken-sleep-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  await using other = await startNode({ app: shopOfVersion(1), name: "shop", data: folder, onNote() {} });
+  const { view } = nodeInternals(other).kernel;
+  for (let id = 1; id <= 25; id++) {
+    await other.client("orders")(`${id}`).place("bolts", id);
+    await other.client("orders")(`${id}`).askLater();
+  }
+  await until("the keys wait and sleep", () => view.state.sleep?.counts.get("suspended") === 25);
+  const atMs = Date.now();
+  const lately = [200, 900, 300, 400].map((ms, id) => ({ handler: `orders.--${id}.rename`, ms, atMs }));
+  const watch = { lately, failing: new FailingHandlers() };
+  const watched = { kernel: view, watch, refuses: () => undefined, figures: () => ({}), directory: undefined };
+  const found = await attentionOf(watched, atMs + 60_000);
+  assert.deepEqual(
+    found.map(({ what }) => what),
+    ["orders.--1.rename is slow", "orders.--1.ask waits"],
+  );
+  assert.match(found[0]!.why, /^it ran for 900 ms .*; 4 times /);
+  assert.match(found[1]!.why, /; at least \d+ more of its calls wait too$/);
+});
+
 test("the progress of an upgrade is shown, with the keys that could not wake", async () => {
   await node.stop();
   const upgraded = function (this: Order): void {

@@ -6,6 +6,7 @@
 import { statfsSync } from "node:fs";
 import { pending } from "../../async/durable-promise.ts";
 import { firstLine, MaceKenError } from "../../base/error.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { span } from "../../base/span.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { ArchiveProgress } from "../../log/disk/kept-for-archive.ts";
@@ -20,6 +21,7 @@ import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { firstKeys } from "../../turn/view/key-view.ts";
 import type { Attention } from "./dashboard-data.ts";
 import { absentServiceOf } from "../../turn/work/letter-view.ts";
+import { labelOf } from "../watching/service-labels.ts";
 import type { FailingHandlers, TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
 import { pausesOf } from "../../observe/state/effects.ts";
 import { inSlices } from "../process/slices.ts";
@@ -77,7 +79,7 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
   found.push(...lateArchive(watched.figures().log?.archive, nowMs));
   found.push(...(await awayPeers(kernel)));
   found.push(...failingHandlers(watch.failing, nowMs));
-  found.push(...slowHandlers(watch.lately, nowMs));
+  found.push(...slowHandlers(kernel, watch.lately, nowMs));
   found.push(...(await stuckCalls(kernel, nowMs)));
   found.push(...(await failingEffects(kernel)));
   found.push(...pausedEffects(kernel));
@@ -320,17 +322,26 @@ function failingHandlers(failing: FailingHandlers, nowMs: number): Attention[] {
   return found;
 }
 
-function slowHandlers(slowTurns: readonly SlowTurn[], nowMs: number): Attention[] {
-  const slow = new Map<string, { count: number; ms: number; atMs: number }>();
-  for (const { handler, ms, atMs } of slowTurns) {
-    if (atMs < nowMs - slowForMs) continue;
-    const known = slow.get(handler);
-    slow.set(handler, { count: (known?.count ?? 0) + 1, ms: Math.max(ms, known?.ms ?? 0), atMs });
+/** The keys of a kind run the same code, so their handlers of one name form one group and get one notice. */
+function groupOf({ options }: KernelView, handler: string): string {
+  const { service, method } = splitHandler(handler);
+  return service === "" ? handler : `${labelOf(options.app, service)}.${method}`;
+}
+
+/** The slowest turn of a group gives the notice its name. */
+function slowHandlers(kernel: KernelView, slowTurns: readonly SlowTurn[], nowMs: number): Attention[] {
+  const slow = new Map<string, SlowTurn & { count: number }>();
+  for (const turn of slowTurns) {
+    if (turn.atMs < nowMs - slowForMs) continue;
+    const group = groupOf(kernel, turn.handler);
+    const known = slow.get(group);
+    const slowest = known === undefined || turn.ms > known.ms ? turn : known;
+    slow.set(group, { ...slowest, count: (known?.count ?? 0) + 1, atMs: turn.atMs });
   }
-  return [...slow]
-    .sort(([, a], [, b]) => b.ms - a.ms)
+  return [...slow.values()]
+    .sort((a, b) => b.ms - a.ms)
     .slice(0, maxOfKind)
-    .map(([handler, { count, ms, atMs }]) => ({
+    .map(({ handler, count, ms, atMs }) => ({
       level: "warn",
       what: `${handler} is slow`,
       why: `it ran for ${span(ms)} and held up everything else; ${count === 1 ? "once" : `${count} times`} in the last 10 minutes, last ${span(nowMs - atMs)} ago`,
@@ -361,14 +372,17 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
     seen++;
     if (seen > maxCalls) return false;
     if (!waitsForOthers(call, state)) return true;
-    const known = byHandler.get(call.what);
-    if (known === undefined) byHandler.set(call.what, { oldest: call, state, count: 1 });
+    const group = groupOf(kernel, call.what);
+    const known = byHandler.get(group);
+    if (known === undefined) byHandler.set(group, { oldest: call, state, count: 1 });
     else {
       known.count++;
       if (call.since < known.oldest.since) Object.assign(known, { oldest: call, state });
     }
     return true;
   });
+  const isPartial = seen > maxCalls || (kernel.state.sleep?.counts.get("calls") ?? 0) > maxSleepingCalls;
+  const atLeast = isPartial ? "at least " : "";
   const all = [...byHandler.values()].sort((a, b) => a.oldest.since - b.oldest.since);
   const stuck = all
     .slice(0, maxOfKind)
@@ -378,7 +392,8 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
       const { function: title, file, line } = functions.at(-1) ?? { function: "", file: "", line: 0 };
       const location = file === "" ? title : `${title}, ${file.slice(file.lastIndexOf("/") + 1)}:${line}`;
       const next = peerAsked(waitsFor, part?.node ?? name);
-      const others = count === 1 ? "" : `; ${count - 1} more of its calls ${count === 2 ? "waits" : "wait"} too`;
+      const others =
+        count === 1 ? "" : `; ${atLeast}${count - 1} more of its calls ${count === 2 ? "waits" : "wait"} too`;
       return {
         level: "warn",
         what: `${what} waits`,
@@ -394,7 +409,7 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
     stuck.push({
       level: "warn",
       what: "Calls of other handlers wait",
-      why: `${seen > maxCalls ? "many" : more} for longer than ${span(stuckAfterMs)}`,
+      why: `${seen > maxCalls ? "many" : atLeast + more} for longer than ${span(stuckAfterMs)}`,
       see: "calls",
     });
   return stuck;
