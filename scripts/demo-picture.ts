@@ -1,6 +1,6 @@
 /**
- * Takes the pictures of the demo that the README and the site's front page show: `npm run site:picture`. It starts `npm run dev` with
- * empty data, places orders in Chromium, and presses the button that kills the stock's process.
+ * Takes the pictures of the demo that the README and the site's front page show. It starts `npm run dev` with empty data,
+ * places orders in Chromium, and presses the button that kills the stock's process.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -9,18 +9,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Browser, findBrowser } from "../test/lib/browser.ts";
-import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { repository } from "../test/lib/consumer-project.ts";
 
-campaignOptions({
-  command: "npm run site:picture",
-  about: "Takes the pictures of the demo for the README and the website. It needs Chromium.",
-  options: {},
-  again: "Each run overwrites the pictures.",
-});
-
 const zoom = 1.25;
-const size = { width: 784 * zoom, height: 606 * zoom };
+const size = { width: 784 * zoom, height: 572 * zoom };
 
 /** Runs in the page. Its value is the page's HTML at the moment when the stock is dead and orders wait for it. */
 const killTheStock = `(async () => {
@@ -37,7 +29,10 @@ const killTheStock = `(async () => {
   find("#stock .kill").click();
   await until(() => find("#stock.away"));
   for (const item of ["apples", "pears", "apples"]) find("#" + item).click();
-  find("script[type=module]").remove();
+  // The page dims buttons that have just moved, for a moment.
+  await new Promise(requestAnimationFrame);
+  await until(() => !find("[aria-disabled]"));
+  find("body script").remove();
   return document.body.innerHTML;
 })()`;
 

@@ -58,6 +58,7 @@ export class Browser {
         "--headless=new",
         "--no-sandbox",
         "--disable-gpu",
+        "--disable-lcd-text",
         "--disable-dev-shm-usage",
         "--no-first-run",
         "--disable-background-networking",
@@ -80,7 +81,7 @@ export class Browser {
     browser.#listeners.set("Runtime.exceptionThrown", (params) => browser.errors.push(JSON.stringify(params)));
     browser.#listeners.set("Log.entryAdded", (params) => browser.errors.push(JSON.stringify(params)));
     for (const domain of ["Page", "Runtime", "Network", "Log"]) await browser.#ask(`${domain}.enable`);
-    await browser.#ask("Emulation.setDeviceMetricsOverride", { ...size, deviceScaleFactor: 1, mobile: false });
+    await browser.resize(size);
     return browser;
   }
 
@@ -169,6 +170,10 @@ export class Browser {
     await whileFrozen();
     await this.#ask("Debugger.disable");
     await resumed;
+  }
+
+  async resize(size: { readonly width: number; readonly height: number }): Promise<void> {
+    await this.#ask("Emulation.setDeviceMetricsOverride", { ...size, deviceScaleFactor: 1, mobile: false });
   }
 
   async prefersDark(isDark: boolean): Promise<void> {
