@@ -168,11 +168,11 @@ export const found: Readonly<Record<string, Program>> = {
     ...plain,
     sleep: "idle",
     history: [
-      request(item, "plain"),
+      request("orgs/a", "waiting", { op: "direct", callee: "/tasks/1", body: [] }),
       { op: "night" },
-      request(item, "plain"),
+      request("orgs/a/tasks/1", "plain"),
       { op: "night" },
-      request(item, "plain", "end"),
+      request("orgs/a", "waiting", { op: "tryDirect", callee: "/tasks/1", body: script(["end"]) }),
     ],
   },
 };
