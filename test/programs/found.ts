@@ -175,4 +175,19 @@ export const found: Readonly<Record<string, Program>> = {
       request("orgs/a", "waiting", { op: "tryDirect", callee: "/tasks/1", body: script(["end"]) }),
     ],
   },
+  "a node starts although its hooks send more than the outbox admits": {
+    ...plain,
+    parts: 2,
+    limits: { outboxQuotaBytes: 9_000 },
+    history: [
+      request(item, "plain", {
+        op: "onUpgrade",
+        body: [
+          { op: "flood", ...message("hub", "waiting", "read") },
+          { op: "flood", ...message("hub", "plain", "read") },
+        ],
+      }),
+      { op: "upgrade", isClean: true },
+    ],
+  },
 };
