@@ -190,4 +190,14 @@ export const found: Readonly<Record<string, Program>> = {
       { op: "upgrade", isClean: true },
     ],
   },
+  "a key that its work has kept awake leaves no name with the sweeper": {
+    ...plain,
+    seed: 1_100_949,
+    sleep: "idle",
+    history: [
+      { ...request("orgs/a/items/2", "waiting", { op: "all", ...message("orgs/a", "alone") }), client: "once" },
+      { ...request("orgs/a/tasks/1", "waiting", "awaitEffect", "erase"), client: "http" },
+    ],
+    fair: false,
+  },
 };
