@@ -9,10 +9,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { startNode } from "maceken";
 import { Browser, findBrowser } from "../test/lib/browser.ts";
 import { repository } from "../test/lib/consumer-project.ts";
+import { Random } from "../test/lib/random.ts";
 import { until } from "../test/lib/until.ts";
 import { bankApp, depotApp, shopApp } from "./dashboard-shop.ts";
 import { withPalette } from "./palette-png.ts";
 
+const random = new Random(1);
 const width = 1064;
 /** The plots span a minute, and a call counts as stuck after half of it. */
 const loadSeconds = 60;
@@ -76,7 +78,7 @@ try {
 /** Resolves to the path of the new order, as its two parameters. */
 async function placeOrder(): Promise<[customer: string, id: string]> {
   ordered++;
-  const customer = `${1001 + Math.floor(Math.random() * customers)}`;
+  const customer = `${1001 + random.below(customers)}`;
   const [item, cents] = prices[ordered % prices.length]!;
   const count = 1 + (ordered % 4);
   const id = `${50_000 + ordered}`;
@@ -92,7 +94,7 @@ async function runShop(): Promise<void> {
   const leave = (call: Promise<void>): void => void call.catch(() => {});
   const startMs = performance.now();
   for (let second = 1; second <= loadSeconds; second++) {
-    const rate = 45 + 10 * Math.sin(second / 7) + 10 * Math.random();
+    const rate = 45 + 10 * Math.sin(second / 7) + 10 * random.fraction();
     const placed = await Promise.all(Array.from({ length: rate }, (_, i) => delay((i * 800) / rate).then(placeOrder)));
     // Few orders are shipped while the depot is away, so that few calls wait.
     for (const path of placed.slice(0, second < depotStopsAtSeconds ? -5 : 2)) leave(order(...path).ship());

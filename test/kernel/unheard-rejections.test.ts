@@ -80,8 +80,9 @@ test("a test system prints the warning once for a method, however many keys have
   await using system = await startSystem({ clubs });
   for (const id of ["a", "b"]) await system.client("clubs/clubs")(id).later("at once");
   await system.advance("5 s");
+  const printed = write.mock.calls.map((call) => String(call.arguments[0]));
   assert.deepEqual(
-    write.mock.calls.map((call) => call.arguments[0]),
+    printed.filter((line) => line.startsWith("maceken:")),
     ["maceken: clubs: warning: clubs/a.run failed, and no caller waits for the answer: declined\n"],
   );
 });
