@@ -200,4 +200,21 @@ export const found: Readonly<Record<string, Program>> = {
     ],
     fair: false,
   },
+  "a lane that a shortage of memory holds back does not keep the node busy": {
+    ...plain,
+    seed: 1_201_212,
+    sleep: "often",
+    limits: { backlogBytes: 500 },
+    history: [
+      { ...request("orgs/b", "waiting", { op: "awaitSend", body: script(["erase"]) }), client: "session" },
+      { ...request("orgs/a", "plain", { op: "when", ...message("orgs/b", "plain", "erase") }), client: "http" },
+      {
+        ...request("orgs/a", "alone", "awaitEffect", { op: "race", ...message("orgs/a", "waiting", "awaitEffect") }),
+        client: "once",
+      },
+      { op: "pause", mayFinish: true },
+    ],
+    effects: { rate: { count: 2, per: 300 } },
+    fair: false,
+  },
 };

@@ -38,9 +38,9 @@ import { beginningOfMarks, type LogAtStart, markingOf, mayHaveRunBefore } from "
  * queue is empty, and an effect without a limit may have more runs than their descriptions leave room for.
  */
 const maxReleasesInRow = 256;
-/** What reading a lane, and waking a key, count as in that limit. */
+/** What reading a lane counts as in that limit, and what waking a key adds to that. */
 const readCost = 4;
-const wakingCost = 8;
+const wakingCost = 4;
 /** As many steps of the cursor through the sleeping lanes come before a round of the event loop. */
 const maxSeeksInRow = 64;
 /** After an error of the disk, sleeping effects are left alone for this long. */
@@ -489,10 +489,14 @@ export class EffectQueues implements QueuedEffectsView {
     for (let skipped = 0; skipped < maxSkippedLanes && this.#releasesLeft > 0; ) {
       const lane = queue.nextLane();
       if (lane === undefined) break;
-      const isBlocked = lane.window !== undefined && !this.#wakeFirst(queue, lane, mayStart);
+      const hasSleepers = lane.window !== undefined;
+      const isBlocked = hasSleepers && !this.#wakeFirst(queue, lane, mayStart);
       const run = queue.firstOf(lane);
-      if (run !== undefined && mayStart(ownerOfEffect(run.effect))) return run;
-      if (run !== undefined || isBlocked) skipped++;
+      const isSkipped = run === undefined ? isBlocked : !mayStart(ownerOfEffect(run.effect));
+      // A skipped lane costs nothing. Otherwise it would exhaust each step, and the next one would follow at once.
+      if (isSkipped) skipped++;
+      else if (hasSleepers) this.#releasesLeft -= readCost;
+      if (!isSkipped && run !== undefined) return run;
     }
     return undefined;
   }
@@ -514,9 +518,9 @@ export class EffectQueues implements QueuedEffectsView {
       first = queue.sleeping.first(lane);
     };
     if (!this.#mayWake || !this.#read(read)) return false;
-    if (first !== undefined && !mayStart(topOfName(first.name))) return false;
-    this.#releasesLeft -= first === undefined ? readCost : wakingCost;
     if (first === undefined) return true;
+    if (!mayStart(topOfName(first.name))) return false;
+    this.#releasesLeft -= wakingCost;
     queue.sleeping.take(lane);
     if (state.keyed!.has(first.name)) return true;
     // After a failure, the second turn leaves the waking to a message. Both fail only if the disk does.
