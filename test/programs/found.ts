@@ -217,4 +217,19 @@ export const found: Readonly<Record<string, Program>> = {
     effects: { rate: { count: 2, per: 300 } },
     fair: false,
   },
+  "a held request that an operator has retried does not outlive the erasure of its key": {
+    ...plain,
+    seed: 1_201_406,
+    sleep: "idle",
+    holds: true,
+    history: [
+      request("orgs/b", "plain", { op: "tryDirect", callee: "/items/2", body: [] }),
+      request("orgs/b", "plain", { op: "spawn", body: [{ op: "direct", callee: "/items/2", body: [] }] }),
+      { op: "retryLetters" },
+      { ...request("orgs/b", "alone", "erase"), client: "once" },
+      { op: "upgrade", isClean: false },
+      { ...request("orgs/b", "plain", "erase"), client: "session" },
+    ],
+    fair: false,
+  },
 };

@@ -116,6 +116,16 @@ describe("A held call", () => {
     assert.deepEqual([pay(), node.filesContain("secret")], ["MK_ERASED", false]);
   });
 
+  it("that has not begun is erased with its key, also while an operator retries it", () => {
+    const { shop, ask, operate } = withHeldCall(true, holding("pay() { return this.price.net; }"));
+    operate("retryDeadLetter");
+    assert.equal(shop.state.local.size, 1);
+    shop.call("1", "erase");
+    assert.equal(shop.state.local.size, 0);
+    shop.node.pass(5_000);
+    assert.deepEqual([ask("pay", "a", "paid ")(), shop.state.dead.size], ["MK_ERASED", 0]);
+  });
+
   it("whose effect has failed is listed with that effect, which runs again", () => {
     const declares = `.keyed("orders/:id", Order).outside({ charge: async () => {} })`;
     const version = holding(`async pay(text) { await this.turn.outside("charge", text); return "done"; }`, {

@@ -38,7 +38,7 @@ import type { OnDamage } from "../sorted/sorted-store.ts";
 import { eraseAnswers, eraseAnswersOnDisk } from "./erased-answers.ts";
 import { YieldedValues } from "../state/yielded-values.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { senderWithin } from "../work/key-work.ts";
+import { isRetriedRequest, senderWithin } from "../work/key-work.ts";
 import { markLastEffects } from "./last-effects.ts";
 import { openAnswersAmong } from "../work/open-answers.ts";
 import { requireRestorable, restoreKey } from "../sleep/waking.ts";
@@ -89,7 +89,7 @@ export function eraseInput(
   const isStored = input.kind === "deferred" || sent !== undefined || serviceOfInput(state, input, reply) !== undefined;
   const name = isStored ? keyOfInput(state, kinds, input, reply) : undefined;
   const root = name === undefined ? undefined : erasureOf(state, kinds, name);
-  if (root === undefined || (sent !== undefined && !isSentWithin(kinds, message!, root))) return false;
+  if (root === undefined || (sent !== undefined && !isErasedWith(kinds, message!, root))) return false;
   eraseKey(turn, indexes, name!, root);
   return true;
 }
@@ -143,8 +143,12 @@ function* namesBelow({ kinds, names, work, sleepers }: KeyIndexes, root: string,
   }
 }
 
-/** Whether a key at or below `root` has sent the message within its path. */
-function isSentWithin(kinds: Kinds, message: LocalMessage, root: string): boolean {
+/**
+ * Whether the erasure of `root` removes a message for one of its keys. A message within the path could make the key again, with data of
+ * the erased one. A retried request must not run after its idempotency key has become a tombstone.
+ */
+function isErasedWith(kinds: Kinds, message: LocalMessage, root: string): boolean {
+  if (isRetriedRequest(message)) return true;
   const sender = senderWithin(message);
   return sender !== undefined && (sender === root || kinds.ownerOf(sender) === root);
 }
@@ -268,9 +272,8 @@ class KeyErasure {
       state.deferred.delete(id);
       this.#refuseRequest(request);
     }
-    // A message within the path could make a key again, with data of the erased one.
-    const within = work.local.of(name).filter(([, message]) => isSentWithin(kinds, message, this.#root));
-    for (const [id, message] of this.#counted(byId(within))) {
+    const erased = work.local.of(name).filter(([, message]) => isErasedWith(kinds, message, this.#root));
+    for (const [id, message] of this.#counted(byId(erased))) {
       state.local.delete(id);
       if ("request" in message) this.#refuseRequest(message.request);
     }

@@ -90,9 +90,14 @@ export function partialFingerprint(handler: string): string {
   return `${handler} `;
 }
 
+/** Whether the fingerprint, or the tombstone that was made of it, lacks its digest. */
+function isPartial(fingerprint: string): boolean {
+  return fingerprint.endsWith(" ") || fingerprint.endsWith("#");
+}
+
 /** Whether a request to the service `name` repeats the one whose fingerprint is `stored`. */
 export function isRepetition(stored: string, fingerprint: string, name: string): boolean {
-  return stored === fingerprint || stored.endsWith(" ") || stored === erasedFingerprint(fingerprint, name);
+  return stored === fingerprint || isPartial(stored) || stored === erasedFingerprint(fingerprint, name);
 }
 
 /**
@@ -117,7 +122,7 @@ export function serviceInFingerprint({ kinds, services }: NodeState, fingerprint
 
 /** Replaces the fingerprint of a request to the erased key `name`. It still tells requests apart, and says to which part a repetition comes. */
 export function erasedFingerprint(fingerprint: string, name: string): string {
-  return `${partOfName(name, maxParts)}#${digestOfKey(fingerprint)}`;
+  return `${partOfName(name, maxParts)}#${isPartial(fingerprint) ? "" : digestOfKey(fingerprint)}`;
 }
 
 /** The part that the erased key has among `maxParts`; undefined if this is not the fingerprint of a tombstone. Only those have no space. */

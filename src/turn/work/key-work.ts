@@ -32,7 +32,7 @@ export class KeyWork {
   /** Without the last effects of erased keys (last-effects.ts). `dead` leaves out their letters. */
   readonly effects: WorkTable<string, EffectState>;
   readonly deferred: WorkTable<number, RequestMessage>;
-  /** Only the messages that a key has sent to itself or within its path, by their receiver, and those for background work (upkeep.ts). */
+  /** By their receiver, only the messages that a key has sent within its path, retried requests, and background work (upkeep.ts). */
   readonly local: WorkTable<number, LocalMessage>;
   readonly dead: WorkTable<number, DeadLetter>;
   readonly ended: WorkTable<object, EndedKey>;
@@ -132,9 +132,14 @@ export function senderWithin(message: LocalMessage): string | undefined {
   return message.sentBy ?? (sender.kind === "self" ? sender.name : undefined);
 }
 
+/** Whether this is a held request from outside that an operator has retried. No other request from outside is stored as a message. */
+export function isRetriedRequest(message: LocalMessage): boolean {
+  return "request" in message && message.request.origin.kind === "external";
+}
+
 function indexedReceiver(message: LocalMessage): string | undefined {
   if (!("request" in message)) return undefined;
   const { service, method } = message.request;
   if (service === upkeepService) return `${service}.${method}`;
-  return senderWithin(message) === undefined ? undefined : service;
+  return senderWithin(message) !== undefined || isRetriedRequest(message) ? service : undefined;
 }
