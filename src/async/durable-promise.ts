@@ -188,6 +188,11 @@ export function waitersOf({ waiters }: DurablePromise): readonly Waiter[] {
   return waiters === null ? [] : Array.isArray(waiters) ? waiters : [waiters];
 }
 
+/** False if nothing waits for the promise, or only a race, a join or a time limit that is decided already. */
+export function isOutcomeNeeded(promise: DurablePromise): boolean {
+  return waitersOf(promise).some(({ passesTo }) => passesTo === undefined || passesTo.state === pending);
+}
+
 /** Settles the promise with a plain value or an error. Does nothing if it has settled already. */
 export function settle(promise: DurablePromise, ok: boolean, value: unknown): void {
   if (promise.state !== pending) return;

@@ -7,7 +7,16 @@ import { splitClassName } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { classOfInstance, isOfUnloadedClass, StandInRecord } from "../heap/classes/class-registry.ts";
 import { type CallFrame, frameFields, isRunning, runningFrame, whenNoneRuns } from "./call-frame.ts";
-import { DurablePromise, pending, rejected, settle, subscribe, unsubscribe, waitersOf } from "./durable-promise.ts";
+import {
+  DurablePromise,
+  isOutcomeNeeded,
+  pending,
+  rejected,
+  settle,
+  subscribe,
+  unsubscribe,
+  waitersOf,
+} from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";
 import { leave } from "./left-promises.ts";
 import { enqueue, type Waiter, wasThrownHere } from "./ready-jobs.ts";
@@ -159,17 +168,22 @@ function detachWaiters(promise: DurablePromise, isMeant: (waiter: Waiter) => boo
   const waiters = waitersOf(promise);
   for (const waiter of waiters) if (isMeant(waiter)) unsubscribe(promise, waiter);
   leave(promise);
-  if (promise.waiters === null && waiters.length > 0) abandonCall(promise);
+  if (waiters.length > 0 && !isOutcomeNeeded(promise)) abandonCall(promise);
 }
 
-/** The promises at the outer ends of all chains that lead from this one: no further promise depends on them. */
+/**
+ * The promises at the outer ends of all chains that lead from this one: no further promise depends on them. The chain of a function
+ * that has lost a race or exceeded its time limit ends with that function.
+ */
 export function outermost(promise: DurablePromise): ReadonlySet<DurablePromise> {
   const ends = new Set<DurablePromise>();
   const seen = new Set([promise]);
   for (const each of seen) {
-    const next = waitersOf(each).map((waiter) => waiter.passesTo ?? (isFrame(waiter) ? waiter.$result : undefined));
-    if (each !== promise && next.every((passed) => passed === undefined)) ends.add(each);
-    for (const passed of next) if (passed !== undefined) seen.add(passed);
+    const next = waitersOf(each)
+      .map((waiter) => waiter.passesTo ?? (isFrame(waiter) ? waiter.$result : undefined))
+      .filter((passed): passed is DurablePromise => passed?.state === pending);
+    if (each !== promise && next.length === 0) ends.add(each);
+    for (const passed of next) seen.add(passed);
   }
   return ends;
 }

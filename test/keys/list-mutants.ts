@@ -25,7 +25,7 @@ export const listMutants: Readonly<Record<string, ListMutant>> = {
       t.mock.method(Lists.prototype, "update", function (this: Lists, ...[turn, list, key]: Parameters<typeof update>) {
         if (!turn.state.lists!.get(list.id)!.rows.has(key.name)) update.call(this, turn, list, key);
       }),
-    message: /tickets\.byStatus has other rows for orgs\/\S+\/tickets\/1/,
+    message: /tickets\.byStatus has other rows for orgs\/\S+\/tickets\/\d/,
   },
   "does not tell part 0 that a row is gone": {
     plant: (t) =>

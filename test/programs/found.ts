@@ -232,4 +232,14 @@ export const found: Readonly<Record<string, Program>> = {
     ],
     fair: false,
   },
+  "a function that has exceeded its time limit may fail at the end of a turn": {
+    ...plain,
+    history: [
+      request(item, "waiting", {
+        op: "within",
+        ms: 0,
+        body: script([{ op: "tryCall", ...message("orgs/a/items/2", "guarded") }, "unstorable"]),
+      }),
+    ],
+  },
 };

@@ -3,7 +3,7 @@
  * calls ended in an error that nobody caught. When such an error has undone the turn, it says which calls must end so
  * that the input can be consumed all the same. The functions themselves are in async/, the turn is in executor.ts.
  */
-import { type DurablePromise, fulfilled, pending, settle, waitersOf } from "../../async/durable-promise.ts";
+import { type DurablePromise, fulfilled, isOutcomeNeeded, pending, settle } from "../../async/durable-promise.ts";
 import { stackWithWaits } from "../../async/passages.ts";
 import { hasReadyJobs, noteHandled, runJobs, unhandledRejections, wasThrownHere } from "../../async/ready-jobs.ts";
 import {
@@ -139,7 +139,7 @@ export class TurnWork {
       if (undone !== undefined && unwindCall(promise, error, undone)) continue;
       if (cleanUpFailure !== undefined && innermost !== undefined) this.#reportCleanUp(promise, cleanUpFailure.error);
       const isCall = promise.source !== null && Object.hasOwn(promise.source, "$at");
-      const isAnswered = waitersOf(promise).length > 0;
+      const isAnswered = isOutcomeNeeded(promise);
       abandonCall(promise);
       settle(promise, false, error);
       noteHandled(promise);
