@@ -47,6 +47,7 @@ class Order extends Service {
     throwsWhenCancelled: true,
     throwsBeside: true,
     throwsAboveAllSettled: true,
+    leaves: true,
   };
   static readonly exclusive: Exclusive<Order> = { messages: ["spoilsAtLimit"], maxMs: 10 };
   static readonly lists = { all: list((order: Order) => ({ row: order.note })) };
@@ -199,13 +200,35 @@ class Order extends Service {
     this.isPlaced = true;
     throw new Error("a bug");
   }
+  private async failsLate(flaw: Flaw): Promise<void> {
+    this.reserved++;
+    try {
+      await this.turn.sleep(20);
+      this.place(flaw);
+    } catch (error) {
+      this.reserved--;
+      throw error;
+    }
+  }
+  /** The function fails after the handler has stopped waiting for it. */
+  async leaves(flaw: Flaw, how: "limit" | "race" | "all", spoilsCleanUp: boolean): Promise<void> {
+    const left = spoilsCleanUp ? this.spoilsWhenCancelled(flaw, 20) : this.failsLate(flaw);
+    try {
+      if (how === "limit") await this.turn.within(1, left);
+      else if (how === "race") await Promise.race([left, this.turn.sleep(1)]);
+      else await Promise.all([left, this.turn.within(1, this.turn.sleep(10))]);
+    } catch {}
+  }
 }
 
 const shop = app({ version: 1 }).keyed("orders/:id", Order);
 
-function order(method: string, flaw?: Flaw): { code: string; reserved: number; isPlaced: boolean; letters: number } {
+function order(
+  method: string,
+  ...args: unknown[]
+): { code: string; reserved: number; isPlaced: boolean; letters: number } {
   const a = new TestWorld().node("a", shop);
-  const request = a.test.world.request(a.node, { service: "orders.--7", method, args: [flaw] });
+  const request = a.test.world.request(a.node, { service: "orders.--7", method, args });
   a.test.pass(200);
   const code = codeOf(a.answerOf(request)!);
   const { keyed, dead, suspended } = a.kernel.state;
@@ -236,6 +259,19 @@ describe("a turn that fails at its end", () => {
       assert.deepEqual(order("spoilsInCatch", flaw), { code: codes[flaw], reserved: 1, isPlaced: false, letters: 1 });
   });
 });
+
+for (const how of ["limit", "race", "all"])
+  it(`a function that nobody waits for any more ends with a dead letter if its turn fails at the end: ${how}`, () => {
+    for (const flaw of ["row", "value"])
+      for (const spoilsCleanUp of [false, true]) {
+        const { code, ...left } = order("leaves", flaw, how, spoilsCleanUp);
+        assert.deepEqual(
+          left,
+          { reserved: spoilsCleanUp ? 1 : 0, isPlaced: false, letters: 1 },
+          `${flaw} ${spoilsCleanUp}`,
+        );
+      }
+  });
 
 for (const method of ["throwsBeside", "throwsAboveAllSettled"])
   it(`a thrown error leaves nothing half done: ${method}`, () => {

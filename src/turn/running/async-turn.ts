@@ -3,7 +3,15 @@
  * calls ended in an error that nobody caught. When such an error has undone the turn, it says which calls must end so
  * that the input can be consumed all the same. The functions themselves are in async/, the turn is in executor.ts.
  */
-import { type DurablePromise, fulfilled, isOutcomeNeeded, pending, settle } from "../../async/durable-promise.ts";
+import {
+  type DurablePromise,
+  fulfilled,
+  isOutcomeNeeded,
+  pending,
+  settle,
+  unsubscribe,
+  waitersOf,
+} from "../../async/durable-promise.ts";
 import { stackWithWaits } from "../../async/passages.ts";
 import { hasReadyJobs, noteHandled, runJobs, unhandledRejections, wasThrownHere } from "../../async/ready-jobs.ts";
 import {
@@ -136,10 +144,12 @@ export class TurnWork {
       watchCallsAbove(this.#turn, promise);
       const innermost = [...framesBelow(promise)].at(-1);
       if (innermost !== undefined) this.#waited.set(promise, describeFrame(innermost));
+      const isAnswered = isOutcomeNeeded(promise);
+      // A race that is decided would hide the error.
+      if (!isAnswered) for (const waiter of waitersOf(promise)) unsubscribe(promise, waiter);
       if (undone !== undefined && unwindCall(promise, error, undone)) continue;
       if (cleanUpFailure !== undefined && innermost !== undefined) this.#reportCleanUp(promise, cleanUpFailure.error);
       const isCall = promise.source !== null && Object.hasOwn(promise.source, "$at");
-      const isAnswered = isOutcomeNeeded(promise);
       abandonCall(promise);
       settle(promise, false, error);
       noteHandled(promise);
