@@ -173,19 +173,31 @@ function detachWaiters(promise: DurablePromise, isMeant: (waiter: Waiter) => boo
 
 /**
  * The promises at the outer ends of all chains that lead from this one: no further promise depends on them. The chain of a function
- * that has lost a race or exceeded its time limit ends with that function.
+ * that has lost a race or exceeded its time limit ends with that function. A cycle ends with the promise that closes it.
  */
 export function outermost(promise: DurablePromise): ReadonlySet<DurablePromise> {
   const ends = new Set<DurablePromise>();
   const seen = new Set([promise]);
   for (const each of seen) {
-    const next = waitersOf(each)
-      .map((waiter) => waiter.passesTo ?? (isFrame(waiter) ? waiter.$result : undefined))
-      .filter((passed): passed is DurablePromise => passed?.state === pending);
-    if (each !== promise && next.length === 0) ends.add(each);
-    for (const passed of next) seen.add(passed);
+    const next = dependentsOf(each);
+    const closesCycle = next.some((dependent) => seen.has(dependent) && leadsTo(dependent, each));
+    if (each !== promise && (next.length === 0 || closesCycle)) ends.add(each);
+    for (const dependent of next) seen.add(dependent);
   }
   return ends;
+}
+
+/** The pending promises whose outcome depends directly on this one. */
+function dependentsOf(promise: DurablePromise): DurablePromise[] {
+  return waitersOf(promise)
+    .map((waiter) => waiter.passesTo ?? (isFrame(waiter) ? waiter.$result : undefined))
+    .filter((dependent): dependent is DurablePromise => dependent?.state === pending);
+}
+
+function leadsTo(promise: DurablePromise, outer: DurablePromise): boolean {
+  const seen = new Set([promise]);
+  for (const each of seen) for (const dependent of dependentsOf(each)) seen.add(dependent);
+  return seen.has(outer);
 }
 
 /**

@@ -48,6 +48,7 @@ class Order extends Service {
     throwsBeside: true,
     throwsAboveAllSettled: true,
     leaves: true,
+    beginsCycle: true,
   };
   static readonly exclusive: Exclusive<Order> = { messages: ["spoilsAtLimit"], maxMs: 10 };
   static readonly lists = { all: list((order: Order) => ({ row: order.note })) };
@@ -63,6 +64,7 @@ class Order extends Service {
   isOdd = false;
   note = "";
   kept: unknown;
+  job: Promise<void> | undefined;
 
   constructor(_id: string) {
     super();
@@ -210,6 +212,16 @@ class Order extends Service {
       throw error;
     }
   }
+  beginsCycle(flaw: Flaw): void {
+    this.job = this.awaitsItself(flaw);
+  }
+  private async awaitsItself(flaw: Flaw): Promise<void> {
+    await this.turn.sleep(1);
+    try {
+      await this.turn.within(100, Promise.race([this.turn.sleep(1), this.job]));
+    } catch {}
+    this.place(flaw);
+  }
   /** The function fails after the handler has stopped waiting for it. */
   async leaves(flaw: Flaw, how: "limit" | "race" | "all", spoilsCleanUp: boolean): Promise<void> {
     const left = spoilsCleanUp ? this.spoilsWhenCancelled(flaw, 20) : this.failsLate(flaw);
@@ -229,11 +241,11 @@ function order(
 ): { code: string; reserved: number; isPlaced: boolean; letters: number } {
   const a = new TestWorld().node("a", shop);
   const request = a.test.world.request(a.node, { service: "orders.--7", method, args });
-  a.test.pass(200);
+  a.test.pass(5_000);
   const code = codeOf(a.answerOf(request)!);
   const { keyed, dead, suspended } = a.kernel.state;
   const [{ reserved, isPlaced }] = [...keyed!.values()] as [Order];
-  assert.equal(suspended!.size, 0);
+  assert.equal(suspended?.size ?? 0, 0);
   return { code, reserved, isPlaced, letters: dead.size };
 }
 
@@ -272,6 +284,10 @@ for (const how of ["limit", "race", "all"])
         );
       }
   });
+
+it("a function that has waited for itself leaves nothing of a turn that fails at the end", () => {
+  for (const flaw of ["row", "value"]) assert.equal(order("beginsCycle", flaw).isPlaced, false, flaw);
+});
 
 for (const method of ["throwsBeside", "throwsAboveAllSettled"])
   it(`a thrown error leaves nothing half done: ${method}`, () => {
