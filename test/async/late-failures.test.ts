@@ -320,6 +320,39 @@ for (const method of ["spoilsWhenCancelled", "spoilsWhenDropped", "spoilsAtLimit
     }
   });
 
+let brokenPart: string | undefined;
+const failIf = (part: string): string => (part === brokenPart ? assert.fail("a bug") : "");
+
+class Locked extends Service {
+  static readonly messages: Messages<Locked> = { wait: true };
+  static readonly exclusive: Exclusive<Locked> = { messages: true, maxMs: 1_000 };
+  static readonly lists = { all: list((_: Locked) => ({ row: failIf("list") })) };
+  restarted(): void {
+    failIf("restarted");
+  }
+  async wait(): Promise<void> {
+    await this.turn.sleep(1e9);
+  }
+}
+
+for (const broken of ["list", "restarted"])
+  it(`the time limit of a lock ends its call although every turn of the key fails: ${broken}`, () => {
+    brokenPart = undefined;
+    const a = new TestWorld().node("a", app({ version: 1 }).keyed("locked/:id", Locked as never));
+    const ask = (): number =>
+      a.test.world.request(a.node, { service: "locked.--7", method: "wait", args: [], key: "1" });
+    ask();
+    a.test.pass(100);
+    a.restart();
+    a.test.pass(100);
+    brokenPart = broken;
+    a.test.pass(20_000);
+    const request = ask();
+    a.test.pass(100);
+    const { dead, suspended, holds } = a.kernel.state;
+    assert.deepEqual([codeOf(a.answerOf(request)!), suspended!.size, holds!.size, dead.size], ["MK_PARKED", 0, 0, 1]);
+  });
+
 it("a block that throws when an operator cancels its call runs in its key, after one restarted()", () => {
   const a = new TestWorld().node("a", shop);
   a.test.world.request(a.node, { service: "orders.--7", method: "throwsWhenCancelled", args: [] });

@@ -3,6 +3,7 @@
  * deferred, durably and in order. The node's state says which call has locked a service's group; this file reads what a
  * class declares. Messages are deferred and tried again by the same code as for guards.
  */
+import type { DurablePromise } from "../../async/durable-promise.ts";
 import { durationRemedy, millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -65,6 +66,11 @@ export class GroupLock extends TimedPromise {
 }
 
 registerClass(GroupLock, "maceken#Hold");
+
+/** The promise that fails if the input for `settled` is parked. The time limit of a lock still has to end the call that has it. */
+export function promiseEndedBy(settled: DurablePromise | undefined): DurablePromise | undefined {
+  return settled instanceof GroupLock ? settled.call.promise : settled;
+}
 
 function limitOf({ exclusive }: ServiceClass): number | undefined {
   return typeof exclusive === "object" && "messages" in exclusive ? millisecondsOf(exclusive.maxMs) : undefined;
