@@ -38,6 +38,7 @@ export function turnPortsOf(kernel: KernelCore): TurnPorts {
       if (outbox === undefined) return outboxQuotaBytes;
       return isFromOutside && outboxes.crowded.has(outbox) ? 0 : outboxQuotaBytes - outbox.weightBytes;
     },
+    outboxQuotaBytes,
     sorted: options.sorted,
     // A turn may be undone to wait for the disk, with two exceptions. After a crash, while `filter` looks for a poison
     // message, an undone try would clear that message's count of crashes. A standby has no queue in which an input

@@ -103,6 +103,16 @@ describe("a peer that never acknowledges", () => {
     assert.deepEqual(b.service<Talker>("talker").heard, upTo(fitted));
   });
 
+  it("F28: is not waited for by a turn that alone exceeds the quota", () => {
+    const { test, a, b } = world();
+    const tooMany = ["b", 30, 900];
+    const refusal = a.call("talker.tell", tooMany) as Extract<Outcome<unknown>, { ok: false }>;
+    assert.match(refusal.error.message, /this turn alone sends more to b than its outbox holds/);
+    b.call("relay.ask", ["a/talker.tell", ...tooMany]);
+    test.pass(5_000);
+    assert.deepEqual([a.kernel.state.dead.size, a.service<Talker>("talker").told], [1, 0]);
+  });
+
   it("F28: leaves what the node has taken on the other half: a call that waited sends, and is answered", () => {
     const { test, a, b } = world();
     away(test, b);

@@ -94,6 +94,8 @@ export interface TurnPorts extends LetterLimits {
    * from outside.
    */
   outboxRoomBytes(node: string, isFromOutside: boolean): number;
+  /** The room of an empty outbox. There is no limit by default. */
+  readonly outboxQuotaBytes?: number;
   /** Overrides call numbering. The model checker needs it so that equal states get equal numbers. */
   nextCall?(node: string): number;
   /**

@@ -49,8 +49,11 @@ export function needOf(turn: MayWait, thrown: unknown): Need | undefined {
   if (turn.need !== undefined || !(thrown instanceof MaceKenError)) return turn.need;
   if (thrown.code === "MK_DEAD_LETTERS_FULL") return { kind: "letters", topic: "", error: thrown };
   if (thrown.code !== "MK_OUTBOX_FULL") return undefined;
-  const { node = "" } = (thrown.details ?? {}) as { readonly node?: string };
-  return { kind: "outbox", topic: node, error: thrown };
+  const { node = "", exceedsQuota } = (thrown.details ?? {}) as {
+    readonly node?: string;
+    readonly exceedsQuota?: true;
+  };
+  return exceedsQuota === true ? undefined : { kind: "outbox", topic: node, error: thrown };
 }
 
 /** Whether what was thrown must reach the executor unchanged, because it is no failure. */

@@ -39,3 +39,20 @@ export function bytesByNode(sends: readonly PendingSend[]): Map<string, number> 
   for (const { node, start, end } of sends) bytes.set(node, (bytes.get(node) ?? 0) + end - start);
   return bytes;
 }
+
+/** `exceedsQuota`: the turn's own messages would not fit into an empty outbox, so it fails instead of waiting (needs.ts). */
+export function outboxFull(
+  what: string,
+  details: { readonly node: string; readonly bytes: number; readonly roomBytes: number },
+  exceedsQuota: boolean,
+): MaceKenError {
+  const { node } = details;
+  if (!exceedsQuota) {
+    const message = `${what}: too many messages are waiting for ${node}, which has not acknowledged them`;
+    return new MaceKenError("MK_OUTBOX_FULL", message, { details });
+  }
+  return new MaceKenError("MK_OUTBOX_FULL", `${what}: this turn alone sends more to ${node} than its outbox holds`, {
+    details: { ...details, exceedsQuota },
+    remedy: "Send the messages in several turns, or raise --outbox-quota.",
+  });
+}
