@@ -23,7 +23,9 @@ export interface Passage {
 const overview = "docs/benchmarks/README.md";
 
 /** The sections of the overview that have a table, and the runs whose figures it has. */
-const tables: Readonly<Record<string, readonly RunName[]>> = {};
+const tables: Readonly<Record<string, readonly RunName[]>> = {
+  "## Writes to sleeping keys": ["cold"],
+};
 
 export function passagesOf(committed: Committed): Passage[] {
   const workflows = `${markdown(workflowsOf(committed.workflows))}\n\n${workflowsRun(committed.workflows)}`;

@@ -327,6 +327,10 @@ class Locked extends Service {
   static readonly messages: Messages<Locked> = { wait: true };
   static readonly exclusive: Exclusive<Locked> = { messages: true, maxMs: 1_000 };
   static readonly lists = { all: list((_: Locked) => ({ row: failIf("list") })) };
+
+  constructor(_id: string) {
+    super();
+  }
   restarted(): void {
     failIf("restarted");
   }
@@ -338,7 +342,7 @@ class Locked extends Service {
 for (const broken of ["list", "restarted"])
   it(`the time limit of a lock ends its call although every turn of the key fails: ${broken}`, () => {
     brokenPart = undefined;
-    const a = new TestWorld().node("a", app({ version: 1 }).keyed("locked/:id", Locked as never));
+    const a = new TestWorld().node("a", app({ version: 1 }).keyed("locked/:id", Locked));
     const ask = (): number =>
       a.test.world.request(a.node, { service: "locked.--7", method: "wait", args: [], key: "1" });
     ask();
