@@ -242,4 +242,15 @@ export const found: Readonly<Record<string, Program>> = {
       }),
     ],
   },
+  "the tombstone of a forwarded request does not expire before its answer": {
+    ...plain,
+    nightMs: 46_800_000,
+    history: [
+      { ...request("hub", "guarded"), client: "session", relay: "loose" },
+      request("hub", "plain", { op: "keep", ...message("loose", "waiting", "erase") }),
+      { op: "night" },
+      { op: "night" },
+      { op: "upgrade", isClean: true },
+    ],
+  },
 };

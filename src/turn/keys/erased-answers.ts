@@ -2,7 +2,6 @@
  * Erases what the table of idempotency keys holds of an erased key: its name and its answers. Each entry stays as a tombstone until it expires, so that
  * a repeated request never runs again (K10), and cannot bring the key back. The repetition gets MK_ERASED, unless the answer holds no data.
  */
-import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { KeyRange } from "../../base/sorted-files.ts";
@@ -12,13 +11,13 @@ import { decodeEntry, isExpiredEntry, parseErasureEntryKey, requestEntryKey } fr
 import type { OnDamage, SortedStore } from "../sorted/sorted-store.ts";
 import {
   answersInFile,
-  beginKeeping,
   decodeAnswer,
   holdsNoData,
   isErasedOutcome,
   isOpenKey,
   releaseAnswer,
   releaseFromFile,
+  tombstoneOutcome,
 } from "../state/kept-answers.ts";
 import { KeyState } from "../state/node-state.ts";
 import { erasedFingerprint } from "../state/request-keys.ts";
@@ -32,8 +31,6 @@ export function eraseAnswers(turn: ActiveTurn, work: KeyWork, name: string): num
   const { state, origin } = turn;
   const entries = work.answersOf(name);
   for (const [key, entry] of entries) {
-    // A request that the key has only forwarded is still open.
-    if (isOpenKey(entry)) beginKeeping(state, key, entry, turn.now);
     const tombstone = new KeyState(erasedFingerprint(entry.fingerprint, name), entry.at);
     // The request that erases keeps its answer, so that its caller can learn that the erasure has happened.
     const isOwn = origin?.kind === "external" && origin.key === key;
@@ -42,7 +39,8 @@ export function eraseAnswers(turn: ActiveTurn, work: KeyWork, name: string): num
       if (entry.answer !== undefined) tombstone.answer = entry.answer;
     } else {
       releaseAnswer(state, entry);
-      tombstone.outcome = erasedOutcome(turn);
+      // A request that the key has only forwarded is still open, so its tombstone must not expire yet.
+      tombstone.outcome = isOpenKey(entry) ? tombstoneOutcome(true) : erasedOutcome(turn);
     }
     state.keys.set(key, tombstone);
   }
@@ -90,10 +88,7 @@ function deleteIfExpired(store: SortedStore, entryKey: string, expiredUpTo: numb
 }
 
 function erasedOutcome(turn: ActiveTurn): Outcome<unknown> {
-  const outcome = outcomes.get(turn) ?? {
-    ok: false,
-    error: new MaceKenError("MK_ERASED", "the request has run before, and its answer was erased with its key"),
-  };
+  const outcome = outcomes.get(turn) ?? tombstoneOutcome(false);
   outcomes.set(turn, outcome);
   return outcome;
 }

@@ -94,6 +94,11 @@ export function decodeAnswer(bytes: Uint8Array): Outcome<unknown> {
 export function keepAnswer(state: NodeState, key: string, outcome: Outcome<unknown>, now: number): boolean {
   const entry = state.keys.get(key);
   if (entry === undefined || !isOpenKey(entry)) return false;
+  if (isErasedOutcome(entry.outcome)) {
+    beginKeeping(state, key, entry, now);
+    touch(entry).outcome = tombstoneOutcome(false);
+    return false;
+  }
   if (freesKey(outcome)) {
     forgetKey(state, key);
     return false;
@@ -165,6 +170,15 @@ export function isErasedOutcome(outcome: Outcome<unknown> | null): boolean {
   return outcome?.error instanceof MaceKenError && outcome.error.code === "MK_ERASED";
 }
 
+/** Stored tombstones are recognised as open by this text, so it never changes. */
+const forwardedText = "the request has been forwarded, and its key was erased since";
+
+/** What a repetition gets after an erasure. `isOpen`: the key has forwarded the request, and the answer has not come yet. */
+export function tombstoneOutcome(isOpen: boolean): Outcome<unknown> {
+  const message = isOpen ? forwardedText : "the request has run before, and its answer was erased with its key";
+  return { ok: false, error: new MaceKenError("MK_ERASED", message) };
+}
+
 /** Stored keys are recognised as held by this text, so it never changes. */
 const heldText = "the handler failed, and the call waits for an operator";
 
@@ -182,7 +196,9 @@ export function isOpenKey({ outcome, answer }: KnownKey): boolean {
   if (answer !== undefined) return false;
   if (outcome === null) return true;
   const { error } = outcome;
-  return error instanceof MaceKenError && error.code === "MK_HELD_BACK" && error.message.startsWith(heldText);
+  if (!(error instanceof MaceKenError)) return false;
+  if (error.code === "MK_ERASED") return error.message === forwardedText;
+  return error.code === "MK_HELD_BACK" && error.message.startsWith(heldText);
 }
 
 /** Whether an erasure leaves the answer as it is. */
