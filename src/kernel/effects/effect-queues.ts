@@ -493,10 +493,13 @@ export class EffectQueues implements QueuedEffectsView {
       const isBlocked = hasSleepers && !this.#wakeFirst(queue, lane, mayStart);
       const run = queue.firstOf(lane);
       const isSkipped = run === undefined ? isBlocked : !mayStart(ownerOfEffect(run.effect));
-      // A skipped lane costs nothing. Otherwise it would exhaust each step, and the next one would follow at once.
-      if (isSkipped) skipped++;
-      else if (hasSleepers) this.#releasesLeft -= readCost;
-      if (!isSkipped && run !== undefined) return run;
+      if (isSkipped) {
+        // A skipped lane costs nothing. Otherwise it would exhaust each step, and the next one would follow at once.
+        skipped++;
+        continue;
+      }
+      if (hasSleepers) this.#releasesLeft -= readCost;
+      if (run !== undefined) return run;
     }
     return undefined;
   }
