@@ -88,10 +88,10 @@ class Order extends Service {
     return this.place(flaw);
   }
 
-  async catches(flaw: Flaw): Promise<unknown> {
+  async catches(flaw: Flaw, ms = 1): Promise<unknown> {
     this.reserved++;
     try {
-      await this.turn.sleep(1);
+      await this.turn.sleep(ms);
       return this.place(flaw);
     } catch (error) {
       this.reserved--;
@@ -202,16 +202,6 @@ class Order extends Service {
     this.isPlaced = true;
     throw new Error("a bug");
   }
-  private async failsLate(flaw: Flaw): Promise<void> {
-    this.reserved++;
-    try {
-      await this.turn.sleep(20);
-      this.place(flaw);
-    } catch (error) {
-      this.reserved--;
-      throw error;
-    }
-  }
   beginsCycle(flaw: Flaw): void {
     this.job = this.awaitsItself(flaw);
   }
@@ -224,7 +214,7 @@ class Order extends Service {
   }
   /** The function fails after the handler has stopped waiting for it. */
   async leaves(flaw: Flaw, how: "limit" | "race" | "all", spoilsCleanUp: boolean): Promise<void> {
-    const left = spoilsCleanUp ? this.spoilsWhenCancelled(flaw, 20) : this.failsLate(flaw);
+    const left = spoilsCleanUp ? this.spoilsWhenCancelled(flaw, 20) : this.catches(flaw, 20);
     try {
       if (how === "limit") await this.turn.within(1, left);
       else if (how === "race") await Promise.race([left, this.turn.sleep(1)]);
@@ -241,11 +231,11 @@ function order(
 ): { code: string; reserved: number; isPlaced: boolean; letters: number } {
   const a = new TestWorld().node("a", shop);
   const request = a.test.world.request(a.node, { service: "orders.--7", method, args });
-  a.test.pass(5_000);
+  a.test.pass(200);
   const code = codeOf(a.answerOf(request)!);
   const { keyed, dead, suspended } = a.kernel.state;
   const [{ reserved, isPlaced }] = [...keyed!.values()] as [Order];
-  assert.equal(suspended?.size ?? 0, 0);
+  assert.equal(suspended!.size, 0);
   return { code, reserved, isPlaced, letters: dead.size };
 }
 
@@ -286,7 +276,15 @@ for (const how of ["limit", "race", "all"])
   });
 
 it("a function that has waited for itself leaves nothing of a turn that fails at the end", () => {
-  for (const flaw of ["row", "value"]) assert.equal(order("beginsCycle", flaw).isPlaced, false, flaw);
+  for (const flaw of ["row", "value"]) {
+    const a = new TestWorld().node("a", shop);
+    a.test.world.request(a.node, { service: "orders.--7", method: "beginsCycle", args: [flaw] });
+    // This is long enough for all retries, after which the input would be parked.
+    a.test.pass(5_000);
+    const { keyed, suspended } = a.kernel.state;
+    const [{ isPlaced }] = [...keyed!.values()] as [Order];
+    assert.deepEqual([isPlaced, suspended?.size ?? 0], [false, 0], flaw);
+  }
 });
 
 for (const method of ["throwsBeside", "throwsAboveAllSettled"])
