@@ -12,7 +12,7 @@ import { formatName } from "../../base/service-key.ts";
 import { appended } from "../../base/short-list.ts";
 import { isDamage } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { type Kinds, prefixBelow } from "../../service/kinds.ts";
+import { type KindDefinition, type Kinds, prefixBelow } from "../../service/kinds.ts";
 import { batchCost, costOfKey } from "../lists/batches.ts";
 import { forgetMovesBelow } from "../lists/generations.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
@@ -34,7 +34,7 @@ import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
 import { erasureRangeBelow, erasureRangeOf } from "../sorted/idempotency-format.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
-import type { OnDamage } from "../sorted/sorted-store.ts";
+import type { AllKeyNames } from "../sorted/all-key-names.ts";
 import { eraseAnswers, eraseAnswersOnDisk } from "./erased-answers.ts";
 import { YieldedValues } from "../state/yielded-values.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
@@ -43,7 +43,6 @@ import { markLastEffects } from "./last-effects.ts";
 import { openAnswersAmong } from "../work/open-answers.ts";
 import { requireRestorable, restoreKey } from "../sleep/waking.ts";
 import { mayHaveWork } from "../sleep/sleeper-work.ts";
-import { mergeSorted } from "../state/sorted-texts.ts";
 import { keyOfInput, serviceOfInput } from "../work/key-of-work.ts";
 
 /** Searching this many objects of a key takes as long as removing one entry from a table. */
@@ -101,26 +100,45 @@ export function eraseKey(turn: ActiveTurn, indexes: KeyIndexes, name: string, ro
 
 /** Erases some of the keys below `root`, and of the answers that they and `root` have on disk. Returns whether nothing is left. */
 function eraseBatch(turn: ActiveTurn, indexes: KeyIndexes, root: string): boolean {
-  const { kinds, sleepers } = indexes;
+  const { kinds, allNames, work, sleepers } = indexes;
   let damage: MaceKenError | undefined;
   const damaged = (error: MaceKenError): void => {
     damage ??= error;
   };
   let cost = eraseAnswersOnDisk(turn, sleepers.store, erasureRangeOf(root), batchCost, damaged);
-  for (const name of namesBelow(indexes, root, damaged)) {
-    if (cost >= batchCost) return false;
+  const erase = (name: string): void => {
     const entries = new KeyErasure(turn, indexes, name, root).run(damaged);
     if (entries > 0) cost += costOfKey(entries);
-  }
-  const key = kinds.keyOf(root);
-  for (const kind of key === undefined ? [] : kinds.below(key.kind)) {
+  };
+  // The indexes change only after the commit, so the turn may erase while it reads them.
+  const below = kindsBelow(kinds, root);
+  for (const { prefix } of below)
+    for (const name of work.namesWith(prefix)) {
+      if (cost >= batchCost) return false;
+      erase(name);
+    }
+  for (const name of namesBehind(allNames, below, turn.state.sorted?.erasedUpTo?.get(root), damaged)) {
     if (cost >= batchCost) return false;
-    const range = erasureRangeBelow(prefixBelow(kind, key!.params[0]!));
-    cost += eraseAnswersOnDisk(turn, sleepers.store, range, batchCost - cost, damaged);
+    erase(name);
+    // Each batch must meet the damage again, so that the last one reports it.
+    if (damage === undefined) setErasedUpTo(turn.state, root, name);
+  }
+  for (const { prefix } of below) {
+    if (cost >= batchCost) return false;
+    cost += eraseAnswersOnDisk(turn, sleepers.store, erasureRangeBelow(prefix), batchCost - cost, damaged);
   }
   if (cost >= batchCost) return false;
+  setErasedUpTo(turn.state, root, undefined);
   if (damage !== undefined) stall(turn, root, damage);
   return damage === undefined;
+}
+
+function setErasedUpTo({ sorted }: NodeState, root: string, name: string | undefined): void {
+  if (sorted === undefined) return;
+  if (name !== undefined) {
+    if (sorted.erasedUpTo === undefined) touch(sorted).erasedUpTo = new Map();
+    sorted.erasedUpTo!.set(root, name);
+  } else if (sorted.erasedUpTo?.delete(root) === true && sorted.erasedUpTo.size === 0) delete touch(sorted).erasedUpTo;
 }
 
 function stall({ state, outputs }: ActiveTurn, root: string, damage: MaceKenError): void {
@@ -131,16 +149,28 @@ function stall({ state, outputs }: ActiveTurn, root: string, damage: MaceKenErro
   outputs.note({ level: "error", message: `${what}: ${damage}`, fields: { remedy: damage.remedy } });
 }
 
-/** The indexes change only after the commit, so the turn may erase while it reads them. */
-function* namesBelow({ kinds, names, work, sleepers }: KeyIndexes, root: string, damaged: OnDamage): Iterable<string> {
+/** A kind below an erased key, and what the names of its keys there begin with. */
+interface KindBelow {
+  readonly kind: KindDefinition;
+  readonly prefix: string;
+}
+
+function kindsBelow(kinds: Kinds, root: string): KindBelow[] {
   const key = kinds.keyOf(root);
-  const below = key === undefined ? [] : kinds.below(key.kind);
-  for (const kind of below) yield* work.namesWith(prefixBelow(kind, key!.params[0]!));
-  for (const kind of below) {
-    const prefix = prefixBelow(kind, key!.params[0]!);
-    // The order must not depend on which keys sleep.
-    yield* mergeSorted(names.withPrefix(kind, prefix), sleepers.names(kind.storedAs, prefix, "", damaged));
-  }
+  if (key === undefined) return [];
+  return kinds.below(key.kind).map((kind) => ({ kind, prefix: prefixBelow(kind, key.params[0]!) }));
+}
+
+/** The names of the keys, awake or asleep, kind after kind. With `last`, it begins behind that name. */
+function* namesBehind(
+  names: AllKeyNames,
+  below: readonly KindBelow[],
+  last: string | undefined,
+  damaged: (error: MaceKenError) => void,
+): Iterable<string> {
+  const current = below.findIndex(({ prefix }) => last?.startsWith(prefix));
+  for (const [index, { kind, prefix }] of below.entries())
+    if (index >= current) yield* names.withPrefix(kind, prefix, index === current ? last : "", damaged);
 }
 
 /**

@@ -26,6 +26,7 @@ export function beginKeys(turn: ActiveTurn, keys: KeyedServices, isBirth: boolea
   if (isBirth) return;
   // The damaged file may have been replaced.
   if (state.sorted?.stalledErasures !== undefined) delete touch(state.sorted).stalledErasures;
+  if (state.sorted?.erasedUpTo !== undefined) delete touch(state.sorted).erasedUpTo;
   adoptEndedOfOldReleases(state);
   adoptLastEffects(state, keys.indexes);
   turn.entered.runsUnknownCode = true;
