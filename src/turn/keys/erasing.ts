@@ -33,8 +33,9 @@ import { mayHaveRun } from "../../codec/outcome-bytes.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
 import { erasureRangeBelow, erasureRangeOf } from "../sorted/idempotency-format.ts";
-import type { Sleeper } from "../sorted/sleeper-format.ts";
-import type { AllKeyNames } from "../sorted/all-key-names.ts";
+import { type Sleeper, sleeperRange, sleeperTag } from "../sorted/sleeper-format.ts";
+import type { OnDamage } from "../sorted/sorted-store.ts";
+import { mergeSorted } from "../state/sorted-texts.ts";
 import { eraseAnswers, eraseAnswersOnDisk } from "./erased-answers.ts";
 import { YieldedValues } from "../state/yielded-values.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
@@ -100,14 +101,14 @@ export function eraseKey(turn: ActiveTurn, indexes: KeyIndexes, name: string, ro
 
 /** Erases some of the keys below `root`, and of the answers that they and `root` have on disk. Returns whether nothing is left. */
 function eraseBatch(turn: ActiveTurn, indexes: KeyIndexes, root: string): boolean {
-  const { kinds, allNames, work, sleepers } = indexes;
+  const { kinds, work, sleepers } = indexes;
   let damage: MaceKenError | undefined;
   const damaged = (error: MaceKenError): void => {
     damage ??= error;
   };
   let cost = eraseAnswersOnDisk(turn, sleepers.store, erasureRangeOf(root), batchCost, damaged);
-  const erase = (name: string): void => {
-    const entries = new KeyErasure(turn, indexes, name, root).run(damaged);
+  const erase = (name: string, sleeper?: Sleeper): void => {
+    const entries = new KeyErasure(turn, indexes, name, root).run(damaged, sleeper);
     if (entries > 0) cost += costOfKey(entries);
   };
   // The indexes change only after the commit, so the turn may erase while it reads them.
@@ -117,9 +118,10 @@ function eraseBatch(turn: ActiveTurn, indexes: KeyIndexes, root: string): boolea
       if (cost >= batchCost) return false;
       erase(name);
     }
-  for (const name of namesBehind(allNames, below, turn.state.sorted?.erasedUpTo?.get(root), damaged)) {
+  for (const key of keysBehind(indexes, below, turn.state.sorted?.erasedUpTo?.get(root), damaged)) {
     if (cost >= batchCost) return false;
-    erase(name);
+    const [name, sleeper] = typeof key === "string" ? [key] : [key.name, key];
+    erase(name, sleeper);
     // Each batch must meet the damage again, so that the last one reports it.
     if (damage === undefined) setErasedUpTo(turn.state, root, name);
   }
@@ -161,16 +163,24 @@ function kindsBelow(kinds: Kinds, root: string): KindBelow[] {
   return kinds.below(key.kind).map((kind) => ({ kind, prefix: prefixBelow(kind, key.params[0]!) }));
 }
 
-/** The names of the keys, awake or asleep, kind after kind. With `last`, it begins behind that name. */
-function* namesBehind(
-  names: AllKeyNames,
+/**
+ * The names of the awake keys and the entries of the sleepers, kind after kind. With `last`, it begins behind that name. The order must
+ * not depend on which keys sleep.
+ */
+function* keysBehind(
+  { names, sleepers }: KeyIndexes,
   below: readonly KindBelow[],
   last: string | undefined,
-  damaged: (error: MaceKenError) => void,
-): Iterable<string> {
+  damaged: OnDamage,
+): Iterable<string | Sleeper> {
   const current = below.findIndex(({ prefix }) => last?.startsWith(prefix));
-  for (const [index, { kind, prefix }] of below.entries())
-    if (index >= current) yield* names.withPrefix(kind, prefix, index === current ? last : "", damaged);
+  for (const [index, { kind, prefix }] of below.entries()) {
+    if (index < current) continue;
+    const after = index === current ? last : "";
+    const hasSleepers = sleepers.count(sleeperTag.space(kind.storedAs)) > 0;
+    const asleep = hasSleepers ? sleepers.all(sleeperRange(kind.storedAs, prefix, after), damaged) : [];
+    yield* mergeSorted(names.withPrefix(kind, prefix, after), asleep);
+  }
 }
 
 /**
@@ -202,12 +212,15 @@ class KeyErasure {
     this.#root = root;
   }
 
-  /** Returns how many entries it has removed from tables, as a measure of its time. With `damaged`, a sleeper that cannot be read stays. */
-  run(damaged?: (error: MaceKenError) => void): number {
+  /**
+   * Returns how many entries it has removed from tables, as a measure of its time. With `damaged`, a sleeper that cannot be read stays.
+   * `scanned` is the key's entry, if the caller has just read it.
+   */
+  run(damaged?: (error: MaceKenError) => void, scanned?: Sleeper): number {
     const { work, lists } = this.#indexes;
     const name = this.#name;
     const state = this.#state;
-    this.#takeIfAsleep(damaged);
+    this.#takeIfAsleep(damaged, scanned);
     this.#indexes.visits.forget(name);
     const live = state.keyed!.get(name);
     // Keys of this name that have ended may still have calls.
@@ -226,12 +239,12 @@ class KeyErasure {
   }
 
   /** A sleeping key with work is put back into the tables as it was stored, so that it is erased like any other. None of its code runs. */
-  #takeIfAsleep(damaged: ((error: MaceKenError) => void) | undefined): void {
+  #takeIfAsleep(damaged: ((error: MaceKenError) => void) | undefined, scanned: Sleeper | undefined): void {
     const { sleepers, work, lists } = this.#indexes;
     if (this.#state.keyed!.has(this.#name)) return;
     let sleeper: Sleeper | undefined;
     try {
-      sleeper = sleepers.find(this.#name);
+      sleeper = scanned ?? sleepers.find(this.#name);
       if (sleeper === undefined) return;
       requireRestorable(this.#state, sleepers, sleeper);
     } catch (error) {

@@ -61,13 +61,21 @@ export class SortedTexts {
   }
 }
 
-/** Merges two ordered sequences lazily. */
-export function* mergeSorted(first: Iterable<string>, second: Iterable<string>): Iterable<string> {
+/** A name, or something that has one. */
+type Named = string | { readonly name: string };
+
+const nameOf = (item: Named): string => (typeof item === "string" ? item : item.name);
+
+/** Lazily merges two sequences that are in the order of their names. */
+export function* mergeSorted<A extends Named, B extends Named>(
+  first: Iterable<A>,
+  second: Iterable<B>,
+): Iterable<A | B> {
   const others = second[Symbol.iterator]();
   let other = others.next();
-  for (const text of first) {
-    for (; other.done !== true && other.value < text; other = others.next()) yield other.value;
-    yield text;
+  for (const item of first) {
+    for (; other.done !== true && nameOf(other.value) < nameOf(item); other = others.next()) yield other.value;
+    yield item;
   }
   for (; other.done !== true; other = others.next()) yield other.value;
 }

@@ -37,17 +37,6 @@ export function* awakeKeys(state: NodeState, names: readonly string[]): Generato
   for (const name of names) yield new AwakeKey(state, name, state.keyed!.get(name)!);
 }
 
-/** Merges two sequences that are in the order of their names. */
-export function* mergeByName(first: Iterable<FoundKey>, second: Iterable<FoundKey>): Iterable<FoundKey> {
-  const others = first[Symbol.iterator]();
-  let other = others.next();
-  for (const key of second) {
-    for (; other.done !== true && other.value.name < key.name; other = others.next()) yield other.value;
-    yield key;
-  }
-  for (; other.done !== true; other = others.next()) yield other.value;
-}
-
 const noEntries = new Map<never, never>();
 
 export class SleepingKey implements FoundSleeper {

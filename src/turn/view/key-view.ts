@@ -14,7 +14,8 @@ import { erasureOf } from "../state/erasures.ts";
 import type { NodeState, DeadLetter } from "../state/node-state.ts";
 import type { WaitingCall } from "../state/waiting-calls.ts";
 import { DamageView } from "./damage-view.ts";
-import { AwakeKey, awakeKeys, mergeByName, SleepingKey, workOfKey } from "./found-keys.ts";
+import { mergeSorted } from "../state/sorted-texts.ts";
+import { AwakeKey, awakeKeys, SleepingKey, workOfKey } from "./found-keys.ts";
 import type { KeySource, NameQuery, ViewPage } from "./key-source.ts";
 import { firstNames } from "./name-pages.ts";
 import { countRows, firstRows, type FoundRow, type RowQuery } from "./row-pages.ts";
@@ -168,7 +169,8 @@ export class KeyView {
       awakeKeys(state, awake.sort()),
       ...(kind === undefined ? [""] : spacesOf(kind)).map((space) => this.asleep.withPrefix(space, prefix)),
     ];
-    for (const key of sources.reduce(mergeByName)) if (erasureOf(state, kinds, key.name) === undefined) yield key;
+    const found = sources.reduce((all, keys) => mergeSorted(keys, all));
+    for (const key of found) if (erasureOf(state, kinds, key.name) === undefined) yield key;
   }
 
   read(name: string, options?: KeyReadOptions): KeyContent | undefined {
