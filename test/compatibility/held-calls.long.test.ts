@@ -35,12 +35,25 @@ export class Payouts extends Service {
   all() { return this.paid.toSorted(); }
 }
 
-export default app({ version: 1, failure: "hold" }).service("payouts", () => new Payouts());
+export class Account extends Service {
+  static readonly messages = { open: { creates: true }, close: true };
+  constructor(name) { super(); }
+  async open() {
+    await this.turn.sleep(1);
+    throw new Error("a bug");
+  }
+  close() { this.turn.erase(); }
+}
+
+export default app({ version: 1, failure: "hold" })
+  .service("payouts", () => new Payouts())
+  .keyed("accounts/:name", Account);
 `;
 
 const requests = { "at once": "pay", later: "payLater", repeated: "pay" } as const;
 const send = (node: RunningNode, what: keyof typeof requests) =>
   node.post(`payouts/${requests[what]}`, [what], { "idempotency-key": what.replace(" ", "-") });
+const open = (node: RunningNode) => node.post("accounts/ann/open", [], { "idempotency-key": "open" });
 const all = Object.keys(requests) as (keyof typeof requests)[];
 
 for (const release of releasesSince("0.4.0").filter(({ version }) => version === "0.4.0"))
@@ -50,6 +63,7 @@ for (const release of releasesSince("0.4.0").filter(({ version }) => version ===
     const data = join(root, release.version);
     let node = await old.node("payouts.ts", "shop", data, "--keep-answers", "1s");
     for (const what of all) assert.equal((await send(node, what)).status, 503);
+    assert.equal((await open(node)).status, 503);
     await sleep(1_500);
     await node.kill();
     node = await old.node("payouts.ts", "shop", data, "--keep-answers", "1s");
@@ -58,6 +72,8 @@ for (const release of releasesSince("0.4.0").filter(({ version }) => version ===
     await node.kill();
 
     node = await newest.node("payouts.ts", "shop", data);
+    await node.post("accounts/ann/close", []);
+    assert.match(JSON.stringify((await open(node)).body), /MK_ERASED/, "an erased call is not taken for a reused key");
     await node.post("payouts/repair", []);
     for (const what of all) assert.equal((await send(node, what)).status, 503, what);
     await newest.start("dead", "retry", data, "--all").ended;
