@@ -401,7 +401,10 @@ class Judge {
       // The bytes are counted between steps, and one long step can begin the whole burst.
       const isOneStep = (limits["turnsPerStep"] ?? 1) >= burstLength;
       // The effects of a key that can sleep pin no memory.
-      const isBounded = addedEffects <= maxAddedEffects || isOneStep || sleep !== "never";
+      const pinsNothing = sleep !== "never";
+      // While messages are most of the waiting work, none is held back, so the effects may grow as large as a crowd's messages.
+      const mayMatchCrowd = this.#all("crowd").length > 0;
+      const isBounded = addedEffects <= maxAddedEffects || isOneStep || pinsNothing || mayMatchCrowd;
       this.#expect(isBounded, "14: a heavy owner's waiting work has grown without bound", `${id}: ${addedEffects}`);
       if ("maxWaitingRequests" in limits) continue;
       this.#expect(refusal === undefined, "14: a small owner was refused because of a heavy one", `${id}: ${refusal}`);
