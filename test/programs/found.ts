@@ -253,4 +253,14 @@ export const found: Readonly<Record<string, Program>> = {
       { op: "upgrade", isClean: true },
     ],
   },
+  "a new key is erased with the owner whose `restarted()` its join has run": {
+    ...plain,
+    seed: 2103793,
+    sleep: "idle",
+    history: [
+      request("orgs/a", "plain", "effect", { op: "onRestart", body: script(["erase"]) }),
+      { ...request("orgs/a", "guarded"), client: "key" },
+      { ...request("orgs/a/items/2", "alone", "join"), client: "session" },
+    ],
+  },
 };

@@ -84,7 +84,9 @@ function finishEach(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap): void {
 function removeKeys(turn: ActiveTurn, indexes: KeyIndexes): void {
   const { state, entered } = turn;
   indexes.work.addUncommitted();
-  if (entered.hasWritingCalls || turn.outputs.earlierImages.length > 0) eraseEnteredBelow(turn, indexes);
+  // A call that only reads can erase too, in the callee's `restarted()`.
+  const hasCallees = entered.all.some(({ role }) => role !== "own");
+  if (hasCallees || turn.outputs.earlierImages.length > 0) eraseEnteredBelow(turn, indexes);
   for (const name of entered.erasedNames ?? []) beginErasure(turn, indexes, name);
   if (entered.erasedNames !== undefined) scheduleErasure(turn, indexes);
   for (const { service, fate } of entered.all) {
