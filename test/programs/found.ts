@@ -263,4 +263,14 @@ export const found: Readonly<Record<string, Program>> = {
       { ...request("orgs/a/items/2", "alone", "join"), client: "session" },
     ],
   },
+  "deferred messages that wait for a list stay in order": {
+    ...plain,
+    seed: 2203614,
+    parts: 2,
+    history: [
+      { ...request("orgs/a", "waiting", { op: "flood", ...message("hub", "guarded", "read") }), client: "once" },
+      { ...request("hub", "plain", { op: "onUpgrade", body: script(["release"]) }), client: "http" },
+      { op: "upgrade", isClean: false },
+    ],
+  },
 };

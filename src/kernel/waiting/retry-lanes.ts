@@ -33,7 +33,7 @@ export interface RetryPorts {
   /** The owner that has sent a message of the node to itself. Empty for all messages that keep one order. */
   senderOf(id: number): string;
   /** Called when a group has no inputs left, so that the messages behind it may run. */
-  emptied(): void;
+  emptied(lane: Lane): void;
   /** The maximum size of the peers' messages that wait in retry lanes. */
   readonly maxBytes: number;
 }
@@ -131,13 +131,13 @@ export class RetryLanes {
     return inputs.peek();
   }
 
-  #take(key: string, { inputs, weights }: Group): void {
+  #take(key: string, { lane, inputs, weights }: Group): void {
     inputs.shift();
     this.#length--;
     this.#bytes -= weights.shift()!;
     if (inputs.length > 0) return;
     this.#groups.delete(key);
-    this.#ports.emptied();
+    this.#ports.emptied(lane);
   }
 
   /** Closes the groups whose first message is still in its channel, because it may be gone with the channel. */

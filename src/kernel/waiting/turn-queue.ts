@@ -35,6 +35,7 @@ import { OutcomeQueue } from "./outcome-queue.ts";
 import { countPinned, measureArguments } from "./pinned-bytes.ts";
 import { PostponedRequests } from "./postponed-requests.ts";
 import { RetryLanes } from "./retry-lanes.ts";
+import { WaitingDeferred } from "./waiting-deferred.ts";
 import { upcomingServices } from "./upcoming-services.ts";
 
 /** After this many misses, the turn of an input waits for the disk. */
@@ -55,7 +56,7 @@ export interface NextTurn {
   readonly operation: number | undefined;
 }
 
-export interface TurnQueuePorts extends Required<DeferredPorts> {
+export interface TurnQueuePorts extends Required<Omit<DeferredPorts, "waitsAside">> {
   readonly requests: ClientRequests;
   readonly part: NodePart | undefined;
   readonly observer?: KernelObserver | undefined;
@@ -96,6 +97,7 @@ export class TurnQueue {
   readonly lanes = new Lanes();
   readonly #ports: TurnQueuePorts;
   readonly #deferred: DeferredRequests;
+  readonly #waitingDeferred: WaitingDeferred;
   readonly #postponed = new PostponedRequests((requests) => this.#admitFirst(requests));
   readonly #crowded = new CrowdedMilliseconds();
   readonly #effectOutcomes = new OutcomeQueue();
@@ -157,7 +159,8 @@ export class TurnQueue {
   constructor(ports: TurnQueuePorts) {
     const { lanes } = this;
     this.#ports = ports;
-    this.#deferred = new DeferredRequests(ports);
+    this.#waitingDeferred = new WaitingDeferred(lanes, this.#laneOf.deferred);
+    this.#deferred = new DeferredRequests({ ...ports, waitsAside: (method) => this.#waitingDeferred.has(method) });
     const backlog = new Backlog({
       ...ports,
       countPinned: () => this.countPinned(),
@@ -166,7 +169,10 @@ export class TurnQueue {
     const aside = new RetryLanes({
       ...ports,
       senderOf: (id) => this.local.senderOf(id),
-      emptied: () => this.inboxes.wakeAll(),
+      emptied: (lane) => {
+        this.#waitingDeferred.release(lane);
+        this.inboxes.wakeAll();
+      },
       maxBytes: ports.limits.inboxMemoryBytes,
     });
     const timerPorts: TimerPorts = {
@@ -288,7 +294,7 @@ export class TurnQueue {
       const next = this.#headOf(lane);
       if (next === undefined) {
         if (lane.pausedUntil === 0) this.lanes.conditions.remove(lane);
-      } else if ((lane.rank === "main" && !this.backlog.hasHeavyOwners) || !this.#beginsToWait(next)) return next;
+      } else if (!this.#mayHaveToWait(lane) || !this.#beginsToWait(next)) return next;
     }
     return undefined;
   }
@@ -310,11 +316,20 @@ export class TurnQueue {
     return { lane: this.#waking, input, channel: undefined, operation };
   }
 
-  /** Lets a deferred message wait for its guard, and a peer's message for its receiver's backlog. That takes no turn. */
+  #mayHaveToWait(lane: Lane): boolean {
+    return lane.rank !== "main" || this.backlog.hasHeavyOwners || !this.#waitingDeferred.isEmpty;
+  }
+
+  /**
+   * Lets a deferred message wait for its guard, a new one for an earlier deferred one, and a peer's message for its receiver's backlog.
+   * That takes no turn.
+   */
   #beginsToWait(next: NextTurn): boolean {
     const condition = this.#conditionBefore(next);
     if (condition === undefined) return false;
-    this.putAside(next, condition, Infinity);
+    if (next.lane.retries) this.putAside(next, condition, Infinity);
+    else if (this.mayPostponeRequest(next)) this.postponeRequest(next, condition, false);
+    else return false;
     this.done(next);
     return true;
   }
@@ -326,9 +341,19 @@ export class TurnQueue {
       // The guard of a key without a kind may read objects that keys share.
       return { kind: "guard", topic: isPathName(input.request.service) ? input.request.service : "" };
     }
-    if (!this.backlog.hasHeavyOwners || requestOf(input, state)?.origin.kind !== "node") return undefined;
+    const request = requestOf(input, state);
+    if (request === undefined) return undefined;
+    const isLimited = this.backlog.hasHeavyOwners && request.origin.kind === "node";
+    if (!isLimited && this.#waitingDeferred.isEmpty) return undefined;
     const receiver = this.#ports.receiverOf(input)!;
-    return this.backlog.admits("message", receiver, 0) ? undefined : { kind: "backlog", topic: receiver };
+    const handler = `${receiver}.${request.method}`;
+    // Behind a closed guard, its turn defers the message, which keeps the order too.
+    if (
+      this.#waitingDeferred.has(handler) &&
+      this.#deferred.mayRun(state, { service: receiver, method: request.method })
+    )
+      return this.#waitingDeferred.conditionOf(handler);
+    return !isLimited || this.backlog.admits("message", receiver, 0) ? undefined : { kind: "backlog", topic: receiver };
   }
 
   /** Refuses the requests from outside that were accepted before memory became short. */
@@ -468,7 +493,9 @@ export class TurnQueue {
 
   /** Called when the turn has failed, and its input is tried again when the condition ends, or at the time `until`. */
   retry(next: NextTurn, condition: Condition | undefined, until: number): void {
-    this.putAside(next, condition, until).attempts++;
+    const lane = this.#pauseAside(next, condition, until);
+    lane.attempts++;
+    this.#waitingDeferred.release(lane);
   }
 
   /** Whether this is a request from outside that may wait until its key or list is ready. A live query is asked again anyway. */
@@ -486,8 +513,16 @@ export class TurnQueue {
     this.lanes.pause(waiting, condition, this.#postponed.deadlineOf(waiting), now);
   }
 
-  /** The input steps aside, if it has not done so already, and waits. Returns the lane that is paused for it. */
-  putAside({ lane, input, channel }: NextTurn, condition: Condition | undefined, until: number): Lane {
+  /** The input steps aside, if it has not done so already, and waits. */
+  putAside(next: NextTurn, condition: Condition, until: number): void {
+    const { input } = next;
+    const lane = this.#pauseAside(next, condition, until);
+    if (input.kind === "deferred" && lane.attempts === 0)
+      this.#waitingDeferred.add(`${input.request.service}.${input.request.method}`, lane);
+  }
+
+  /** Returns the lane that is paused for the input. */
+  #pauseAside({ lane, input, channel }: NextTurn, condition: Condition | undefined, until: number): Lane {
     let waiting = lane;
     if (channel !== undefined && input.kind === "system") {
       // The message cannot step aside, because the state cannot hold it: it stays at the head of the channel.

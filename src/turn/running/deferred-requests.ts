@@ -29,6 +29,8 @@ export interface DeferredPorts {
   readonly watch: TurnWatch | undefined;
   /** Whether requests for a method are kept back because the node runs with --drain-calls. */
   isPutOff(method: string): boolean;
+  /** Whether an earlier request for the method has left these queues, and waits elsewhere. */
+  waitsAside?(method: string): boolean;
   /** Absent where keys never sleep. */
   sleeperToAsk?(name: string, method: string): AskedSleeper;
 }
@@ -78,6 +80,7 @@ export class DeferredRequests {
         this.#byMethod.delete(method);
         continue;
       }
+      if (this.#ports.waitsAside?.(method) === true) continue;
       const request = state.deferred.get(id)!;
       if (isBehindLock(state, request)) this.#lockOut(request.service, method, ids);
       else if ((oldest === undefined || id < oldest) && !this.#ports.isPutOff(method)) {
