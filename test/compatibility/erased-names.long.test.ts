@@ -29,10 +29,10 @@ export class Team extends Service {
 export default app({ version: 1 }).keyed("teams/:id", Team);
 `;
 
-function install(build: ConstructorParameters<typeof Installation>[0]): Installation {
+function install(build: ConstructorParameters<typeof Installation>[0], mode = "development"): Installation {
   const installed = new Installation(build, "0.2.0");
   writeFileSync(join(installed.directory, "club.ts"), program);
-  installed.env["NODE_ENV"] = "development";
+  installed.env["NODE_ENV"] = mode;
   return installed;
 }
 
@@ -170,7 +170,9 @@ test("a standby of 0.4.0 uses a name again that a backup has left out, and 0.4.0
 }, async (t) => {
   const log = await database(t);
   const [backup, restored] = [join(root, "beside a standby"), join(root, "restored by 0.4.0")];
-  let node = await newest.node("club.ts", "club", undefined, ...log);
+  // A write to a sleeping key would close the log to 0.4.0, so the keys of this process stay awake.
+  const awake = install("newest", "production");
+  let node = await awake.node("club.ts", "club", undefined, ...log);
   await node.post("teams/a/invite", ["stays@example.org"]);
   await node.post("teams/b/invite", ["gone@example.org"]);
   await node.post("teams/b/leave", []);
