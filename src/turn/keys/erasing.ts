@@ -33,7 +33,7 @@ import { mayHaveRun } from "../../codec/outcome-bytes.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
 import { erasureRangeBelow, erasureRangeOf } from "../sorted/idempotency-format.ts";
-import { type Sleeper, sleeperRange, sleeperTag } from "../sorted/sleeper-format.ts";
+import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { OnDamage } from "../sorted/sorted-store.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
 import { eraseAnswers, eraseAnswersOnDisk } from "./erased-answers.ts";
@@ -118,13 +118,15 @@ function eraseBatch(turn: ActiveTurn, indexes: KeyIndexes, root: string): boolea
       if (cost >= batchCost) return false;
       erase(name);
     }
-  for (const key of keysBehind(indexes, below, turn.state.sorted?.erasedUpTo?.get(root), damaged)) {
-    if (cost >= batchCost) return false;
+  let erasedUpTo = turn.state.sorted?.erasedUpTo?.get(root);
+  for (const key of keysBehind(indexes, below, erasedUpTo, damaged)) {
+    if (cost >= batchCost) break;
     const [name, sleeper] = typeof key === "string" ? [key] : [key.name, key];
     erase(name, sleeper);
     // Each batch must meet the damage again, so that the last one reports it.
-    if (damage === undefined) setErasedUpTo(turn.state, root, name);
+    if (damage === undefined) erasedUpTo = name;
   }
+  setErasedUpTo(turn.state, root, erasedUpTo);
   for (const { prefix } of below) {
     if (cost >= batchCost) return false;
     cost += eraseAnswersOnDisk(turn, sleepers.store, erasureRangeBelow(prefix), batchCost - cost, damaged);
@@ -176,10 +178,8 @@ function* keysBehind(
   const current = below.findIndex(({ prefix }) => last?.startsWith(prefix));
   for (const [index, { kind, prefix }] of below.entries()) {
     if (index < current) continue;
-    const after = index === current ? last : "";
-    const hasSleepers = sleepers.count(sleeperTag.space(kind.storedAs)) > 0;
-    const asleep = hasSleepers ? sleepers.all(sleeperRange(kind.storedAs, prefix, after), damaged) : [];
-    yield* mergeSorted(names.withPrefix(kind, prefix, after), asleep);
+    const after = index === current ? last! : "";
+    yield* mergeSorted(names.withPrefix(kind, prefix, after), sleepers.inSpace(kind.storedAs, prefix, after, damaged));
   }
 }
 

@@ -34,6 +34,7 @@ import { restoreUnfinished } from "./idempotency-entries.ts";
 import { countHolder, keepShared } from "./shared-objects.ts";
 import { followShifts } from "./sleeping-timers.ts";
 import type { OnDamage, SortedStore } from "./sorted-store.ts";
+import type { Entry } from "./write-buffer.ts";
 
 export type AwaitedCall = Pick<ReplyState, "call" | "node" | "what">;
 
@@ -81,8 +82,18 @@ export class Sleepers {
 
   /** The names in one space that begin with `prefix` and sort behind `after`, in order. `damaged`: see `SortedStore.scan`. */
   *names(space: string, prefix = "", after = "", damaged?: OnDamage): Iterable<string> {
-    if (this.count(sleeperTag.space(space)) === 0) return;
-    for (const [key] of this.store.scan(sleeperRange(space, prefix, after), damaged)) yield nameInSleeperKey(key);
+    for (const [key] of this.#scanSpace(space, prefix, after, damaged)) yield nameInSleeperKey(key);
+  }
+
+  /** Like `names`, but with the whole entries. */
+  *inSpace(space: string, prefix: string, after: string, damaged: OnDamage): Iterable<Sleeper> {
+    for (const [key, bytes] of this.#scanSpace(space, prefix, after, damaged))
+      yield decodeSleeper(nameInSleeperKey(key), bytes);
+  }
+
+  #scanSpace(space: string, prefix: string, after: string, damaged?: OnDamage): Iterable<Entry> {
+    if (this.count(sleeperTag.space(space)) === 0) return [];
+    return this.store.scan(sleeperRange(space, prefix, after), damaged);
   }
 
   /** Reads lazily, in the order of the files. `damaged`: see `SortedStore.scan`. */
