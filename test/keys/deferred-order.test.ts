@@ -52,8 +52,8 @@ function appOf(version: number) {
     .keyed("items/:id", Item);
 }
 
-function upgradedNode(): KernelOnFiles {
-  const node = new KernelOnFiles(appOf(1), { audit: "off", limits: { turnsPerStep: 1 } });
+function upgradedNode(limits = {}): KernelOnFiles {
+  const node = new KernelOnFiles(appOf(1), { audit: "off", limits: { turnsPerStep: 1, ...limits } });
   for (let id = 0; id < 1_500; id++) node.ask(`${nameOfPath(["items", String(id)])}.make`);
   for (const text of ["count", "deferred"]) node.ask("desk.note", [text]);
   node.settle();
@@ -78,4 +78,27 @@ test("if the guard closes meanwhile, the new messages are deferred, and do not h
   const node = upgradedNode();
   node.settle();
   assert.equal(node.call("desk.read"), "1500 items, deferred, new, last");
+});
+
+test("a request that has waited too long is refused, and does not overtake", () => {
+  sendAtUpgrade = () => {};
+  const node = upgradedNode();
+  const outcome = node.ask("desk.note", ["request"]);
+  node.settleUntil(() => node.kernel.queue.postponedCount > 0);
+  node.step(11_000);
+  node.settle();
+  assert.match(JSON.stringify(outcome(), ["error", "message"]), /an earlier message for desk\.note still waits/);
+  assert.equal(node.call("desk.read"), "1500 items, deferred");
+});
+
+test("messages that run while memory is short do not overtake", () => {
+  sendAtUpgrade = (desk) => {
+    for (let count = 0; count < 300; count++) void desk.setOpen(true);
+    void desk.note("new");
+  };
+  const node = upgradedNode({ backlogBytes: 1_000 });
+  node.setMemory({ shortage: "the heap is full", isPaused: true, mayFinish: true });
+  assert.ok(node.kernel.state.local.size <= 1, "the backlog has drained during the pause");
+  node.setMemory({ shortage: undefined, isPaused: false });
+  assert.equal(node.call("desk.read"), "1500 items, deferred, new");
 });

@@ -4,6 +4,8 @@
  * effects, requests from outside, system turns. Each kind has a lane, and so has each peer (lanes.ts). An input stays
  * where it is until its turn has consumed it (K3, K4, K9). This file runs no turns and changes no state of the heap.
  */
+import { handlerName } from "../../base/address.ts";
+import { assert } from "../../base/assert.ts";
 import type { NodePart } from "../../base/part.ts";
 import { Queue } from "../../base/queue.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -329,8 +331,20 @@ export class TurnQueue {
     if (condition === undefined) return false;
     if (next.lane.retries) this.putAside(next, condition, Infinity);
     else if (this.mayPostponeRequest(next)) this.postponeRequest(next, condition, false);
-    else return false;
+    else if (!this.#refusesOvertaking(next)) return false;
     this.done(next);
+    return true;
+  }
+
+  /** Refuses a request from outside that can wait no longer for an earlier deferred message. A live query has no order. */
+  #refusesOvertaking(next: NextTurn): boolean {
+    const { input } = next;
+    if (input.kind !== "request" || input.mustRead instanceof LiveRead) return false;
+    const { origin, service, method } = input.request;
+    assert(origin.kind === "external", "only requests from outside are not retried");
+    const why = `an earlier message for ${handlerName(service, method)} still waits`;
+    this.#ports.answer(origin.request, backpressureOutcome({ key: origin.key ?? undefined }, why));
+    this.consumed(next, false);
     return true;
   }
 
@@ -346,13 +360,10 @@ export class TurnQueue {
     const isLimited = this.backlog.hasHeavyOwners && request.origin.kind === "node";
     if (!isLimited && this.#waitingDeferred.isEmpty) return undefined;
     const receiver = this.#ports.receiverOf(input)!;
-    const handler = `${receiver}.${request.method}`;
+    const { method } = request;
+    const earlier = this.#waitingDeferred.conditionBefore(handlerName(receiver, method));
     // Behind a closed guard, its turn defers the message, which keeps the order too.
-    if (
-      this.#waitingDeferred.has(handler) &&
-      this.#deferred.mayRun(state, { service: receiver, method: request.method })
-    )
-      return this.#waitingDeferred.conditionOf(handler);
+    if (earlier !== undefined && this.#deferred.mayRun(state, { service: receiver, method })) return earlier;
     return !isLimited || this.backlog.admits("message", receiver, 0) ? undefined : { kind: "backlog", topic: receiver };
   }
 
@@ -370,12 +381,18 @@ export class TurnQueue {
   /** System turns run, and so does work that is likely to free memory. The lanes keep their positions in the ready queue. */
   #nextInPause(): NextTurn | undefined {
     if (this.#systemTurns.length > 0) return this.#headOf(this.#laneOf.system);
-    const lane = this.#finishingLane();
-    // Nothing may overtake a deferred message whose guard holds.
-    const next = lane && (this.#headOf(this.#laneOf.deferred) ?? this.#headOf(lane));
+    let next = this.#nextToFinish();
+    while (next !== undefined && !this.#waitingDeferred.isEmpty && this.#beginsToWait(next))
+      next = this.#nextToFinish();
     const effect = next?.input.kind === "effect" ? this.#ports.state().effects.get(next.input.key) : undefined;
     if (effect !== undefined) this.#finishing = { effect, addedBytes: this.#ports.memory.addedBytes };
     return next;
+  }
+
+  #nextToFinish(): NextTurn | undefined {
+    const lane = this.#finishingLane();
+    // Nothing may overtake a deferred message whose guard holds.
+    return lane && (this.#headOf(this.#laneOf.deferred) ?? this.#headOf(lane));
   }
 
   #finishingLane(): Lane | undefined {
@@ -518,7 +535,7 @@ export class TurnQueue {
     const { input } = next;
     const lane = this.#pauseAside(next, condition, until);
     if (input.kind === "deferred" && lane.attempts === 0)
-      this.#waitingDeferred.add(`${input.request.service}.${input.request.method}`, lane);
+      this.#waitingDeferred.add(handlerName(input.request.service, input.request.method), lane);
   }
 
   /** Returns the lane that is paused for the input. */

@@ -25,9 +25,9 @@ export class WaitingDeferred {
     return this.#byHandler.has(handler);
   }
 
-  /** What a new message for the method waits for. */
-  conditionOf(handler: string): Condition {
-    return { kind: "guard", topic: handler };
+  /** What a new message for the method has to wait for, if an earlier one waits. */
+  conditionBefore(handler: string): Condition | undefined {
+    return this.has(handler) ? { kind: "guard", topic: handler } : undefined;
   }
 
   /** Call it whenever a deferred message that has not failed begins to wait. */
