@@ -324,7 +324,7 @@ class Judge {
         const begin = this.#commit("begin", send.id);
         const isDeferrable = send.via === "guarded" || send.via === "alone";
         const hasFailed = this.#tries("begin", send.id).some((each) =>
-          this.#turnHas(each, "fault", "badRow", "mayFail", "noRoom"),
+          this.#turnHas(each, "fault", "badRow", "mayFail"),
         );
         if (begin === undefined || this.#ledger.parked.has(send.id) || (isDeferrable && hasFailed)) continue;
         this.#expect(begin.at > last, "3: a message has overtaken an earlier one", send);
@@ -393,7 +393,7 @@ class Judge {
   #checkBacklogs(): void {
     const { limits, fair, sleep } = this.#settings;
     const { backlogs, effectsDone, dropped } = this.#ledger;
-    for (const { id, isAccepted, wasInterrupted, addedEffects, refusal, isServed } of backlogs) {
+    for (const { id, isAccepted, wasInterrupted, addedEffects, refusal, isServed, endedAt } of backlogs) {
       const charges = Array.from({ length: isAccepted ? burstLength : 0 }, (_, index) => `${id}.${index}`);
       const hasEnded = charges.every((charge) => effectsDone.has(charge) || dropped.has(charge));
       this.#expect(hasEnded, "14: accepted work has never ended", id);
@@ -403,7 +403,7 @@ class Judge {
       // The effects of a key that can sleep pin no memory.
       const pinsNothing = sleep !== "never";
       // While messages are most of the waiting work, none is held back, so the effects may grow as large as a crowd's messages.
-      const mayMatchCrowd = this.#all("crowd").length > 0;
+      const mayMatchCrowd = this.#all("crowd").some(({ at }) => at < endedAt);
       const isBounded = addedEffects <= maxAddedEffects || isOneStep || pinsNothing || mayMatchCrowd;
       this.#expect(isBounded, "14: a heavy owner's waiting work has grown without bound", `${id}: ${addedEffects}`);
       if ("maxWaitingRequests" in limits) continue;

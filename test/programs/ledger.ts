@@ -83,6 +83,8 @@ export interface BacklogTrial {
   readonly refusal: string | undefined;
   /** Whether the message and the timer of that request have run. */
   readonly isServed: boolean;
+  /** The position of the first entry after the trial. */
+  readonly endedAt: number;
 }
 
 /** What the nodes answer when all work has ended. */

@@ -288,6 +288,7 @@ class Run {
       addedEffects: machines.charges - chargesBefore,
       refusal: answers.has("small") ? answers.get("small")!.error?.code : "no answer",
       isServed: servedProbes.has(id),
+      endedAt: this.#ledger.entries.length,
     });
   }
 
