@@ -151,7 +151,10 @@ class Actor extends Service<typeof effects> {
     const hook = this.hooks[name];
     if (hook === undefined) return;
     delete this.hooks[name];
-    this.actAll(hook.id, hook.body);
+    // A `restarted()` whose floods exceed the outbox fails every message of its key. That is a bug of the program, and the repair ends it.
+    const isRepaired = outside.isRepaired && name === "onRestart";
+    const repair = (step: Step): Step => (step.op === "flood" ? { op: "write" } : step);
+    this.actAll(hook.id, isRepaired ? hook.body.map(repair) : hook.body);
   }
 
   // ---- messages
