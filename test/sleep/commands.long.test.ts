@@ -24,9 +24,10 @@ class Shop {
   #node: Started | undefined;
   #url = "";
 
-  constructor(place: readonly string[], parts: number) {
+  constructor(place: readonly string[], parts: number, ...options: string[]) {
+    const location = place.length === 1 ? ["--data", ...place] : place.slice(1);
     this.place = place;
-    this.#options = [...(place.length === 1 ? ["--data", ...place] : place.slice(1)), "--parts", String(parts)];
+    this.#options = [...location, "--parts", String(parts), ...options];
   }
 
   async up(sleeps: boolean, module = "shop.ts"): Promise<void> {
@@ -237,7 +238,8 @@ test("the log shows the erasure of a sleeping key with timers and calls", async 
 });
 
 test("listings and queries go through more keys than the heap of the command holds", async () => {
-  const shop = new Shop(["large"], 1);
+  // `compact` takes a snapshot, and the turns before it are larger than the default history.
+  const shop = new Shop(["large"], 1, "--history-quota", "1000");
   const count = 2_500;
   await shop.up(true);
   for (let from = 1; from <= count; from += 250) await shop.post("/gate/fill", from, from + 249, "t".repeat(40_000));
