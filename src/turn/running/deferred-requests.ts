@@ -6,6 +6,7 @@
  *
  * A key with a kind sleeps while its requests wait. Its guards cannot change then, so after a start they are asked once, of a copy.
  */
+import { handlerName } from "../../base/address.ts";
 import { runIn } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
 import { isPathName, splitHandler } from "../../base/service-key.ts";
@@ -56,7 +57,7 @@ export class DeferredRequests {
 
   add(id: number, state: NodeState): void {
     const request = state.deferred.get(id)!;
-    const method = `${request.service}.${request.method}`;
+    const method = handlerName(request.service, request.method);
     let ids = this.#byMethod.get(method) ?? this.#lockedOut.get(request.service)?.get(method);
     if (ids === undefined) {
       ids = new Queue();
@@ -104,7 +105,7 @@ export class DeferredRequests {
 
   /** Whether a deferred request for this method may run now. */
   mayRun(state: NodeState, { service, method }: Target): boolean {
-    const handler = `${service}.${method}`;
+    const handler = handlerName(service, method);
     return !this.#ports.isPutOff(handler) && this.#guardHolds(state, handler);
   }
 
@@ -128,7 +129,7 @@ export class DeferredRequests {
   }
 
   taken({ id, request }: { readonly id: number; readonly request: Target }): void {
-    const method = `${request.service}.${request.method}`;
+    const method = handlerName(request.service, request.method);
     const ids = this.#byMethod.get(method);
     if (ids?.peek() !== id) return;
     ids.shift();
