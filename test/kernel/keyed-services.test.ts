@@ -23,6 +23,7 @@ class Cart extends Service {
     who: true,
     wait: true,
     whenFull: { guard: (cart) => cart.items.length > 1, otherwise: "defer" },
+    first: { guard: (cart) => cart.items.length as unknown as boolean, otherwise: "defer" },
   };
   static readonly aspects = [
     watch(
@@ -70,6 +71,9 @@ class Cart extends Service {
   async wait(): Promise<number> {
     await this.turn.sleep("1 s");
     return this.items.length;
+  }
+  first(): string {
+    return this.items[0]!;
   }
   whenFull(): string {
     return this.items.join();
@@ -219,6 +223,13 @@ test("guards can wait for what a later message does", () => {
   node.call("ann.add", ["pears"]);
   assert.equal(node.answerOf(full)?.ok ?? true, true);
   assert.deepEqual(node.answerOf(again), { ok: true, value: "apples,pears" });
+});
+
+test("a guard that returns a truthy value, as it may in JavaScript, releases the messages that it has deferred", () => {
+  const { node } = start();
+  const first = node.ask("ann.first");
+  node.call("ann.add", ["apples"]);
+  assert.deepEqual(node.answerOf(first), { ok: true, value: "apples" });
 });
 
 const mixed = (version: number, name = "all", removed: string[] = []) =>

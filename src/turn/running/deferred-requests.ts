@@ -119,7 +119,7 @@ export class DeferredRequests {
     if (entry?.guard === undefined) return true;
     this.#ports.watch?.begins(serviceName, methodName);
     try {
-      return runIn(undefined, () => entry.guard!(service)) === true;
+      return Boolean(runIn(undefined, () => entry.guard!(service)));
     } catch {
       // A guard that throws is reported when the request runs.
       return true;
