@@ -52,14 +52,9 @@ export function leaveUnknownContext(action: () => void): void {
  * Like `enterContext`, but does not switch if the context is already active. Use it only inside `leaveUnknownContext`.
  */
 export function runIn<T>(context: AsyncContext | undefined, action: () => T): T {
-  return enterAtOnce(context) ? action() : enterContext(context, action);
-}
-
-/** Returns true if the context is already active. Otherwise the caller has to use `runIn`. */
-export function enterAtOnce(context: AsyncContext | undefined): boolean {
-  if (context !== current) return false;
+  if (context !== current) return enterContext(context, action);
   if (context === calling) calling = undefined;
-  return true;
+  return action();
 }
 
 /** Returns a callback that runs in this context, no matter who calls it. */
