@@ -59,11 +59,11 @@ export async function against({ commit, cases, rounds, directory, progress }: Ag
   }
 }
 
-export function reportOf({ against, machine, seconds, verdict, figures }: AgainstResults): string {
-  const commit = against.slice(0, 10);
-  const table = aligned(
-    ["figure", commit, "this tree", "unit", "times worse", "in each round", ""],
-    figures.map((each) => [
+/** The cells of a table, with its headings first. */
+export function comparisonOf({ against, figures }: AgainstResults): string[][] {
+  return [
+    ["figure", against.slice(0, 10), "this tree", "unit", "times worse", "in each round", ""],
+    ...figures.map((each) => [
       each.name,
       round(each.old),
       round(each.new),
@@ -72,8 +72,14 @@ export function reportOf({ against, machine, seconds, verdict, figures }: Agains
       `${Math.min(...each.rounds).toFixed(2)} .. ${Math.max(...each.rounds).toFixed(2)}`,
       each.verdict === "no slower" ? "" : each.verdict,
     ]),
-    [1, 2, 4],
-  );
+  ];
+}
+
+export function reportOf(results: AgainstResults): string {
+  const { against, machine, seconds, verdict, figures } = results;
+  const commit = against.slice(0, 10);
+  const [headings, ...rows] = comparisonOf(results);
+  const table = aligned(headings!, rows, [1, 2, 4]);
   const named = figures.filter((each) => each.verdict === verdict).map(({ name }) => name);
   const words = {
     "no slower": `no slower than ${commit}: every figure is within 5 %`,

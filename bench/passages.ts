@@ -2,6 +2,7 @@
  * The passages with measured figures in pages that are otherwise written by hand. A passage stands between two comments, and
  * `npm run bench -- page` writes it from the committed results. So a new measurement cannot leave an old figure behind.
  */
+import { type AgainstResults, comparisonOf } from "./against.ts";
 import type { Figure } from "./lib/figure.ts";
 import { publishedRuns, type RunName } from "./lib/published.ts";
 import { cellsOf, type SavedReadings } from "./lib/readings.ts";
@@ -26,8 +27,12 @@ const overview = "docs/benchmarks/README.md";
 const tables: Readonly<Record<string, readonly RunName[]>> = {
   "## Writes to sleeping keys": ["cold"],
   "## Lists and erasing": ["lists", "lists-million", "lists-awake"],
+  "## Sleeping keys": ["sleep"],
+  "## A backlog": ["backlog"],
+  "## Export and SQL": ["export"],
   "## Import": ["import"],
   "## Tokens that stream to pages": ["streams"],
+  "## The first page of Next.js": ["next"],
 };
 
 export function passagesOf(committed: Committed): Passage[] {
@@ -37,6 +42,7 @@ export function passagesOf(committed: Committed): Passage[] {
     { path: "docs/guide/when-to-use.md", heading: "## Speed", text: workflows },
     { path: overview, heading: "# How fast it is", text: summary(committed) },
     ...Object.entries(tables).map(([heading, runs]) => ({ path: overview, heading, text: tableOf(runs) })),
+    { path: overview, heading: "## Against the last release", text: againstLastRelease() },
   ];
 }
 
@@ -50,9 +56,18 @@ export function withPassage(page: string, { heading, text }: Omit<Passage, "path
 
 function tableOf(names: readonly RunName[]): string {
   const runs = names.map((name) => readResult(name) as SavedReadings);
-  const commands = names.map((name) => `[\`npm run bench -- ${publishedRuns[name].args}\`](${name}.json)`);
   const table = markdown(cellsOf(runs.flatMap(({ readings }) => readings)));
-  return `${table}\n\nMeasured on ${runs[0]!.at.slice(0, 10)} with ${commands.join(", ")}. Machine: ${where(runs[0]!.machine)}.`;
+  return `${table}\n\n${captionOf(names, runs[0]!)}`;
+}
+
+function againstLastRelease(): string {
+  const results = readResult("against") as AgainstResults;
+  return `${markdown(comparisonOf(results))}\n\n${captionOf(["against"], results)}`;
+}
+
+function captionOf(names: readonly RunName[], { at, machine }: Pick<SavedReadings, "at" | "machine">): string {
+  const commands = names.map((name) => `[\`npm run bench -- ${publishedRuns[name].args}\`](${name}.json)`);
+  return `Measured on ${at.slice(0, 10)} with ${commands.join(", ")}. Machine: ${where(machine)}.`;
 }
 
 function figureOf({ suite }: Committed, name: string): Figure {

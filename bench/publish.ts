@@ -9,7 +9,7 @@ const command = "npm run bench -- publish";
 const allNames = Object.keys(publishedRuns);
 const { words } = campaignOptions({
   command,
-  about: "Measures the published figures again, and writes them into docs/. All of them take about three hours.",
+  about: "Measures the published figures again, and writes them into docs/. All of them take about four hours.",
   options: {},
   words: `the runs to repeat, of ${allNames.join(", ")}; without a word, all of them`,
   again: "Nothing else should run on the machine meanwhile.",

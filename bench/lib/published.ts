@@ -9,6 +9,7 @@ export interface PublishedRun {
 
 export const publishedRuns = {
   suite: { args: "--runs 5" },
+  against: { args: "--against 35d0c87c" },
   plots: { args: "plots", savesItself: true },
   parts: { args: "parts" },
   "peers-workflows": { args: "peers --workflows" },
