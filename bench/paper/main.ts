@@ -33,7 +33,7 @@ const command = "npm run bench -- paper";
 const names = experiments.map(({ name }) => name).join(", ");
 const { quick, sample, only, draw, ...given } = campaignOptions({
   command,
-  about: `Repeats the experiments of "Composable Reliability for Asynchronous Systems" (USENIX ATC 2012): twenty minutes. docs/paper/README.md says what
+  about: `Repeats the experiments of "Composable Reliability for Asynchronous Systems" (USENIX ATC 2012): half an hour. docs/paper/README.md says what
 they show.`,
   options: {
     quick: { default: false, help: "all of them in five minutes" },
