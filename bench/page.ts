@@ -28,9 +28,11 @@ for (const [name, workload] of Object.entries(compared))
 const page = new URL("results.md", benchmarks);
 writeFileSync(page, resultsPage(committed));
 console.log(`written: ${fileURLToPath(page)}`);
-for (const passage of passagesOf(committed)) {
-  const file = new URL(`../${passage.path}`, import.meta.url);
-  writeFileSync(file, withPassage(readFileSync(file, "utf8"), passage));
+const passages = passagesOf(committed);
+for (const path of new Set(passages.map((passage) => passage.path))) {
+  const file = new URL(`../${path}`, import.meta.url);
+  const inFile = passages.filter((passage) => passage.path === path);
+  writeFileSync(file, inFile.reduce(withPassage, readFileSync(file, "utf8")));
   console.log(`written: ${fileURLToPath(file)}`);
 }
 process.exit(0);

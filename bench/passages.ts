@@ -32,6 +32,7 @@ const tables: Readonly<Record<string, readonly RunName[]>> = {
   "## Export and SQL": ["export"],
   "## Import": ["import"],
   "## Tokens that stream to pages": ["streams"],
+  "## The start of a server": ["servers"],
   "## The first page of Next.js": ["next"],
 };
 

@@ -10,7 +10,7 @@ export interface PublishedRun {
 export const publishedRuns = {
   suite: { args: "--runs 5" },
   against: { args: "--against 35d0c87c" },
-  plots: { args: "plots", savesItself: true },
+  plots: { args: "plots --ms 10000", savesItself: true },
   parts: { args: "parts" },
   "peers-workflows": { args: "peers --workflows" },
   peers: { args: "peers --seconds 2" },

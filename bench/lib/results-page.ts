@@ -4,6 +4,7 @@ import { flushesOf, leadsOf, ordersOf, ratesOf, workflowCostsOf, type PeerResult
 import { isKept } from "./figure.ts";
 import type { Machine } from "./machine.ts";
 import { mostCost, type PartsResults, partsTable } from "./parts-table.ts";
+import { publishedRuns } from "./published.ts";
 import { describeRun, mustOf, round, type Results } from "./report.ts";
 
 export const benchmarks = new URL("../../docs/benchmarks/", import.meta.url);
@@ -78,7 +79,7 @@ export function resultsPage({ suite, peers, orders, workflows, sweeps, parts }: 
     markdown(ordersOf(orders)),
     ...failuresOf(orders),
     "## Messages between two nodes",
-    "Two nodes send durable messages back and forth.",
+    `Two nodes send durable messages back and forth. Each point is measured once, with \`npm run bench -- ${publishedRuns.plots.args}\`.`,
     ...drawn,
     `Machine: ${where(Object.values(sweeps)[0]!.machine)}. Data: [sweeps.json](sweeps.json)`,
     ...partsSection(parts, where(parts.machine)),
