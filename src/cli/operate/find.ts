@@ -31,7 +31,7 @@ export const command: CommandSpec = {
     "Asks each node's dashboard (--admin) for WORD: in the state, suspended calls, deferred messages, timers, effects,",
     "outboxes, dead letters and recent turns. Changes nothing.",
     '4005 is found in "order-4005", but not in 14005. Unless the state is large, the search covers the last 1,000 turns. Each',
-    "node shows up to 20 hits of each kind. Nodes of MaceKen 0.2.0 show neither deferred messages nor outboxes.",
+    "node shows up to 20 hits of each kind.",
     "Sleeping keys are searched on disk and stay asleep. That search has no overall time limit; --timeout applies to each of its steps.",
     `The exit code is 0 whether or not something was found, and ${exitCode.incomplete} if a node was not searched, or only in part.`,
     "",

@@ -134,7 +134,7 @@ export const command: CommandSpec = {
       max: maxMegabytes,
       unit: "MB",
       value: "SIZE",
-      help: "space for old turns (`maceken log`); default the log's unused space, 0 for MaceKen 0.2 data",
+      help: "space for old turns (`maceken log`); by default the log's unused space",
     },
     "keep-answers": {
       type: "string",
