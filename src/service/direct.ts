@@ -71,6 +71,12 @@ const asCalls: ProxyHandler<DirectHandle> = {
  *     direct(Wallet, this.team, to).add(coins);
  *   }
  * }
+ * class Team extends Service {
+ *   constructor(_team: string) {
+ *     super();
+ *   }
+ * }
+ * export default app({ version: 1 }).keyed("teams/:team", Team).keyed("teams/:team/wallets/:id", Wallet);
  */
 export function direct<K extends KindParams, T extends Service<any, any>>(
   type: new (...key: K) => T,

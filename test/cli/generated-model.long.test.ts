@@ -86,8 +86,8 @@ test("in a cinema, only the timer during a payment is a race", async () => {
 });
 
 test("recipes in which calls wait for each other, or have users, pass", async () => {
-  for (const name of ["cancel", "wait-for-event", "gateway"]) {
-    const [, text = ""] = /```ts\n([^]*?)```/.exec(readFileSync(inProject(`docs/recipes/${name}.md`), "utf8"))!;
+  for (const page of ["recipes/cancel", "guide/await", "recipes/gateway"]) {
+    const [, text = ""] = /```ts\n([^]*?)```/.exec(readFileSync(inProject(`docs/${page}.md`), "utf8"))!;
     assertEnds(await check(...write({ recipe: text })), exitCode.ok, /no violation found: in every order/);
   }
 });

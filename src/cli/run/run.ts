@@ -189,7 +189,7 @@ export const command: CommandSpec = {
     "drain-calls": {
       type: "boolean",
       formerly: "drain-frames",
-      help: "let suspended handlers finish, start no new ones, then stop and name the jobs that remain",
+      help: "let suspended handlers end, start none, then stop and name remaining jobs",
     },
     "insecure-plaintext": {
       type: "boolean",
