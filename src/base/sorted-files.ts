@@ -74,6 +74,11 @@ export function isDamage(error: unknown): error is MaceKenError {
   return error instanceof MaceKenError && error.code === "MK_LOG_DAMAGED";
 }
 
+/** True if the entry lies in a range that an operator has given up, so that no repair will bring it back. */
+export function isLostEntry(error: unknown): boolean {
+  return isDamage(error) && (error.details as { readonly isLost?: boolean } | null | undefined)?.isLost === true;
+}
+
 /** The number of the sorted file that is damaged or missing. Undefined for any other error. */
 export function damagedFileOf({ details }: MaceKenError): number | undefined {
   return (details as { readonly sortedFile?: number } | null | undefined)?.sortedFile;

@@ -3,7 +3,7 @@
  * with paused effects. Method: the command line on real nodes whose keys sleep whenever they are idle, and a search of all files.
  */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -11,10 +11,10 @@ import { until } from "../lib/until.ts";
 import { call, Folder, type Started } from "./harness.ts";
 
 const program = `import { appendFileSync } from "node:fs";
-import { app, effect, list, Service, type Messages } from "maceken";
+import { app, effect, list, ref, Service, type Deferred, type Messages } from "maceken";
 const effects = { mail: effect(async (_, text: string) => appendFileSync("mails", text)) };
 export class Doc extends Service<typeof effects> {
-  static readonly messages: Messages<Doc> = { write: { creates: true }, read: { readOnly: true }, send: true, remove: true };
+  static readonly messages: Messages<Doc> = { write: { creates: true }, read: { readOnly: true }, send: true, remove: true, ask: true };
   static readonly lists = { all: list((doc: Doc) => ({ order: doc.id, row: doc.id }), { global: true }) };
   text = "";
   roles: Record<string, boolean> = {};
@@ -24,9 +24,15 @@ export class Doc extends Service<typeof effects> {
   read() { return this.roles["role of " + this.id] ? this.text : "the role is lost"; }
   send() { void this.turn.outside("mail", this.id); }
   remove() { this.turn.erase(); }
+  ask() { void this.wait(); }
+  private async wait() { await ref<Index>("shop/index").hold(); }
 }
 export class Index extends Service {
-  static readonly messages: Messages<Index> = { count: { readOnly: true } };
+  static readonly messages: Messages<Index> = { count: { readOnly: true }, hold: true, held: { readOnly: true }, release: true };
+  readonly waiting: Deferred<void>[] = [];
+  async hold() { const event = this.turn.event<void>(); this.waiting.push(event); await event; }
+  held() { return this.waiting.length; }
+  release() { for (const event of this.waiting.splice(0)) event.resolve(); }
   count() { return [Doc.lists.all().count(), Doc.lists.all().page().rows.length]; }
 }
 export default app({ version: 1 }).service("index", () => new Index()).keyed("docs/:id", Doc).outside(effects);
@@ -187,3 +193,26 @@ for (const parts of ["1", "2"])
     await docs.json("effects", "resume", "restored", "mail");
     await until("all are sent", () => existsSync(mails) && readFileSync(mails, "utf8").length === ids.join("").length);
   });
+
+test("a node whose lost keys have open calls can be restored into parts, and those parts again", async () => {
+  const docs = await new Docs().up("data");
+  await docs.fill();
+  for (const id of ids) await call(docs.url, `/docs/${id}/ask`);
+  await until("all calls wait", async () => (await call(docs.url, "/index/held")).body === ids.length);
+  await until("all keys sleep", async () => (await docs.json("status", "data")).sleep?.asleep === ids.length);
+  await docs.json("compact", "data");
+  await docs.node.kill("SIGTERM");
+  for (const path of docs.filesWith("").filter((each) => each.includes("sorted-"))) truncateSync(path, 100);
+  const { lost } = await docs.json("restore", "data", "divided", "--parts", "2", "--skip-damaged");
+  assert.ok(lost.length > 0);
+  await docs.json("restore", "divided", "again");
+
+  for (const data of ["divided", "again"]) {
+    await docs.up(data, "--parts", "2");
+    await until("the calls are answered", async () => (await call(docs.url, "/index/release")).status === 200);
+    for (const id of ids) await until(`${id} is lost`, async () => (await docs.read(id)) === "MK_LOG_DAMAGED");
+    await docs.json("forget", data, "docs/person3");
+    assert.equal((await call(docs.url, "/docs/person3/write", "new")).status, 200);
+    assert.equal((await docs.node.kill("SIGTERM")).code, 0, docs.node.stderr);
+  }
+});

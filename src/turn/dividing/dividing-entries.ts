@@ -7,7 +7,13 @@
 import { assert } from "../../base/assert.ts";
 import { maxParts, partOfName } from "../../base/part.ts";
 import { nameOfKey } from "../../base/service-key.ts";
-import type { KeyRange, SortedFileId, SortedFileSize, SortedReader } from "../../base/sorted-files.ts";
+import {
+  isLostEntry,
+  type KeyRange,
+  type SortedFileId,
+  type SortedFileSize,
+  type SortedReader,
+} from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { GroupEditor } from "../../heap/loading/group-editor.ts";
@@ -64,6 +70,10 @@ export class OldEntries {
     this.#plan = plan;
   }
 
+  get heirCount(): number {
+    return this.#plan.count / this.#plan.before;
+  }
+
   heirOf(name: string | undefined): number {
     return heirOf(name, this.#index, this.#plan);
   }
@@ -86,8 +96,14 @@ export class OldEntries {
 
   /** The new part of the sleeping key that waits for this call, or has asked for the effect with this number; undefined if there is none. */
   waiterOf(call: number): number | undefined {
-    const value = this.#get(sleeperTag.calls, callEntryKey(call)) ?? this.#get(workTag.effect, effectEntryKey(call));
-    return value && this.heirOf(decodeTexts(value)[0]);
+    try {
+      const value = this.#get(sleeperTag.calls, callEntryKey(call)) ?? this.#get(workTag.effect, effectEntryKey(call));
+      return value && this.heirOf(decodeTexts(value)[0]);
+    } catch (error) {
+      if (!isLostEntry(error)) throw error;
+      // Nobody knows which key has made the call, so the answer still goes to the part with the old part's number.
+      return this.#index;
+    }
   }
 
   /** Only sleepers with this tag have such an entry. */
@@ -151,6 +167,10 @@ class PartCounts<T> {
   add(part: number, thing: T): void {
     const counts = this.of(part);
     counts.set(thing, (counts.get(thing) ?? 0) + 1);
+  }
+
+  total(thing: T): number {
+    return [...this.#byPart.values()].reduce((sum, counts) => sum + (counts.get(thing) ?? 0), 0);
   }
 }
 
@@ -296,7 +316,21 @@ export class EntryDivider {
     if (sleep === undefined) return;
     // The next start works out again which sleeping keys an upgrade has to wake.
     const { pass: _, ...kept } = sleep;
-    touch(state).sleep = { ...kept, ...divideCounts(sleep, this.#tags.of(part)) };
+    touch(state).sleep = { ...kept, ...divideCounts(sleep, this.#tagsWithLost(part, sleep.counts)) };
+  }
+
+  /**
+   * A lost key is in the old counts, but has no entry. Each heir counts a share of such keys, because a part that counts no
+   * sleeping key of a kind does not look into its files, and would take a lost key for a new one.
+   */
+  #tagsWithLost(part: number, oldCounts: ReadonlyMap<string, number>): Map<string, number> {
+    const tags = new Map(this.#tags.of(part));
+    for (const [tag, count] of oldCounts) {
+      const lost = count - this.#tags.total(tag);
+      if (lost <= 0 || !tag.startsWith(sleeperTag.space(""))) continue;
+      tags.set(tag, (tags.get(tag) ?? 0) + Math.ceil(lost / this.#old.heirCount));
+    }
+    return tags;
   }
 }
 
