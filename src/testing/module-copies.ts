@@ -31,7 +31,7 @@ export function requireNewClasses(state: NodeState, app: AppDefinition, node: st
     const path = posix.relative(posix.dirname(newModule), oldModule);
     throw new MaceKenError(
       "MK_UPGRADE_FAILED",
-      `${node} would not be upgraded: ${formatName(name)} is a ${className} of ${oldModule}, and the new app has another ${className}, of ${newModule}, but does not list the old module in \`retired\``,
+      `${node} would not be upgraded, because the old module is not listed in \`retired\`: ${formatName(name)} is a ${className} of ${oldModule}, and the new app has another ${className}, of ${newModule}`,
       {
         remedy: `Tell the new app which module it replaces: app({ version: ${app.version}, retired: ["${path.startsWith(".") ? path : `./${path}`}.ts"] }). Or do without the old module, and start with data that the old version has written: startSystem(apps, { from: { ${node}: "DIR" } }).`,
       },

@@ -73,9 +73,15 @@ class Docs extends Folder {
 
   filesWith(text: string): string[] {
     const paths = readdirSync(join(this.path, "data"), { recursive: true, encoding: "utf8" });
-    return paths
-      .map((path) => join(this.path, "data", path))
-      .filter((path) => statSync(path).isFile() && readFileSync(path).includes(text));
+    try {
+      return paths
+        .map((path) => join(this.path, "data", path))
+        .filter((path) => statSync(path).isFile() && readFileSync(path).includes(text));
+    } catch (error) {
+      // A merge has replaced a file meanwhile, and the new one is not in the listing.
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+      return this.filesWith(text);
+    }
   }
 }
 

@@ -267,7 +267,7 @@ test("an upgrade from a copy of the old module is refused, until the new app lis
   await system.client("hall/hall").sell();
   await assert.rejects(system.upgrade("hall", hallWith([])), {
     code: "MK_UPGRADE_FAILED",
-    message: /hall is a Hall of .*hall\.v1, and the new app has another Hall, of .*\/hall, .* `retired`$/,
+    message: /not listed in `retired`: hall is a Hall of .*hall\.v1, and the new app has another Hall, of .*\/hall$/,
     remedy: /app\({ version: 2, retired: \["\.\/hall\.v1\.ts"\] }\).*startSystem\(apps, { from: { hall: /,
   });
   assert.equal(await system.client("hall/hall").sell(), 8);
