@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, servicesModule } from "../cli/harness.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
@@ -37,8 +38,10 @@ export function testDeadly(servers: () => PostgresPair): void {
       assert.equal((await call(await node.url(), path, ...args)).status, 200);
       let ends = 0;
       const letters = async (): Promise<readonly { readonly what: string }[]> => {
-        const { stdout } = await folder.run("dead", "ls", cause, "--log", servers().url, "--json");
-        return JSON.parse(stdout);
+        const { code, stdout, stderr } = await folder.run("dead", "ls", cause, "--log", servers().url, "--json");
+        // The node may end while the command talks to it, which is no bug of the command.
+        assert.ok(code !== exitCode.bug, stderr);
+        return code === 0 ? JSON.parse(stdout) : [];
       };
       // Two stops in a row may go by before a process writes down what it runs.
       for (; ends < 8; ends++) {

@@ -77,6 +77,11 @@ test("if the archive of one part ends early, no later time is promised", async (
   await delay(1_100);
   const second = await startArchived(site, 2, 2);
   await addToAll(second);
+  // On a busy machine, the archive may need longer than a stop waits for it.
+  await until("both parts archive their new turns", async () => {
+    const { stretches } = await site.json("archive", "archive");
+    return stretches.every(({ to }: { to: { at: string } }) => Date.parse(to.at) > Date.parse(stoppedAt) + 1_000);
+  });
   await second.stop();
   for (const name of readdirSync(folder)) if (!kept.includes(name)) rmSync(`${folder}/${name}`);
 
