@@ -93,6 +93,11 @@ export const unpromisedExpectations: readonly {
     },
   },
   {
+    about: "the absence of a later feature",
+    why: "Since 0.5.0, the dashboard's charts show the last minutes, and no dashed mean in their place.",
+    at: { "0.4.0": inFile("dashboard/page", 133) },
+  },
+  {
     about: "wording",
     why: "Since 0.4.0, the first record also describes the code. `log` shows its size in KiB, where the test expects bytes.",
     at: { "0.3.0": inFile("cli/directory", 176) },
