@@ -39,9 +39,10 @@ export function testDeadly(servers: () => PostgresPair): void {
       let ends = 0;
       const letters = async (): Promise<readonly { readonly what: string }[]> => {
         const { code, stdout, stderr } = await folder.run("dead", "ls", cause, "--log", servers().url, "--json");
-        // The node may end while the command talks to it, which is no bug of the command.
-        assert.ok(code !== exitCode.bug, stderr);
-        return code === 0 ? JSON.parse(stdout) : [];
+        if (code === exitCode.ok) return JSON.parse(stdout);
+        // The node may end while the command talks to it.
+        assert.match(stderr, /^MK_NODE_SILENT: /m);
+        return [];
       };
       // Two stops in a row may go by before a process writes down what it runs.
       for (; ends < 8; ends++) {
