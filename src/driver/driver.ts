@@ -49,7 +49,7 @@ export interface Failure {
 export type ForwardingView = Readonly<
   Pick<
     ForwardedRequests,
-    "size" | "awaitsAnswer" | "isLeaving" | "otherPartOf" | "awayMs" | "contactWith" | "ticketSecretOf"
+    "size" | "awaitsAnswer" | "isLeaving" | "otherPartOf" | "awayMs" | "contactWith" | "hears" | "ticketSecretOf"
   >
 >;
 

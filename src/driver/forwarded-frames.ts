@@ -33,7 +33,10 @@ export const forwardedKinds = {
   answer: 4,
   /** What this live query has read has changed. Version 0.3.0 sends 0, and takes any number, for all queries. */
   changed: 5,
-  /** The sender has taken this many requests and commands on this connection, and takes no more. */
+  /**
+   * The sender has received this many requests and commands on this connection, and ignores further ones until it sends
+   * `ready` again.
+   */
   leaving: 6,
   /** Each request that the sender has taken is answered, or waits in its stored state, whose last turn is this. */
   left: 7,
@@ -44,6 +47,10 @@ export const forwardedKinds = {
   heartbeat: 8,
   /** The sender no longer wants to hear of changes for this live query. Version 0.3.0 ignores it. */
   unwatch: 9,
+  /** The sender answers each `leaving` with `leavingConfirmed`. The number is 0. Versions before 0.5.0 ignore it. */
+  confirmsLeaving: 10,
+  /** The sender has heard `leaving`, so no request follows until it hears `ready`. The number is 0. */
+  leavingConfirmed: 11,
 } as const;
 
 const flag = {

@@ -107,9 +107,16 @@ interface Line {
   readonly output: Writer;
   /** The phase that the other part has announced. */
   phase: "greeting" | "ready" | "leaving" | "left";
-  /** How many requests and commands this part has sent on the connection, and how many it has accepted from it. */
+  /**
+   * Whether this part takes requests from the connection. While it is "closing", requests may still arrive that the other
+   * part sent before it heard `leaving`. That part will send them again.
+   */
+  intake: "open" | "closing" | "closed";
+  /** Whether the other part confirms `leaving`. */
+  confirmsLeaving: boolean;
+  /** How many requests and commands this part has sent on the connection, and how many it has received from it. */
   sent: number;
-  taken: number;
+  received: number;
   /** The answers of the last write, and all since the other part began to leave: its process may end before it reads them. */
   answers: Answer[];
 }
@@ -165,6 +172,12 @@ export class ForwardedRequests {
 
   contactWith(index: number): PartContact {
     return this.#links[index]!.contact;
+  }
+
+  /** Whether `peer` is a part of this node whose connection the failure detector has not found silent. */
+  hears(peer: string): boolean {
+    const link = this.#links.find(({ index }) => nameOfPart(this.#part.node, index) === peer);
+    return link !== undefined && link.contact.state !== "silent";
   }
 
   /** Whether this process has told the other parts that it takes no more requests. */
@@ -314,11 +327,30 @@ export class ForwardedRequests {
   opened(connection: number, index: number): void {
     const link = this.#links[index]!;
     if (link.line !== undefined) this.closed(link.line.connection);
-    const output = new Writer(4096);
-    const line: Line = { link, connection, output, phase: "greeting", sent: 0, taken: 0, answers: [] };
+    const line: Line = {
+      link,
+      connection,
+      output: new Writer(4096),
+      phase: "greeting",
+      intake: "closed",
+      confirmsLeaving: false,
+      sent: 0,
+      received: 0,
+      answers: [],
+    };
     link.line = line;
     this.#lines.set(connection, line);
-    if (this.#isLeaving) return;
+    this.#sendControl(line, forwardedKinds.confirmsLeaving);
+    this.#openIntake(line);
+  }
+
+  /** Tells the other part that this one takes requests, unless this one is leaving or still has to ignore some. */
+  #openIntake(line: Line): void {
+    if (this.#isLeaving || line.intake !== "closed") return;
+    line.intake = "open";
+    // The other part asks all its live queries again when it hears `ready`.
+    line.link.watches.stopServing();
+    const { output } = line;
     const at = beginFrame(output, forwardedKinds.ready, this.#recoveredTurn);
     output.string(this.#ports.ticketSecret?.() ?? "");
     if (this.#ports.process !== undefined) writeProcess(output, this.#ports.process);
@@ -382,8 +414,8 @@ export class ForwardedRequests {
         return this.#heartbeat(line, number, reader);
       case forwardedKinds.request:
       case forwardedKinds.command:
-        if (this.#isLeaving) return;
-        line.taken++;
+        line.received++;
+        if (line.intake !== "open") return;
         if (kind === forwardedKinds.command) return this.#command(line, number, reader.string());
         return orUnreadable(
           () => this.#take(line, number, reader),
@@ -404,7 +436,14 @@ export class ForwardedRequests {
         link.contact.lost("left");
         link.awaySinceMs = this.#ports.scheduler.nowMs();
         for (const waiting of link.waiting.values()) if (waiting.sequence > number) waiting.sequence = unsent;
+        this.#sendControl(line, forwardedKinds.leavingConfirmed);
         return this.#watchAbsence(link);
+      case forwardedKinds.confirmsLeaving:
+        line.confirmsLeaving = true;
+        return;
+      case forwardedKinds.leavingConfirmed:
+        if (line.intake === "closing") line.intake = "closed";
+        return this.#openIntake(line);
       case forwardedKinds.left:
         line.phase = "left";
         link.leftAtTurn = number;
@@ -420,7 +459,7 @@ export class ForwardedRequests {
     for (const [number, waiting] of [...link.waiting])
       if (waiting.sequence === unsent) this.#send(line, number, waiting);
       // A process in between, which this part has not met, may have had the answer.
-      else if (recoveredTurn > link.leftAtTurn) this.#lose(link, number);
+      else if (waiting.sequence === stored && recoveredTurn > link.leftAtTurn) this.#lose(link, number);
     link.watches.heardChange();
     this.#ports.changed();
   }
@@ -493,7 +532,11 @@ export class ForwardedRequests {
   leave(): void {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
-    for (const line of this.#lines.values()) this.#sendControl(line, forwardedKinds.leaving, line.taken);
+    for (const line of this.#lines.values()) {
+      if (line.intake !== "open") continue;
+      line.intake = "closing";
+      this.#sendControl(line, forwardedKinds.leaving, line.received);
+    }
     this.flush();
   }
 
@@ -509,13 +552,16 @@ export class ForwardedRequests {
   }
 
   /**
-   * Cancels `leave`. The connections are closed, so that the other parts resend the requests that this process has
-   * ignored.
+   * Cancels `leave`, so that the other parts resend the requests that this process has ignored. The connections stay
+   * open, because closing one fails the requests on it that cannot be repeated. Only a part that does not confirm
+   * `leaving` needs a new connection, which separates the requests that it sends again from the ignored ones.
    */
   stay(): void {
     if (!this.#isLeaving) return;
     this.#isLeaving = false;
-    for (const connection of [...this.#lines.keys()]) this.#ports.close(connection);
+    for (const line of [...this.#lines.values()])
+      if (line.intake === "closing" && !line.confirmsLeaving) this.#ports.close(line.connection);
+      else this.#openIntake(line);
   }
 
   /**

@@ -63,7 +63,7 @@ export class ForwardedWatches {
     this.#changed.clear();
   }
 
-  /** Call it when the connection has ended. The other part asks again on the next one. */
+  /** Call it when the connection ends or this part announces that it is ready. The other part then asks again. */
   stopServing(): void {
     for (const read of this.#served.values()) read.cancel();
     this.#served.clear();

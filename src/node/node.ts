@@ -254,7 +254,7 @@ export async function start<S>(
   // Publish the address only when the key is durable, because peers pin the key.
   discovery?.publish({ ...node.address.listen!, key }, (peer) => {
     transport.giveUpDial(peer, "it has moved");
-    driver.step({ kind: "moved", peer });
+    driver.step({ kind: "moved", peer, isHeard: driver.forwarding?.hears(peer) === true });
   });
   await node.begun();
   // The watchdog starts with a delay, so that a restarted node answers sooner. A handler that runs earlier starts it at

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ForwardedRequests, type ForwardingPorts } from "#maceken/driver/forwarded-requests.js";
+import { forwardedKinds } from "#maceken/driver/forwarded-frames.js";
 import { Reader } from "#maceken/codec/reader.js";
 
 class Part {
@@ -12,19 +13,26 @@ class Part {
   readonly taken: number[] = [];
   /** By request, the value or the code of the error. */
   readonly outcomes = new Map<number, unknown>();
+  readonly closed: number[] = [];
+  /** Whether the part behaves like version 0.4.0, which does not confirm `leaving`. */
+  isOld = false;
   readonly #index: number;
   #written: Uint8Array[] = [];
 
   /** `turn`: the last one of the process before, and also of this one. */
   constructor(index: number, turn = 0) {
     this.#index = index;
-    const app = { nameOf: (name: string) => name, partOf: () => 1, kinds: { all: new Map() } };
+    const app = {
+      nameOf: (name: string) => name,
+      partOf: (name: string) => (name === "first" ? 0 : 1),
+      kinds: { all: new Map() },
+    };
     const ports: Omit<ForwardingPorts, "kernel" | "scheduler"> = {
       write: (_, bytes) => this.#written.push(bytes),
       take: ({ request }) => this.taken.push(request),
       answered: (request, outcome) =>
         this.outcomes.set(request, outcome.ok ? outcome.value : (outcome.error as { code: string }).code),
-      close() {},
+      close: (connection) => this.closed.push(connection),
       changed() {},
       wantsFlush() {},
     };
@@ -48,7 +56,8 @@ class Part {
     for (const bytes of this.#written.splice(0))
       for (let at = 0; at < bytes.length; ) {
         const end = at + 4 + new Reader(bytes, at).u32();
-        to.passed.hear(1, bytes.subarray(at + 4, end));
+        const frame = bytes.subarray(at + 4, end);
+        if (!this.isOld || frame[1]! < forwardedKinds.confirmsLeaving) to.passed.hear(1, frame);
         at = end;
       }
   }
@@ -89,4 +98,52 @@ test("a stored request waits for the next process of its part, and fails if that
     asker.connect(new Part(1, turn));
     assert.equal(asker.outcomes.get(7), outcome);
   }
+});
+
+test("parts that leave and stay in any order take each request once, and fail none", () => {
+  type Step = (part: Part, other: Part, ask: () => void) => void;
+  const steps: Step[] = [
+    (_, __, ask) => ask(),
+    (part, other) => part.deliver(other),
+    (part) => (part.passed.isLeaving ? part.passed.stay() : part.passed.leave()),
+  ];
+  const choices = 2 * steps.length;
+  const length = 6;
+  for (let order = 0; order < choices ** length; order++) {
+    const parts = [new Part(0, 3), new Part(1, 5)] as const;
+    parts[0].connect(parts[1]);
+    const asked: [number[], number[]] = [[], []];
+    for (let at = 0; at < length; at++) {
+      const choice = Math.floor(order / choices ** at) % choices;
+      const index = choice % 2;
+      const request = { service: index === 0 ? "key" : "first", method: "add", args: [], via: "http" };
+      steps[choice >> 1]!(parts[index]!, parts[1 - index]!, () => {
+        asked[index]!.push(at + 1);
+        parts[index]!.passed.pass(1 - index, at + 1, request as never);
+      });
+    }
+    const exchange = () => {
+      for (const index of [0, 1, 0, 1, 0, 1]) parts[index]!.deliver(parts[1 - index]!);
+    };
+    for (const part of parts) part.passed.stay();
+    exchange();
+    for (const part of parts) for (const number of part.taken) part.passed.answer(number, { ok: true, value: "done" });
+    exchange();
+    for (const [index, part] of parts.entries()) {
+      assert.deepEqual(part.closed, [], `order ${order}`);
+      assert.equal(parts[1 - index]!.taken.length, asked[index]!.length, `order ${order}`);
+      assert.deepEqual(part.outcomes, new Map(asked[index]!.map((number) => [number, "done"])), `order ${order}`);
+    }
+  }
+});
+
+test("a part that stays closes its connection to a part that does not confirm that it has stopped sending", () => {
+  const [old, staying] = [new Part(0), new Part(1)];
+  old.isOld = true;
+  old.connect(staying);
+  staying.passed.leave();
+  staying.deliver(old);
+  old.deliver(staying);
+  staying.passed.stay();
+  assert.deepEqual(staying.closed, [1]);
 });

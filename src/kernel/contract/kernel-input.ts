@@ -23,8 +23,11 @@ export type KernelInput =
   | { readonly kind: "drained"; readonly connection: number }
   | { readonly kind: "closed"; readonly connection: number }
   | { readonly kind: "dialFailed"; readonly peer: string; readonly reason: string }
-  /** The peer has published another address, so a connection to the old one may be dead. */
-  | { readonly kind: "moved"; readonly peer: string }
+  /**
+   * The peer has published its address anew, so a connection to it may be dead. `isHeard` says that frames which the
+   * kernel does not see still arrive on that connection.
+   */
+  | { readonly kind: "moved"; readonly peer: string; readonly isHeard: boolean }
   /** A block of messages that were spilled from an outbox is written. `isKept` is false if there was no room for it. */
   | { readonly kind: "blockWritten"; readonly block: number; readonly isKept: boolean }
   /** The bytes of a block, as they were written. The kernel may keep them. */

@@ -144,12 +144,15 @@ export class Peers {
     if (!this.#open.has(peer)) this.#redial(peer);
   }
 
-  /** Called when the peer has published another address. Its new process may have connected already. */
-  moved(peer: string): void {
+  /**
+   * Called when the peer has published its address anew. Its new process may have connected already, or its old one may
+   * have taken the log back.
+   */
+  moved(peer: string, isHeard: boolean): void {
     const session = this.#open.get(peer);
     this.#dialling.placed(peer, session !== undefined);
     if (session === undefined) return;
-    if (this.#now() - session.lastReceivedAt < movedAfterMs) return this.#probe(session);
+    if (isHeard || this.#now() - session.lastReceivedAt < movedAfterMs) return this.#probe(session);
     this.#close(session);
     if (session.dialled === undefined) this.#redial(peer);
   }

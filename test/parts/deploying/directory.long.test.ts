@@ -45,7 +45,11 @@ test("a slow start, a hold and a stop pause nobody, and work that arrives meanwh
 
   const held = start(2, "--take-over", "--hold");
   await held.until(/has been tried on all parts, and is held back/, "stderr");
-  void call(url, `/${keys[1]}/nap`, 60_000).catch(() => {});
+  let napAnswer: unknown;
+  void call(url, `/${keys[1]}/nap`, 600_000).then(
+    (answer) => (napAnswer = answer.body),
+    () => {},
+  );
   await old.until(/naps/, "stderr");
   held.child.kill("SIGUSR2");
   const { code, stderr } = await held.ended;
@@ -53,6 +57,7 @@ test("a slow start, a hold and a stop pause nobody, and work that arrives meanwh
   assert.notEqual(code, exitCode.ok);
   assert.doesNotMatch(stderr, /upgraded from/);
   await adders.check();
+  assert.equal(napAnswer, undefined);
   await runs(url, 1, 1);
 });
 

@@ -52,7 +52,11 @@ describe("deployments on several machines", {
 
     const { parent: held } = await start(2, "--hold");
     await held.until(/has been tried on all parts, and is held back/, "stderr");
-    void call(url, `/${keys[1]}/nap`, 60_000).catch(() => {});
+    let napAnswer: unknown;
+    void call(url, `/${keys[1]}/nap`, 600_000).then(
+      (answer) => (napAnswer = answer.body),
+      () => {},
+    );
     await old.until(/naps/, "stderr");
     held.child.kill("SIGUSR2");
     const { code, stderr } = await held.ended;
@@ -60,6 +64,7 @@ describe("deployments on several machines", {
     assert.notEqual(code, exitCode.ok);
     assert.doesNotMatch(stderr, /upgraded from/);
     await adders.check();
+    assert.equal(napAnswer, undefined);
     await runs(url, 1, 1);
   });
 
