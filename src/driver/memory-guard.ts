@@ -213,6 +213,9 @@ export class MemoryGuard implements MemoryGauge {
     const isCritical = this.#pressure.level === "critical" || this.#start.level === "critical";
     const becameCritical = isCritical && !this.#isCritical;
     this.#isCritical = isCritical;
+    // The next collection may have been planned with the long interval of a node that still works.
+    if (becameCritical)
+      this.#nextCollectionMs = Math.min(this.#nextCollectionMs, this.#ports.scheduler.nowMs() + repeatMs);
     const isPaused = isCritical || waitsForSnapshot;
     const shortage = this.#shortage(isCritical, waitsForSnapshot);
     const mayFinish = isCritical && hasAllowance && !waitsForSnapshot;

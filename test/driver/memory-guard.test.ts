@@ -21,6 +21,7 @@ class Guarded {
   /** The part of what turns have added that is gaps. */
   gaps = 0;
   collections = 0;
+  collectionMs = 0;
   sweepFailure: MaceKenError | undefined;
   readonly sweeper = { sleptCount: 0, hasMeasuredKeys: false };
   readonly notes: string[] = [];
@@ -44,6 +45,7 @@ class Guarded {
         collectAll: () => {
           this.garbage = 0;
           this.collections++;
+          this.#nowMs += this.collectionMs;
         },
       },
       limits: memoryLimits(128 * mebibyte),
@@ -135,6 +137,18 @@ test("a growing state has requests refused first, and then all work paused, well
   node.pass(6_000);
   assert.equal(node.state, "runs");
   assert.match(node.notes.at(-1)!, /enough memory again/);
+});
+
+test("a pause ends soon after memory is free, even if slow collections were rare before it", () => {
+  const node = new Guarded({ isDurable: false });
+  node.collectionMs = 1_000;
+  node.turns(1, 1, () => node.state === "runs");
+  node.pass(10_000);
+  node.turns(1, 1, () => node.state === "refuses");
+  assert.equal(node.state, "stands");
+  node.live = 40;
+  node.pass(7_000);
+  assert.equal(node.state, "runs");
 });
 
 test("if keys cannot move to disk, a refusal names that as its cause, and not the size of the heap", () => {
