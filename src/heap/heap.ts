@@ -207,7 +207,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     return this.#amortised;
   }
 
-  /** Call it when keys have fallen asleep, so that the audits keep none of their objects. */
+  /** Call it when keys have fallen asleep or memory is short, so that the audits keep no objects that have left the state. */
   releaseAudited(): void {
     this.#audit?.abandonWalk();
     this.#amortised?.forgetRemoved();

@@ -152,8 +152,13 @@ export async function start<S>(
   if (kernelOptions.warnsOfMistakes === true) watchNativeTimers();
   const heapWarning = youngGenerationWarning();
   if (heapWarning !== undefined) onNote({ level: "warn", message: heapWarning });
+  const collectAll = (): void => {
+    // An audit may need minutes for a large collection, and would keep it in memory after a turn has replaced it.
+    kernel.releaseAudited();
+    engineHeap.collectAll();
+  };
   const memory: MemoryGuard = new MemoryGuard({
-    engine: engineHeap,
+    engine: { ...engineHeap, collectAll },
     limits: memoryLimits(),
     budgetBytes: options.awakeBudgetBytes,
     scheduler: nodeScheduler,

@@ -109,6 +109,13 @@ describe("the audit", () => {
     assert.deepEqual(harness.recovered().root, { list: [], kept: 1 });
   });
 
+  it("queues none of the objects that a snapshot has it check", () => {
+    const harness = HeapHarness.planted(makeRoot());
+    const audit = harness.heap.openAudit(false);
+    harness.recoveredFromSnapshot(1_000, () => {});
+    assert.ok(audit.isDone);
+  });
+
   it("need not come first: a turn that changes an array logs it whole if its length was changed unseen", () => {
     const changes: ((list: unknown[]) => unknown)[] = [
       (list) => list.push(9),

@@ -65,6 +65,11 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
   #skipsLarge = true;
   /** False while one object is hashed outside of a walk. */
   #followsReferences = true;
+  /**
+   * False while a snapshot has objects checked. It passes them much faster than slices do, so they would pile up in the
+   * queue, and stay in memory after turns have dropped them.
+   */
+  #isInSlice = false;
   readonly #found: UntrackedWrite[] = [];
   /** Objects whose content could not be logged at their last check. */
   readonly #unstorable = new WeakSet<object>();
@@ -108,6 +113,15 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
 
   /** Checks at most `maxObjects` objects, in the current walk or a new one. */
   slice(maxObjects: number, checked?: object[]): void {
+    this.#isInSlice = true;
+    try {
+      this.#walk(maxObjects, checked);
+    } finally {
+      this.#isInSlice = false;
+    }
+  }
+
+  #walk(maxObjects: number, checked: object[] | undefined): void {
     if (this.isDone) {
       this.#seen = new IdSet();
       this.#see(this.#root());
@@ -307,7 +321,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
   }
 
   #see(object: object): void {
-    if (this.#seen.add(idOf(object))) this.#queue.push(object);
+    if (this.#isInSlice && this.#seen.add(idOf(object))) this.#queue.push(object);
   }
 
   /** With remembered fields, also checks that values which are stored as something else have not changed. */
