@@ -9,7 +9,7 @@
  * that is suspected of hanging (part-contact.ts): requests wait here, for it or for the process that replaces it.
  */
 import { MaceKenError } from "../base/error.ts";
-import { maxParts, nameOfPart, type NodePart } from "../base/part.ts";
+import { indexOfPart, maxParts, nameOfPart, type NodePart } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { DecodeError, ExcessError, Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
@@ -176,8 +176,8 @@ export class ForwardedRequests {
 
   /** Whether `peer` is a part of this node whose connection the failure detector has not found silent. */
   hears(peer: string): boolean {
-    const link = this.#links.find(({ index }) => nameOfPart(this.#part.node, index) === peer);
-    return link !== undefined && link.contact.state !== "silent";
+    const index = indexOfPart(this.#part, peer);
+    return index !== undefined && this.contactWith(index).state !== "silent";
   }
 
   /** Whether this process has told the other parts that it takes no more requests. */
