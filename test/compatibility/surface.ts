@@ -3,7 +3,7 @@
  * of its types; commands and their options; the fields of `--json`; metrics; error codes. A program that prints the list: the test compares it with
  * those of releases, which test/fixtures/make-release.mjs keeps. Its argument is the folder of a release.
  */
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -27,6 +27,7 @@ async function surface(): Promise<string[]> {
       ...(await errorCodes()),
       ...(await fieldsAtRest(data, join(release, "archive"))),
       ...(await running(data)),
+      ...(await fieldsOfExport(data)),
     ];
     return [...new Set(lines)].sort();
   } finally {
@@ -123,12 +124,14 @@ async function fieldsAtRest(data: string, archive: string): Promise<string[]> {
     ["explain", "MK_PARKED"],
     ["timers", "ls", data],
     ["effects", "ls", data],
+    ["backlog", data],
     ["key", data],
     ["backup", data, `${data}-copy`],
     ["restore", "--dry-run", `${data}-copy`, `${data}-restored`],
     ["archive", archive],
     ["restore", "--dry-run", archive, `${data}-restored`],
     ["restore", `${data}-copy`, `${data}-restored`],
+    ["purge", `${data}-restored`],
     ["upgrade", "--dry-run", data, join(repository, "test/fixtures/everything-app.ts")],
   ];
   const fields: string[] = [];
@@ -151,11 +154,23 @@ async function running(data: string): Promise<string[]> {
     ["/livez", "/readyz"].map(async (path) => `GET ${path}: ${(await fetch(`${url}${path}`)).status}`),
   );
   const status = fieldsOf(await said("status", data, "--json"));
+  const rows = `${data}-rows.csv`;
+  writeFileSync(rows, "name\nann\n");
+  const imported =
+    allCommands["import"] === undefined ? [] : fieldsOf(await said("import", rows, `${url}/everything/add`, "--json"));
   return [
     ...probes,
+    ...imported.map((field) => `maceken import --json: ${field}`),
     ...status.map((field) => `maceken status --json, running: ${field}`),
     ...[...metrics.matchAll(/^# TYPE (\S+ \S+)$/gm)].map(([, metric]) => `metric ${metric}`),
   ];
+}
+
+/** This has to come last, because the command stops the tracking of writes in its process, and no node can run there afterwards. */
+async function fieldsOfExport(data: string): Promise<string[]> {
+  if (allCommands["export"] === undefined) return [];
+  const fields = fieldsOf(await said("export", data, `${data}-tables`, "--json"));
+  return fields.map((field) => `maceken export --json: ${field}`);
 }
 
 /** What a command prints. */
