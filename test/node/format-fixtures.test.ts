@@ -3,7 +3,7 @@
  * without running them and by starting the program that wrote them; every value and all pending work must be there, and what waited goes on.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -12,9 +12,10 @@ import { app, startNode } from "#maceken/index.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
+import { clubs, directoriesOf, invited, members } from "../fixtures/clubs-at-work.ts";
 import everythingApp, { answer, everything, Item } from "../fixtures/everything-app.ts";
 import partsApp from "../fixtures/parts-app.ts";
-import { type Release, releases, unpackData } from "../fixtures/releases.ts";
+import { type Release, releases, releasesSince, unpackData } from "../fixtures/releases.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { Recorder } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
@@ -291,3 +292,49 @@ for (const release of releases().filter(({ hasParts }) => hasParts))
       ],
     );
   });
+
+/** The addresses in those keys of entries that are rows of the clubs' unique list. The count of a group, which follows its rows, is no row. */
+const addressesIn = (keys: Iterable<string>): string[] =>
+  [...keys].flatMap((key) => /^r.*?(\w+@example\.\w+).*[^\uffff]$/s.exec(key)?.[1] ?? []).sort();
+
+// test/compatibility/program-0.5.0.long.test.ts continues these data, and relies on what this test finds in them.
+for (const release of releasesSince("0.5.0"))
+  for (const [name, parts] of [
+    ["work", 1],
+    ["work-in-parts", 2],
+  ] as const)
+    test(`data of ${release.version}: ${name} has a write buffer, unique rows, and keys that sleep with waiting work`, () => {
+      const data = unpackData(release.path(name), mkdtempSync(join(root, `${name}-`)));
+      for (const [part, directory] of directoriesOf(data, parts).entries()) {
+        const own = parts === 1 ? clubs : [clubs[part]!];
+        const inEachClub = <T>(...items: T[]): T[] => own.flatMap(() => items).sort();
+        const { kernel, sorted } = readDirectory(directory);
+        const { state, keys } = kernel.view;
+        const { files, buffer, deleted } = state.sorted!;
+        const inFiles = Array.from(sorted.scan(files, { from: "", below: "z" }), ([key]) => key);
+        const countInFiles = (prefix: string): number => inFiles.filter((key) => key.startsWith(prefix)).length;
+        assert.ok(readdirSync(directory).some((file) => file.startsWith("snapshot-")));
+
+        // Only the member whose mail has the slot is awake.
+        assert.deepEqual(keys.count(), { awake: 1, asleep: own.length * (1 + members.length) - 1 });
+        assert.equal(state.effects.size, 1);
+        assert.equal(countInFiles('q"mail"'), own.length * invited.length - 1);
+        assert.equal(countInFiles('q"charge"'), own.length);
+
+        const letters = Array.from(state.dead.values(), ({ input }) => input.kind);
+        assert.deepEqual([letters, countInFiles("d")], [inEachClub("asleep"), own.length]);
+        const deferred = Array.from(state.deferred.values(), ({ method }) => method);
+        assert.deepEqual(deferred.sort(), inEachClub("book", "enter"));
+        assert.equal(state.sleep!.counts.get("locked"), own.length);
+
+        assert.equal(addressesIn(inFiles).length, own.length * members.length - 1);
+        assert.deepEqual(addressesIn(buffer!.entries.keys()), inEachClub("cat@example.net", "dan@example.net"));
+        assert.deepEqual(addressesIn(deleted), inEachClub("cat@example.org", "dan@example.org"));
+        for (const club of own)
+          for (const [id, credit] of Object.entries({ ann: 70, bob: 125, cat: 105, dan: 100 })) {
+            const key = `clubs.--${club}.--members.--${id}`;
+            assert.ok(buffer!.entries.has(`kmembers ${key}`), key);
+            assert.equal((keys.read(key)!.service as { credit: number }).credit, credit);
+          }
+      }
+    });
