@@ -1,14 +1,12 @@
 /** The node of billing.ts as an operator has it: a process of `maceken run`, its HTTP port and the commands. */
-import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
 import { postUntilAnswered } from "../lib/keyed-requests.ts";
+import { RunningNode } from "../lib/running-node.ts";
 import type { Plan } from "./billing.ts";
 
-const fileOf = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-const maceken = ["--conditions=maceken-bundle", fileOf("../../dist/bundle/main.js")];
+const program = fileURLToPath(new URL("billing.ts", import.meta.url));
 const maxWaitMs = 600_000;
 const subscriptionsPerRequest = 200;
 
@@ -28,14 +26,11 @@ export class BillingNode {
   version = 1;
   /** Grows whenever the node becomes ready or is ended, so it is odd while the node has to answer. */
   phase = 0;
-  /** Set if the process has ended by itself. */
-  failure: string | undefined;
-  /** The end of what the processes have written to stderr. */
-  notes = "";
   readonly #setup: NodeSetup;
-  #process: ChildProcess | undefined;
-  #closed: Promise<unknown> = Promise.resolve();
-  readonly #killAtExit = (): void => this.#signal("SIGKILL");
+  /** The latest process. */
+  #node: RunningNode | undefined;
+  #isEnding = false;
+  readonly #killAtExit = (): void => this.#killWithParts();
 
   constructor(setup: NodeSetup) {
     this.#setup = setup;
@@ -51,42 +46,34 @@ export class BillingNode {
     return log === undefined ? [join(root, "data")] : ["billing", "--log", log];
   }
 
-  get #environment(): NodeJS.ProcessEnv {
-    const { root, providerPort } = this.#setup;
-    return { ...process.env, TMPDIR: root, BILLING_VERSION: `${this.version}`, BILLING_PROVIDER: `${providerPort}` };
+  /** The end of what the latest process has written to stderr. */
+  get notes(): string {
+    return this.#node?.stderr ?? "";
+  }
+
+  /** Set if the process has ended by itself. */
+  get failure(): string | undefined {
+    if (this.#isEnding || this.#node?.exit === undefined) return undefined;
+    return `the node has ended with ${this.#node.exit}:\n${this.notes.slice(-2_000)}`;
   }
 
   async start(): Promise<void> {
-    const { port, heapMebibytes, options, log } = this.#setup;
-    const engine = [`--max-old-space-size=${heapMebibytes}`, "--max-semi-space-size=16", "--expose-gc"];
+    const { root, port, providerPort, heapMebibytes, options, log } = this.#setup;
     const storage = log === undefined ? ["--data", ...this.place] : ["--log", log];
-    // Under a test runner, the default audit would remember every field.
-    const run = ["run", fileOf("billing.ts"), "--name", "billing", "--http", `${port}`, "--audit", "rolling"];
-    // The process leads a group, so that a kill also ends its parts.
-    const child = spawn(process.execPath, [...engine, ...maceken, ...run, ...storage, ...options], {
-      env: this.#environment,
-      stdio: ["ignore", "pipe", "pipe"],
+    this.#node = new RunningNode([program, "--name", "billing", "--http", `${port}`, ...storage, ...options], {
+      engine: [`--max-old-space-size=${heapMebibytes}`, "--max-semi-space-size=16", "--expose-gc"],
+      env: { ...process.env, TMPDIR: root, BILLING_VERSION: `${this.version}`, BILLING_PROVIDER: `${providerPort}` },
       detached: true,
     });
-    this.#process = child;
+    this.#isEnding = false;
     process.on("exit", this.#killAtExit);
-    child.stderr.on("data", (text) => (this.notes = `${this.notes}${text}`.slice(-20_000)));
-    this.#closed = new Promise((resolve) => child.on("close", resolve));
-    await new Promise<void>((resolve, reject) => {
-      child.stdout.on("data", () => resolve());
-      child.on("exit", (code, signal) => {
-        if (this.#process !== child) return;
-        this.failure = `the node has ended with ${code ?? signal}:\n${this.notes.slice(-2_000)}`;
-        reject(new Error(this.failure));
-      });
-    });
+    await this.#node.ready();
     this.phase++;
   }
 
-  #signal(signal: NodeJS.Signals): void {
-    if (this.#process === undefined) return;
+  #killWithParts(): void {
     try {
-      process.kill(signal === "SIGKILL" ? -this.#process.pid! : this.#process.pid!, signal);
+      process.kill(-this.#node!.child.pid!, "SIGKILL");
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
     }
@@ -94,10 +81,13 @@ export class BillingNode {
 
   async end(signal: "SIGKILL" | "SIGTERM"): Promise<void> {
     this.phase += this.phase % 2;
-    this.#signal(signal);
-    this.#process = undefined;
+    if (this.#node !== undefined && !this.#isEnding) {
+      this.#isEnding = true;
+      if (signal === "SIGKILL") this.#killWithParts();
+      else this.#node.child.kill(signal);
+    }
     process.off("exit", this.#killAtExit);
-    await this.#closed;
+    await this.#node?.ended;
   }
 
   /** Repeats the request until it is answered, and returns the result. */
@@ -117,9 +107,8 @@ export class BillingNode {
   }
 
   /** Returns what the command prints. Rejects unless its exit code is 0. */
-  async command(...args: string[]): Promise<string> {
-    const options = { env: this.#environment, maxBuffer: 2 ** 28 };
-    return (await promisify(execFile)(process.execPath, [...maceken, ...args], options)).stdout;
+  command(...args: string[]): Promise<string> {
+    return this.#node!.command(...args);
   }
 }
 

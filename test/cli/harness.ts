@@ -7,11 +7,11 @@ import { mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { performance } from "node:perf_hooks";
 import { after } from "node:test";
-import { clearTimeout, setTimeout } from "node:timers";
 import { fileURLToPath } from "node:url";
-import { patienceMs } from "../lib/until.ts";
+import { type Ended, Started } from "../lib/started.ts";
+
+export { type Ended, Started };
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const main = join(root, "dist/bundle/maceken.js");
@@ -65,12 +65,6 @@ export class Bank extends Service {
 }
 export default app({ version: 1 }).service("bank", () => new Bank());
 `;
-
-export interface Ended {
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
 
 export class Folder {
   readonly path = mkdtempSync(join(tmpdir(), "maceken-cli-"));
@@ -143,55 +137,6 @@ export class Folder {
     const { DEBUG: _, ...env } = process.env;
     const child = fork(oneProcess, { cwd: this.path, stdio: ["ignore", "pipe", "pipe", "ipc"], execArgv: [], env });
     return new Started(this.#killedAfter(child));
-  }
-}
-
-export class Started {
-  readonly child: ChildProcess;
-  readonly ended: Promise<Ended>;
-  stdout = "";
-  stderr = "";
-  #wake: () => void = () => {};
-
-  constructor(child: ChildProcess) {
-    this.child = child;
-    child.stdout!.on("data", (piece) => {
-      this.stdout += String(piece);
-      this.#wake();
-    });
-    child.stderr!.on("data", (piece) => {
-      this.stderr += String(piece);
-      this.#wake();
-    });
-    this.ended = new Promise((resolve) =>
-      child.on("close", (code) => {
-        this.#wake();
-        resolve({ code, stdout: this.stdout, stderr: this.stderr });
-      }),
-    );
-  }
-
-  async until(pattern: RegExp, where: "stdout" | "stderr" = "stdout"): Promise<RegExpExecArray> {
-    for (const endMs = performance.now() + patienceMs; ; ) {
-      const found = pattern.exec(this[where]);
-      if (found !== null) return found;
-      if (this.child.exitCode !== null || this.child.signalCode !== null)
-        throw new Error(`ended without ${String(pattern)}: ${this.stdout}${this.stderr}`);
-      if (performance.now() > endMs) throw new Error(`no ${String(pattern)} in time: ${this.stdout}${this.stderr}`);
-      let timer: NodeJS.Timeout | undefined;
-      await new Promise<void>((wake) => (timer = setTimeout((this.#wake = wake), endMs - performance.now())));
-      clearTimeout(timer);
-    }
-  }
-
-  /** The address of the ready line's HTTP. */
-  async url(): Promise<string> {
-    return `http://${(await this.until(/http on (\S+),/))[1]}`;
-  }
-
-  kill(signal: NodeJS.Signals): Promise<Ended> {
-    this.child.kill(signal);
-    return this.ended;
   }
 }
 

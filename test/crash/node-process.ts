@@ -2,9 +2,10 @@
  * A node of the campaign as a process, seen from outside: started, killed, started again at once. Remembers what it was told:
  * the highest durable turn, which no restart may fall below. Only processes started here are signalled, by their own handle.
  */
-import { fork, type ChildProcess } from "node:child_process";
+import { fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { faultyFileSystemVariable, type FaultyFileSystem } from "../lib/faulty-file-system.ts";
+import { Started } from "../lib/started.ts";
 import type { CampaignNodeOptions } from "./node.ts";
 import type { NodeReport } from "./report.ts";
 import { deadlyExitCode } from "./services.ts";
@@ -33,11 +34,10 @@ export class CampaignNode {
   snapshots = 0;
   /** How often an effect has ended its process. */
   deaths = 0;
-  output = "";
-  #process: ChildProcess | undefined;
+  /** The latest process. */
+  #process: Started | undefined;
   #phase: Phase = "starting";
   #toldDurable = 0;
-  #ended: Promise<void> = Promise.resolve();
   #killed = false;
   #reports: ((report: NodeReport) => void)[] = [];
   #ready: (() => void)[] = [];
@@ -48,7 +48,15 @@ export class CampaignNode {
   }
 
   get isReady(): boolean {
-    return this.#process !== undefined && this.#phase !== "starting";
+    return this.#running !== undefined && this.#phase !== "starting";
+  }
+
+  get output(): string {
+    return `${this.#process?.stdout ?? ""}${this.#process?.stderr ?? ""}`;
+  }
+
+  get #running(): Started | undefined {
+    return this.#process?.exit === undefined ? this.#process : undefined;
   }
 
   start(): void {
@@ -61,24 +69,16 @@ export class CampaignNode {
       env,
       stdio: ["ignore", "pipe", "pipe", "ipc"],
     });
-    this.#process = child;
+    this.#process = new Started(child, outputKept);
     this.#phase = "starting";
     this.#killed = false;
-    for (const stream of [child.stdout!, child.stderr!]) {
-      stream.on("data", (text: Buffer) => (this.output = (this.output + text.toString()).slice(-outputKept)));
-    }
     child.on("message", (message) => this.#told(message as Message));
-    this.#ended = new Promise((resolve) => {
-      child.once("exit", (code, signal) => {
-        const isExpected = code === deadlyExitCode;
-        if (!this.#killed && !isExpected)
-          this.violations.push(`${this.name} ended by itself (${signal ?? code}): ${this.output.slice(-2000)}`);
-        if (this.#process === child) this.#process = undefined;
-        resolve();
-        if (this.#killed || !isExpected) return;
+    child.once("exit", (code, signal) => {
+      if (this.#killed) return;
+      if (code === deadlyExitCode) {
         this.deaths++;
         this.start();
-      });
+      } else this.violations.push(`${this.name} ended by itself (${signal ?? code}): ${this.output.slice(-2000)}`);
     });
   }
 
@@ -114,28 +114,26 @@ export class CampaignNode {
 
   /** SIGKILL; resolves when the process is gone. */
   async kill(counted = true): Promise<void> {
-    const child = this.#process;
-    if (child === undefined) return;
+    const running = this.#running;
+    if (running === undefined) return;
     if (counted) this.kills[this.#phase]++;
     this.#killed = true;
-    child.kill("SIGKILL");
-    await this.#ended;
+    await running.kill("SIGKILL");
   }
 
   /** SIGTERM; the process must end by itself, in order. */
   async terminate(withinMs: number): Promise<void> {
-    const child = this.#process;
-    if (child === undefined) return;
+    const running = this.#running;
+    if (running === undefined) return;
     this.#killed = true;
-    child.kill("SIGTERM");
     const timer = setTimeout(() => {
       this.violations.push(`${this.name} did not end within ${withinMs} ms of SIGTERM`);
-      child.kill("SIGKILL");
+      running.child.kill("SIGKILL");
     }, withinMs);
-    await this.#ended;
+    const { code } = await running.kill("SIGTERM");
     clearTimeout(timer);
-    if (child.exitCode !== 0 && child.signalCode === null)
-      this.violations.push(`${this.name} ended with ${child.exitCode} after SIGTERM: ${this.output.slice(-2000)}`);
+    if (code !== 0 && code !== null)
+      this.violations.push(`${this.name} ended with ${code} after SIGTERM: ${this.output.slice(-2000)}`);
   }
 
   ready(withinMs: number): Promise<boolean> {
@@ -145,7 +143,7 @@ export class CampaignNode {
 
   /** The node's state as it says itself; undefined when it does not answer in time. */
   report(withinMs: number): Promise<NodeReport | undefined> {
-    const child = this.#process;
+    const child = this.#running?.child;
     if (child === undefined || !child.connected) return Promise.resolve(undefined);
     return this.#within<NodeReport | undefined>(withinMs, undefined, (done) => {
       this.#reports.push(done);

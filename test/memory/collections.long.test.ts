@@ -32,14 +32,14 @@ for (const { sort, heapMebibytes, batch, minCount } of cases)
     const start = (): NodeProcess => new NodeProcess({ program, name: "depot", data, port, heapMebibytes });
     let node = start();
     t.after(async () => {
-      await node.kill();
+      await node.close();
       removeDirectory(root);
     });
     /** Asks again while the node waits for a snapshot or a collection of garbage. */
     const ask = async (method: string, ...args: unknown[]): Promise<{ status: number; body: string }> => {
       for (let tries = 0; ; tries++) {
         const answer = await node.ask(`warehouse/${method}`, args);
-        assert.equal(node.ended, "", node.errors.slice(-3_000));
+        assert.equal(node.exit, undefined, node.stderr.slice(-3_000));
         if (answer.status === 200 || answer.body.includes("cannot grow") || tries === 30) return answer;
         await delay(1_000);
       }
@@ -70,14 +70,14 @@ for (const { sort, heapMebibytes, batch, minCount } of cases)
     await node.command("inspect", data);
     await node.command("backup", data, join(root, "backup"));
     await assertWorks();
-    await node.kill();
+    await node.close();
     node = start();
     await node.ready();
     await assertWorks();
     assert.equal((await ask("count")).body.trim(), `${count}`);
     if (sort !== "array") return;
     assert.match((await growTo(Infinity))!, /MK_HELD_BACK/);
-    await node.kill();
+    await node.close();
     node = start();
     await node.ready();
   });

@@ -200,7 +200,7 @@ export async function grow(growth: Growth): Promise<string> {
     await peer?.ready();
     let next = 0;
     const hasEnough = (): boolean =>
-      next >= most || node.ended !== "" || codes.some((code) => (seen.get(code) ?? 0) > 20);
+      next >= most || node.exit !== undefined || codes.some((code) => (seen.get(code) ?? 0) > 20);
     const one = async (): Promise<void> => {
       const i = next++;
       if (deaf === true) {
@@ -223,12 +223,12 @@ export async function grow(growth: Growth): Promise<string> {
     };
     if (burst === true) {
       first = (await node.ask(message, args(0), key?.(0))).body;
-      node.process.kill("SIGSTOP");
+      node.child.kill("SIGSTOP");
     }
     await Promise.all(Array.from({ length: atOnce }, worker));
-    if (burst === true) node.process.kill("SIGCONT");
+    if (burst === true) node.child.kill("SIGCONT");
     await new Promise((resolve) => setTimeout(resolve, 500));
-    assert.equal(node.ended, "", `the node has ended (${told()}): ${node.errors.slice(0, 3_000)}`);
+    assert.equal(node.exit, undefined, `the node has ended (${told()}): ${node.stderr.slice(0, 3_000)}`);
     for (const what of seen.keys())
       assert.ok(
         what === "200" || what === unanswered || what === "408" || codes.includes(what),
@@ -236,9 +236,9 @@ export async function grow(growth: Growth): Promise<string> {
       );
     if (mustSee !== undefined) assert.ok(seen.has(mustSee), told());
     const { status } = await node.ask("counter/add", []);
-    assert.ok(status === 200 || status === 503, `it answers ${status}: ${node.errors.slice(0, 3_000)}`);
+    assert.ok(status === 200 || status === 503, `it answers ${status}: ${node.stderr.slice(0, 3_000)}`);
     await node.assertTakesCommands("hang");
-    await node.kill();
+    await node.close();
     node = start();
     await node.ready();
     if (key !== undefined)
@@ -246,10 +246,10 @@ export async function grow(growth: Growth): Promise<string> {
     const again = await node.ask("counter/add", []);
     assert.ok(again.status === 200 || again.status === 503, `after the next start it answers ${again.status}`);
     await new Promise((resolve) => setTimeout(resolve, 500));
-    assert.equal(node.ended, "", `it started again, and ended: ${node.errors.slice(0, 3_000)}`);
+    assert.equal(node.exit, undefined, `it started again, and ended: ${node.stderr.slice(0, 3_000)}`);
     return told();
   } finally {
-    await Promise.all([node.kill(), peer?.kill()]);
+    await Promise.all([node.close(), peer?.close()]);
     rmSync(root, { recursive: true, force: true });
   }
 }

@@ -1,13 +1,11 @@
-/** A node in a process of its own, with a heap of a given size. */
+/** A node with a heap of a given size, and the clients that try to fill it. */
 import assert from "node:assert/strict";
-import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { Agent, request } from "node:http";
 import { connect, type Socket } from "node:net";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
+import { RunningNode } from "../lib/running-node.ts";
+import type { Ended } from "../lib/started.ts";
 
 export const smallHeapMebibytes = 128;
-const repository = fileURLToPath(new URL("../..", import.meta.url));
 
 export interface NodeStart {
   readonly program: string;
@@ -19,39 +17,17 @@ export interface NodeStart {
   readonly options?: readonly string[];
 }
 
-export class NodeProcess {
-  readonly process: ChildProcess;
-  errors = "";
-  ended = "";
+export class NodeProcess extends RunningNode {
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 10_000 });
   readonly #port: number;
   readonly #data: string;
   readonly #deaf: Socket[] = [];
 
   constructor({ program, name, data, port, heapMebibytes, options = [] }: NodeStart) {
+    const engine = heapMebibytes === undefined ? [] : [`--max-old-space-size=${heapMebibytes}`];
+    super([program, "--name", name, "--data", data, "--http", `${port}`, ...options], { engine });
     this.#data = data;
     this.#port = port;
-    this.process = spawn(
-      process.execPath,
-      [
-        ...(heapMebibytes === undefined ? [] : [`--max-old-space-size=${heapMebibytes}`]),
-        // The shared services must use the same build as the command.
-        "--conditions=maceken-bundle",
-        "dist/bundle/main.js",
-        // Under a test runner the audit would remember every field.
-        ...["run", program, "--name", name, "--data", data, "--http", `${port}`, "--audit", "rolling", ...options],
-      ],
-      { cwd: repository, stdio: ["ignore", "pipe", "pipe"] },
-    );
-    this.process.stderr!.on("data", (piece) => (this.errors = (this.errors + String(piece)).slice(-20_000)));
-    this.process.on("exit", (code, signal) => (this.ended = `${code ?? signal}`));
-  }
-
-  async ready(): Promise<void> {
-    await new Promise<void>((resolve, reject) => {
-      this.process.stdout!.on("data", () => resolve());
-      this.process.on("exit", () => reject(new Error(`the node did not start: ${this.errors}`)));
-    });
   }
 
   /** The status and the code of an error; 0 when there is no answer. */
@@ -90,34 +66,20 @@ export class NodeProcess {
     this.#deaf.push(socket);
   }
 
-  /** Runs an operator's command, and returns what it prints. */
-  async command(...args: readonly string[]): Promise<string> {
-    const command = ["--conditions=maceken-bundle", "dist/bundle/main.js", ...args];
-    const { stdout } = await promisify(execFile)(process.execPath, command, {
-      cwd: repository,
-      maxBuffer: 2 ** 28,
-    }).catch((error) => {
-      throw new Error(`${error.message}\nThe node has said: ${this.errors}`);
-    });
-    return stdout;
-  }
-
   /** Tries two commands that only read, and two that need a turn. */
   async assertTakesCommands(effect: string): Promise<void> {
     const status = JSON.parse(await this.command("status", this.#data, "--json"));
-    assert.equal(status.pid, this.process.pid, this.errors);
+    assert.equal(status.pid, this.child.pid, this.stderr);
     await this.command("inspect", this.#data);
     await this.command("effects", "pause", this.#data, effect);
     await this.command("effects", "resume", this.#data, effect);
-    assert.equal(this.ended, "", this.errors);
+    assert.equal(this.exit, undefined, this.stderr);
   }
 
-  async kill(): Promise<void> {
+  /** Closes the clients' connections, and kills the node. */
+  close(): Promise<Ended> {
     this.#agent.destroy();
     for (const socket of this.#deaf) socket.destroy();
-    if (this.ended !== "") return;
-    const gone = new Promise((resolve) => this.process.once("exit", resolve));
-    this.process.kill("SIGKILL");
-    await gone;
+    return this.kill("SIGKILL");
   }
 }

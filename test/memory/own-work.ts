@@ -69,7 +69,7 @@ export async function work({ plan, fits }: OwnWork): Promise<string> {
   const options = ["--peer", `away=127.0.0.1:${closedPort}`];
   let node: NodeProcess | undefined;
   const restart = async (heapMebibytes: number): Promise<NodeProcess> => {
-    await node?.kill();
+    await node?.close();
     node = new NodeProcess({ program, name: "filler", data: join(root, "data"), port, heapMebibytes, options });
     await node.ready();
     return node;
@@ -90,7 +90,7 @@ export async function work({ plan, fits }: OwnWork): Promise<string> {
     assert.ok(why !== undefined, "all steps fit into the heap, so this load shows nothing");
     await first.assertTakesCommands("download");
     await first.command("backup", join(root, "data"), join(root, "copy"));
-    assert.match(first.errors, /MK_HELD_BACK.*--max-old-space-size/);
+    assert.match(first.stderr, /MK_HELD_BACK.*--max-old-space-size/);
     const second = await restart(smallHeapMebibytes);
     await follow(second, plan.steps);
     await second.assertTakesCommands("download");
@@ -100,7 +100,7 @@ export async function work({ plan, fits }: OwnWork): Promise<string> {
     assert.equal((await larger.ask("filler/progress", [])).body.trim(), `${plan.steps}`);
     return why;
   } finally {
-    await node?.kill();
+    await node?.close();
     rmSync(root, { recursive: true, force: true });
   }
 }
@@ -129,16 +129,16 @@ async function follow(node: NodeProcess, steps: number): Promise<string | undefi
       node.ask("filler/progress", []),
       delay(timeoutMs, { status: 0, body: last }, { ref: false }),
     ]);
-    assert.equal(node.ended, "", `the node has ended (${last}): ${node.errors.slice(-9_000)}`);
+    assert.equal(node.exit, undefined, `the node has ended (${last}): ${node.stderr.slice(-9_000)}`);
     if (status === 200 && Number(body) >= steps) return undefined;
     if (status === 503 && body.includes("wait too")) return JSON.parse(body).message;
-    const growth = /\S+ \S+ of \d+ \w+ cannot grow[^.]*/.exec(node.errors);
+    const growth = /\S+ \S+ of \d+ \w+ cannot grow[^.]*/.exec(node.stderr);
     if (growth !== null) return growth[0];
     // The work of a heavy owner waits before the node has to pause, and its reads are still answered.
-    const isHeldBack = /new work waits for filler[^]*requests are refused(?![^]*enough memory again)/.test(node.errors);
+    const isHeldBack = /new work waits for filler[^]*requests are refused(?![^]*enough memory again)/.test(node.stderr);
     if (isHeldBack && body === last && performance.now() - sinceMs > heldBackMs) return "new work waits for its owner";
     if (body !== last) sinceMs = performance.now();
     last = body || last;
   }
-  assert.fail(`the node makes no progress (${last}): ${node.errors.slice(-3_000)}`);
+  assert.fail(`the node makes no progress (${last}): ${node.stderr.slice(-3_000)}`);
 }

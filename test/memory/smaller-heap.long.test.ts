@@ -3,7 +3,6 @@
  * small one. Method: real processes, whose data were written in a large heap without that option.
  */
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -19,7 +18,7 @@ async function starter(t: TestContext): Promise<(heapMebibytes: number, ...optio
   const [port] = (await freePorts(1)) as [number];
   const started: NodeProcess[] = [];
   t.after(async () => {
-    for (const node of started) await node.kill();
+    for (const node of started) await node.close();
     removeDirectory(root);
   });
   return (heapMebibytes, ...options) => {
@@ -29,14 +28,13 @@ async function starter(t: TestContext): Promise<(heapMebibytes: number, ...optio
 }
 
 async function stop(node: NodeProcess): Promise<void> {
-  node.process.kill("SIGTERM");
-  await once(node.process, "close");
+  await node.kill("SIGTERM");
 }
 
 async function neededHeap(node: NodeProcess): Promise<number> {
-  await once(node.process, "close");
-  assert.equal(node.ended, "6", node.errors);
-  return Number(/MK_HEAP_TOO_SMALL.*--max-old-space-size=(\d+)/.exec(node.errors)![1]);
+  await node.ended;
+  assert.equal(node.exit, 6, node.stderr);
+  return Number(/MK_HEAP_TOO_SMALL.*--max-old-space-size=(\d+)/.exec(node.stderr)![1]);
 }
 
 test("idle keys fit into a small heap after one run with --awake-memory", async (t) => {
@@ -49,7 +47,7 @@ test("idle keys fit into a small heap after one run with --awake-memory", async 
   const shrinking = start(needed, "--awake-memory", "16MB");
   await shrinking.ready();
   await stop(shrinking);
-  assert.match(shrinking.errors, /a start now needs about \d\d MiB/);
+  assert.match(shrinking.stderr, /a start now needs about \d\d MiB/);
   const small = start(smallHeap);
   await small.ready();
   assert.deepEqual(await small.ask("ledgers/7/size", []), { status: 200, body: "100" });

@@ -22,7 +22,7 @@ test("a small heap takes more idempotency keys than it holds", async (t) => {
   const start = (): NodeProcess => new NodeProcess({ program, name: "tills", data, port, heapMebibytes: 96 });
   let node = start();
   t.after(async () => {
-    await node.kill();
+    await node.close();
     rmSync(root, { recursive: true });
   });
   await node.ready();
@@ -36,19 +36,19 @@ test("a small heap takes more idempotency keys than it holds", async (t) => {
   const addUpTo = async (end: number, killAt = Infinity): Promise<void> => {
     let next = 0;
     const work = async (): Promise<void> => {
-      while (next < end && node.ended === "") {
+      while (next < end && node.exit === undefined) {
         const number = next++;
         if (answers.has(number)) continue;
-        if (number === killAt) node.process.kill("SIGKILL");
+        if (number === killAt) node.child.kill("SIGKILL");
         const { status, body } = await add(number);
         if (status === 200) answers.set(number, body);
-        else assert.ok(status === 0 && next > killAt, `${status} ${body} ${node.errors}`);
+        else assert.ok(status === 0 && next > killAt, `${status} ${body} ${node.stderr}`);
       }
     };
     await Promise.all(Array.from({ length: 64 }, work));
   };
   await addUpTo(total, 70_000);
-  await node.kill();
+  await node.close();
   node = start();
   await node.ready();
   await addUpTo(total);
