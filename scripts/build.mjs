@@ -8,12 +8,12 @@ import { createHash } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { basename, dirname, join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import remapping from "@jridgewell/remapping";
 import { transformSync } from "oxc-transform";
 import { rolldown } from "rolldown";
 import { IncrementalCompiler } from "./incremental-compiler.mjs";
+import { waitForLock } from "./lock-file.mjs";
 import { describeStartScript } from "./start-script.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -44,14 +44,15 @@ function packageText(name, licence, wrap) {
 
 const { values: options } = parseArgs({ options: { "from-scratch": { type: "boolean" } } });
 const stamp = join(dist, ".built-from");
-await waitForOthers();
+await waitForLock(join(root, "node_modules/.maceken-build"), "another build");
 const settings = hashOfSettings();
 const source = `${withFiles(createHash("sha256"), join(root, "src")).digest("hex")} ${settings} ${exportedTypes()}`;
 const stamped = existsSync(stamp) ? readFileSync(stamp, "utf8") : "";
 const upToDate = options["from-scratch"] ? [`${source} from scratch`] : [`${source} from scratch`, source];
-if (!upToDate.includes(stamped)) {
+if (!upToDate.includes(stamped) || !existsSync(join(dist, "bundle"))) {
   rmSync(stamp, { force: true });
   const compiler = new IncrementalCompiler(root, settings, options["from-scratch"] === true);
+  console.error(compiler.isFromScratch ? "Building dist/ from src/." : "Building what has changed in src/.");
   await build(compiler);
   writeFileSync(stamp, compiler.isFromScratch ? `${source} from scratch` : source);
 }
@@ -114,34 +115,6 @@ function compilerVersion() {
   const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   hash.update(JSON.stringify(dependencies));
   return withFiles(hash, join(root, "src/compile")).digest("hex").slice(0, 12);
-}
-
-/** Two commands may be started at once: a file is made by one of them only. One whose maker was killed is taken away. */
-async function waitForOthers() {
-  const lock = join(root, "node_modules/.maceken-build");
-  for (let waits = 0; ; waits++) {
-    try {
-      writeFileSync(lock, String(process.pid), { flag: "wx" });
-      process.on("exit", () => rmSync(lock, { force: true }));
-      return;
-    } catch (error) {
-      if (error.code !== "EEXIST") throw error;
-    }
-    if (isAbandoned(lock)) rmSync(lock, { force: true });
-    else await setTimeout(100);
-    if (waits === 50) console.error(`another build is running (${lock} says so)`);
-  }
-}
-
-function isAbandoned(lock) {
-  try {
-    const owner = readFileSync(lock, "utf8");
-    if (owner !== "") process.kill(Number(owner), 0);
-    return false;
-  } catch (error) {
-    // No such process. A lock that is gone meanwhile is nobody's to take away.
-    return error.code === "ESRCH";
-  }
 }
 
 /** With the compiler just built. The maps lead on to the sources. */

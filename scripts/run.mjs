@@ -1,5 +1,5 @@
-// `node scripts/run.mjs [NODE-OPTION…] FILE [ARGUMENT…]`: builds what has changed, then runs a program of this repository, with register.mjs.
-// An option of Node that takes a value is written with `=`: --max-old-space-size=4000.
+// `node scripts/run.mjs [NODE-OPTION…] FILE [ARGUMENT…]`: installs and builds what is missing, then runs a program of this
+// repository, with register.mjs. An option of Node that takes a value is written with `=`: --max-old-space-size=4000.
 import { spawn, spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
@@ -8,8 +8,8 @@ if (process.argv.length < 3) {
   console.error("usage: node scripts/run.mjs [NODE-OPTION…] FILE [ARGUMENT…]");
   process.exit(2);
 }
-const built = spawnSync(process.execPath, [here("build.mjs")], { stdio: "inherit" });
-if (built.status !== 0) process.exit(built.status ?? 1);
+const setUp = spawnSync(process.execPath, [here("set-up.mjs")], { stdio: "inherit" });
+if (setUp.status !== 0) process.exit(setUp.status ?? 1);
 
 const program = spawn(process.execPath, ["--import", here("register.mjs"), ...process.argv.slice(2)], {
   stdio: "inherit",

@@ -1,11 +1,93 @@
-// The three tiers of tests. Each tier also runs those before it. An entry is the beginning of a path below test/, and stands under
-// `short` or `long` for the files that are called *.test.ts or *.long.test.ts. The longest entry that matches a file decides its tier.
-// The empty entries match all other files, so a new file needs no entry.
+// The tiers of tests. `npm test` runs the tier quick, which is a list of files. The other tiers go by folder.
+
+/**
+ * The files of one subject share a process, and the processes begin in this order, so the longest come first. The list has a test of
+ * each room. Before you add a file, look at `npm test -- --times`.
+ */
+export const quick = {
+  name: "quick",
+  about: "chosen tests of every room, in about 90 seconds on two cores",
+  /** Of processor time. */
+  budgetSeconds: 180,
+  files: {
+    "generated programs": ["programs/programs"],
+    "transactions, lists and sleeping keys": [
+      "direct/calls",
+      "direct/kernel",
+      "direct/lists",
+      "direct/work",
+      "keys/birth",
+      "keys/life",
+      "keys/lists",
+      "sleep/effects",
+      "sleep/erasing",
+      "sleep/life",
+      "sleep/visits",
+    ],
+    "the public surface": ["compatibility/surface"],
+    "real nodes and kills": ["browser/calls", "cli/spare", "log/kill", "node/http", "node/node", "transport/listen"],
+    "turns and the kernel": [
+      "async/frames",
+      "async/late-failures",
+      "async/self-cancel",
+      "effects/queues",
+      "heap/heap",
+      "heap/loaded-objects",
+      "heap/values",
+      "kernel/async-errors",
+      "kernel/async-handlers",
+      "kernel/dead-letters",
+      "kernel/deferred",
+      "kernel/kernel-loader",
+      "kernel/semantics",
+      "kernel/upgrade",
+      "kernel/volatile-fields",
+      "scheduling/waiting",
+    ],
+    "the other rooms": [
+      "archive/stores",
+      "base/errors-documented",
+      "base/queue",
+      "check/apps",
+      "codec/coded-error",
+      "codec/text",
+      "compile/async-functions",
+      "compile/classes",
+      "compile/write-forms",
+      "dashboard/figures",
+      "database/followed-log",
+      "database/log-url",
+      "driver/driver",
+      "library/transaction/saga",
+      "log/format",
+      "log/turn-log",
+      "observe/metrics",
+      "observe/view",
+      "parts/part-watch",
+      "postgres/scripted-pool",
+      "protocol/handshake",
+      "protocol/sent-and-received",
+      "protocol/wire",
+      "sim/fault-injection",
+      "system/ports",
+      "system/shell",
+      "testing/system",
+      "transport/frame-assembler",
+    ],
+    "the rooms and their imports": ["architecture"],
+    "the old formats": ["keys/kept-records", "keys/kept-sorted-files", "node/format-fixtures"],
+  },
+};
+
+/**
+ * Each of these tiers includes those before it. An entry is the beginning of a path below test/, and stands under `short` or `long` for
+ * the files that are called *.test.ts or *.long.test.ts. The longest entry that matches a file decides its tier. The empty entries match
+ * all other files, so a new file needs no entry.
+ */
 export const tiers = [
   {
     name: "core",
-    command: "npm test",
-    about: "the runtime's core; it needs nothing but `npm ci`",
+    about: "the short tests of the runtime's core",
     short: [
       "architecture.",
       "async/",
@@ -30,14 +112,12 @@ export const tiers = [
   },
   {
     name: "ci",
-    command: "npm test -- --tier ci",
     about: "the other short tests, the kept releases, PostgreSQL and the crash points",
     short: [""],
     long: ["compatibility/", "database/", "kernel-checking/", "postgres/"],
   },
   {
     name: "long",
-    command: "npm test -- --tier long",
     about: "all other long tests; they take hours",
     short: [],
     // With the four named entries, CI would take far more than its 35 minutes.
@@ -51,22 +131,8 @@ export const tiers = [
   },
 ];
 
-export const isLong = (file) => file.endsWith(".long.test.ts");
-
-/** Returns the index of each file's tier. The paths begin with `test/`. Throws if an entry decides the tier of no file. */
-export function tiersOf(files, table = tiers) {
-  const entries = table
-    .flatMap((tier, index) => ["short", "long"].flatMap((kind) => tier[kind].map((start) => ({ index, kind, start }))))
-    .sort((a, b) => b.start.length - a.start.length);
-  const entryOf = (file) =>
-    entries.find(({ kind, start }) => (kind === "long") === isLong(file) && file.startsWith(`test/${start}`));
-  const used = new Set(files.map(entryOf));
-  const unused = entries.find((entry) => !used.has(entry));
-  if (unused !== undefined) {
-    const { index, kind, start } = unused;
-    throw new Error(
-      `scripts/tiers.mjs: the entry "${start}" of the tier ${table[index].name} matches no ${kind} test file`,
-    );
-  }
-  return new Map(files.map((file) => [file, entryOf(file).index]));
-}
+/** The tier long runs these files in so many shards, because an interruption loses all that a running process has done. */
+export const shards = {
+  "test/compatibility/sources/sources.long.test.ts": 12,
+  "test/mutants/mutants.long.test.ts": 10,
+};

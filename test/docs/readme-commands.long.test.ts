@@ -1,10 +1,10 @@
 /**
  * Goal: whoever types the commands of the README and of the first chapter sees what it says, from a clone and from an empty folder with the tarball. Method: the commands
- * are taken from the pages and typed into a shell, with the port that `maceken dev` has found; only `npm ci` is left to those who run the tests.
+ * are taken from the pages and typed into a shell, with the port that `maceken dev` has found. The clone has the last commit, and installs its own packages.
  */
 import assert from "node:assert/strict";
 import { execFile, execFileSync, spawn, type ChildProcess } from "node:child_process";
-import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -19,7 +19,8 @@ import {
 import { codeBlocks, modules, readDocument } from "../lib/markdown.ts";
 
 const run = promisify(execFile);
-const patienceMs = 60_000;
+/** A start may include an installation and a build. */
+const startTimeoutMs = 15 * 60_000;
 const readme = readDocument("README.md");
 const root = temporaryDirectory("readme");
 const terminals = new Set<ChildProcess>();
@@ -53,7 +54,7 @@ async function tryOut(folder: string, start: string, calls: readonly string[]): 
   const address = (name: string): string | undefined => new RegExp(`localhost:\\d+/${name}`).exec(said)?.[0];
   // They start side by side.
   for (let waited = 0; !["customers", "stock"].every(address); waited += 20) {
-    assert.ok(waited < patienceMs && dev.exitCode === null, said);
+    assert.ok(waited < startTimeoutMs && dev.exitCode === null, said);
     await delay(20);
   }
   const here = (call: string): string => call.replace(/localhost:\d+\/(\w+)/, (_, name: string) => address(name)!);
@@ -70,16 +71,25 @@ async function tryOut(folder: string, start: string, calls: readonly string[]): 
   for (const pid of pids) assert.throws(() => process.kill(pid, 0), { code: "ESRCH" });
 }
 
-test("in a clone: two nodes that survive kill -9", async () => {
-  const folder = join(root, "clone");
+function freshClone(name: string): string {
+  const folder = join(root, name);
   execFileSync("git", ["clone", "--quiet", "--depth=1", `file://${repository}`, folder]);
-  // What is built here.
-  for (const shared of ["node_modules", "dist"]) {
-    rmSync(join(folder, shared), { recursive: true, force: true });
-    symlinkSync(join(repository, shared), join(folder, shared));
-  }
-  const [install, start, order, kill] = blockWith("kill -9");
-  assert.equal(install, "npm ci");
+  return folder;
+}
+
+test("in a fresh clone, `npm test` installs, builds and tests, and says so", async () => {
+  assert.match(blockWith("kill -9").at(-1)!, /^npm test /);
+  // Under this variable, Node's runner would take itself for a test file.
+  const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+  const { stdout, stderr } = await run("npm", ["test", "--", "base/queue"], { cwd: freshClone("tested"), env });
+  assert.match(stderr, /^Installing the dependencies[^]*^Building dist/m);
+  assert.match(stdout, /^ℹ pass [1-9]/m);
+});
+
+test("in a fresh clone: two nodes that survive kill -9", async () => {
+  const folder = freshClone("clone");
+  const [start, order, kill] = blockWith("kill -9");
+  assert.equal(start, "npm run dev");
   assert.match(kill!, /^kill -9 \$\(cat data\/stock\/maceken\.owner\) /);
   await tryOut(folder, start!, [order!]);
 });

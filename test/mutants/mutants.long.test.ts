@@ -5,14 +5,15 @@
  * finds is wrong.
  */
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
+import { describe } from "node:test";
 import { seed } from "../lib/seed.ts";
+import { testInOneShard } from "../lib/shard.ts";
 import { findFirst, hunt } from "./hunting.ts";
 import { mutants } from "./mutants.ts";
 
 const huntingSeed = 1;
 
-test("the code without a fault is not found wrong", async () => {
+testInOneShard("the code without a fault is not found wrong", async () => {
   const least = 100;
   const hunted = await hunt(undefined, { ms: Infinity, points: least }, seed);
   for (const [detector, { found, what, runs, points }] of Object.entries(hunted)) {
@@ -23,7 +24,7 @@ test("the code without a fault is not found wrong", async () => {
 
 describe("planted faults", { concurrency: 2 }, () => {
   for (const mutant of mutants)
-    test(`found: ${mutant.name}, ${mutant.why} (${mutant.invariant})`, async () => {
+    testInOneShard(`found: ${mutant.name}, ${mutant.why} (${mutant.invariant})`, async () => {
       const found = await findFirst(mutant, { ms: Infinity, points: 60_000 }, huntingSeed);
       assert.ok(found !== undefined, "it survives");
       console.log(

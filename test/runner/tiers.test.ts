@@ -1,6 +1,6 @@
 /**
- * Goal: each test file is in exactly one tier, `npm test` needs no other program, and CI runs its tier once. Method: the runner lists
- * the files for each command, and the table is tried on planted files.
+ * Goal: each test file has a tier, `npm test` tests every room and needs no other program, and CI runs its tier once. Method: the runner
+ * lists the files for each command, and the tables are tried on planted files.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -10,9 +10,10 @@ import { test } from "node:test";
 import { repository } from "../lib/consumer-project.ts";
 import { readDocument } from "../lib/markdown.ts";
 
-const { tiersOf } = (await import(new URL("../../scripts/tiers.mjs", import.meta.url).href)) as {
-  tiersOf(files: readonly string[]): Map<string, number>;
-};
+const script = (name: string) => import(new URL(`../../scripts/${name}.mjs`, import.meta.url).href);
+const { filesOfTier, tiersOf } = await script("runner/test-files");
+const { readTable } = await script("runner/changes");
+const { shards } = await script("tiers");
 const all = readdirSync(join(repository, "test"), { recursive: true, encoding: "utf8" })
   .filter((name) => name.endsWith(".test.ts"))
   .map((name) => `test/${name.replaceAll("\\", "/")}`)
@@ -24,14 +25,39 @@ const listed = (...args: string[]): string[] =>
   runner(...args)
     .stdout.trim()
     .split("\n");
-const core = listed();
+const quick = listed();
+const core = listed("--tier", "core");
 
 test("`npm test` names the commands for what it leaves out, and they run each other file once", () => {
   const commands = [...runner().stderr.matchAll(/^Run them with: npm test -- (.*)$/gm)];
-  assert.equal(commands.length, 2);
-  assert.deepEqual([...core, ...commands.flatMap(([, args]) => listed(...args!.split(" ")))].sort(), all);
+  assert.equal(commands.length, 3);
+  assert.deepEqual([...quick, ...commands.flatMap(([, args]) => listed(...args!.split(" ")))].sort(), all);
   assert.deepEqual(listed("--tier", "long"), all);
   assert.ok(core.includes("test/programs/programs.test.ts"));
+});
+
+test("`npm test` has a short test of each room, by the table in CONTRIBUTING.md", () => {
+  const table: { path: string; tests: string[] }[] = readTable();
+  const rooms = readdirSync(join(repository, "src")).filter((name) => name !== "index.ts");
+  const isTested = (room: string) =>
+    table.some(
+      ({ path, tests }) =>
+        path === `src/${room}/` && tests.some((start) => quick.some((file) => file.startsWith(start))),
+    );
+  assert.ok(rooms.length > 20);
+  assert.deepEqual(
+    rooms.filter((room) => !isTested(room)),
+    [],
+  );
+  assert.deepEqual(
+    quick.filter((file) => file.endsWith(".long.test.ts")),
+    [],
+  );
+});
+
+test("a file has shards if it declares tests for one shard, and only then", () => {
+  const sharded = all.filter((file) => /^import .*\/shard\.ts";$/m.test(readDocument(file)));
+  assert.deepEqual(Object.keys(shards).sort(), sharded);
 });
 
 test("CI runs each file of its tier once: all short ones, the kept releases, PostgreSQL and the crash points", () => {
@@ -56,7 +82,7 @@ test("a word chooses among all tiers, and a tier that does not exist is refused"
   );
   const { status, stderr } = runner("--tier", "nightly");
   assert.equal(status, 2);
-  assert.match(stderr, /core, ci, long/);
+  assert.match(stderr, /quick, core, ci, long/);
 });
 
 test("a new file gets a tier, and an entry that matches nothing is an error", () => {
@@ -72,6 +98,14 @@ test("a new file gets a tier, and an entry that matches nothing is an error", ()
     [0, 1, 1, 2],
   );
   assert.throws(() => tiersOf(all.filter((file) => !file.startsWith("test/codec/"))), /"codec\/" of the tier core/);
+  assert.throws(
+    () =>
+      filesOfTier(
+        "quick",
+        all.filter((file) => file !== quick[0]),
+      ),
+    /tier quick names test\/.*does not exist/,
+  );
 });
 
 /** The files that ask for another program, among these and all that they import. */
@@ -86,7 +120,7 @@ function needingPrograms(files: readonly string[]): string[] {
   return [...reached].filter((file) => asks.test(readDocument(file)));
 }
 
-test("no file of `npm test` needs Chromium, PostgreSQL, Prometheus or Python", () => {
-  assert.deepEqual(needingPrograms(core), [], "name the test under the tier ci in scripts/tiers.mjs");
+test("no file of the tiers quick and core needs Chromium, PostgreSQL, Prometheus or Python", () => {
+  assert.deepEqual(needingPrograms([...quick, ...core]), [], "name the test under the tier ci in scripts/tiers.mjs");
   assert.ok(needingPrograms(["test/parts/machines.test.ts"]).includes("test/lib/postgres.ts"));
 });

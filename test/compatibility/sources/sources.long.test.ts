@@ -8,9 +8,10 @@
 import assert from "node:assert/strict";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { after, describe, test } from "node:test";
+import { after, describe } from "node:test";
 import { releases } from "../../fixtures/releases.ts";
 import { packInto, removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
+import { testInOneShard } from "../../lib/shard.ts";
 import { changedExpectations, changedVerdicts, unpromisedExpectations } from "./changed-expectations.ts";
 import { SourceTree } from "./source-tree.ts";
 
@@ -26,12 +27,12 @@ for (const release of releases()) {
   const verdicts = changedVerdicts.filter(({ releases }) => releases.includes(version));
 
   describe(`the sources of ${version}`, { concurrency: availableParallelism() }, () => {
-    test(`${version}: each listed expectation is in a test or a world of this release`, () => {
+    testInOneShard(`${version}: each listed expectation is in a test or a world of this release`, () => {
       assert.deepEqual(tree.plan.tests.flatMap(placesIn).sort(), places.toSorted());
       for (const world of verdicts.flatMap(({ worlds }) => worlds)) assert.ok(world in release.worlds(), world);
     });
 
-    test(`${version}: templates, examples and tests compile`, async () => {
+    testInOneShard(`${version}: templates, examples and tests compile`, async () => {
       // The type error that is expected just above a listed assertion may be gone with it.
       const isListed = (error: string): boolean => {
         const [, file, line] = /^(.*)\((\d+),\d+\): error TS2578:/.exec(error) ?? [];
@@ -45,7 +46,7 @@ for (const release of releases()) {
     });
 
     for (const [world, before] of Object.entries(release.worlds()))
-      test(`${version}: maceken check ${world}`, async () => {
+      testInOneShard(`${version}: maceken check ${world}`, async () => {
         const changed = verdicts.find(({ worlds }) => worlds.includes(world));
         assert.notEqual(changed?.exitCode, before.exitCode, "the listed exit code is that of the release");
         const { exitCode, violated } = await tree.check(world);
@@ -53,7 +54,7 @@ for (const release of releases()) {
       });
 
     for (const file of tree.plan.tests) {
-      test(`${version}: ${file}`, async (t) => {
+      testInOneShard(`${version}: ${file}`, async (t) => {
         const listed = placesIn(file);
         let run = await tree.runTests(file, listed);
         // A kept test that depends on timing cannot be repaired. A broken promise fails both times.

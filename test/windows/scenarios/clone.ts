@@ -3,7 +3,7 @@
  * layout of a built clone, whose example finds no maceken in any node_modules.
  */
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { anyError, home, modules, node, ownerOf, post, type Program, send, typed } from "./machine.ts";
@@ -12,6 +12,9 @@ const clone = join(home, "maceken");
 const template = join(clone, "create-maceken/template");
 renameSync(join(modules, "maceken"), clone);
 renameSync(modules, join(clone, "node_modules"));
+// The package is built and has its dependencies, so the step of `npm run dev` that would provide those has nothing to do.
+mkdirSync(join(clone, "scripts"));
+writeFileSync(join(clone, "scripts/set-up.mjs"), "");
 
 const place = (): Promise<unknown> => post("customers/ann/place", ["apples", 2]);
 const applesLeft = (): Promise<unknown> => post("stock/left", ["apples"], { port: 8081 });

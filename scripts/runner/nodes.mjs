@@ -3,10 +3,9 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, rmSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fail, root } from "./repository.mjs";
 
 export const supportedNodes = ["20", "22", "24", "26"];
-const root = fileURLToPath(new URL("..", import.meta.url));
 
 /** Runs test.mjs with these arguments on each version in `list`, and returns the exit code. */
 export function runOnNodes(list, testArgs) {
@@ -60,9 +59,4 @@ function findNode(version) {
 function majorVersionOf(program) {
   const { stdout } = spawnSync(program, ["--version"], { encoding: "utf8" });
   return /^v(\d+)\./.exec(stdout ?? "")?.[1];
-}
-
-function fail(why) {
-  console.error(why);
-  process.exit(2);
 }
