@@ -12,6 +12,10 @@ export default async function* report(source) {
   yield "\nno test has such a title\n";
 }
 
+/** The runner's own test, which loads the files, always runs and is no match. */
+const isHidden = ({ name, skip, details }) =>
+  skip === notMatching || details.type === "suite" || name.startsWith("loads test/");
+
 async function* matching(source) {
   // Tests and suites that have begun. A suite is reported with its first test that matches.
   const begun = [];
@@ -19,8 +23,7 @@ async function* matching(source) {
     const { type, data } = event;
     if (type === "test:start") begun.push(event);
     else if (type !== "test:pass" && type !== "test:fail") yield event;
-    else if (type === "test:pass" && begun.length > 0 && (data.skip === notMatching || data.details.type === "suite"))
-      begun.pop();
+    else if (type === "test:pass" && begun.length > 0 && isHidden(data)) begun.pop();
     else {
       yield* begun.splice(0);
       yield event;

@@ -58,7 +58,9 @@ export class TestProcesses {
     if (title === undefined) this.#args.push("--test-reporter=spec");
     else {
       const pattern = title.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&");
-      this.#args.push(`--test-name-pattern=/${pattern}/i`, "--test-reporter=./scripts/runner/matching-tests.mjs");
+      // Without the test that waits for the files to load, a process would take its tests for ended before they begin.
+      this.#args.push(`--test-name-pattern=/${pattern}/i`, "--test-name-pattern=^loads test/");
+      this.#args.push("--test-reporter=./scripts/runner/matching-tests.mjs");
     }
     this.#args.push("--test-reporter-destination=stdout");
     // A killed run with the same process id may have left its files.
