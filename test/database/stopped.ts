@@ -7,7 +7,6 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { before, test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, servicesModule, type Ended, type Started } from "../cli/harness.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
@@ -158,7 +157,8 @@ syncBuiltinESMExports();`,
     await first.kill("SIGTERM");
     const sleep = "DO $$ BEGIN PERFORM pg_sleep(60); EXCEPTION WHEN query_canceled THEN END $$";
     const locked = pair.primary.run("BEGIN", "LOCK TABLE maceken_pieces IN EXCLUSIVE MODE", sleep, "COMMIT");
-    await delay(500);
+    const sleeping = "SELECT 1 FROM pg_stat_activity WHERE query LIKE 'DO $$%' AND wait_event = 'PgSleep'";
+    await until("the table is locked", async () => (await pair.primary.run(sleeping)).length > 0);
     const { code, stderr } = await drop("b", "--all");
     assert.equal(code, exitCode.failure);
     assert.match(

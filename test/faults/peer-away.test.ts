@@ -12,6 +12,7 @@ import { startNode, type MaceNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { appOf, Talker, upTo } from "../lib/services.ts";
+import { until } from "../lib/until.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-away-"));
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -74,13 +75,13 @@ test("F28: requests that send to a peer that is away get 503, no others do, and 
     listen: `127.0.0.1:${port}`,
     accept: "any",
   });
-  const until = Date.now() + 20_000;
-  while (Date.now() < until && (await heardBy(far)).length < taken)
-    await new Promise((resolve) => setTimeout(resolve, 20));
+  await until("the peer has all messages", async () => (await heardBy(far)).length >= taken);
   assert.deepEqual(await heardBy(far), upTo(taken));
-  let again = await tell(near);
-  for (; again.status === 503 && Date.now() < until; again = await tell(near))
-    await new Promise((resolve) => setTimeout(resolve, 20));
+  let again!: Response;
+  await until("a request is taken", async () => {
+    again = await tell(near);
+    return again.status !== 503;
+  });
   assert.equal(again.status, 200);
   assert.equal(await again.json(), taken + 1);
   await near.stop();
@@ -116,14 +117,13 @@ test("F28: what waits costs little memory, stays over a restart, and is removed 
     listen: `127.0.0.1:${port}`,
     accept: "any",
   });
-  const until = Date.now() + 60_000;
-  while (Date.now() < until && outboxOf(near).length > 0) await new Promise((resolve) => setTimeout(resolve, 20));
+  await until("the outbox is empty", () => outboxOf(near).length === 0);
   assert.deepEqual(await heardBy(far), upTo(count + 10));
-  assert.equal(outboxOf(near).length, 0);
   // Files are removed in the background.
-  for (; Date.now() < until && blocks() > 0; await new Promise((resolve) => setTimeout(resolve, 20)))
-    await nodeInternals(near).snapshot();
-  assert.equal(blocks(), 0);
+  await until("the blocks are removed", async () => {
+    if (blocks() > 0) await nodeInternals(near).snapshot();
+    return blocks() === 0;
+  });
   await near.stop();
   await far.stop();
 });

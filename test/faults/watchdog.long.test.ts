@@ -19,7 +19,7 @@ import { app, Service, type Messages } from "maceken";
 function busy(ms: number) { const until = performance.now() + ms; while (performance.now() < until); }
 export class Shop extends Service {
   static readonly messages: Messages<Shop> = {
-    add: true, spin: true, spinAfter: true, slow: true, regex: true, wait: true, suspended: true,
+    add: true, spin: true, spinAfter: true, spinEvery: true, slow: true, regex: true, wait: true, suspended: true,
     guarded: { guard: () => { for (;;); } },
   };
   count = 0;
@@ -27,8 +27,9 @@ export class Shop extends Service {
   restarted() { busy(${restartedMs}); }
   upgraded() { busy(${restartedMs}); }
   add() { return ++this.count; }
-  spin() { this.count = 1000; for (;;); }
+  spin() { if (process.env.CALM) return; this.count = 1000; for (;;); }
   spinAfter(ms: number) { this.turn.schedule(this.spin, ms); return ++this.count; }
+  spinEvery(ms: number) { this.turn.every(this.spin, ms); return ++this.count; }
   slow(ms: number) { busy(ms); return ++this.count; }
   regex() { return /^(a+)+$/.test("a".repeat(40) + "b"); }
   wait() { spawnSync("sleep", ["10"]); }
@@ -139,9 +140,9 @@ test("F18: a turn held up in native code is ended by SIGKILL, and named", {
 
 test("F18: a message that loops again at the next start, before the node is ready, ends that process too", async () => {
   const folder = folderWith();
-  const first = folder.start(run("--max-turn-ms", "300"));
-  // Due while the node is down.
-  assert.equal((await ask(await urlOf(first), "/shop/spinAfter", 600)).body, 1);
+  // The timer is harmless in the first process, however late that is killed, and is due again while the node is down.
+  const first = folder.start(run("--max-turn-ms", "300"), { CALM: "1" });
+  assert.equal((await ask(await urlOf(first), "/shop/spinEvery", 600)).body, 1);
   assert.equal((await soon("SIGKILL", first.kill("SIGKILL"))).code, null);
   await delay(700);
   for (let starts = 0; starts < 2; starts++) {

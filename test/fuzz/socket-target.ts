@@ -17,6 +17,7 @@ import { openIdentity, type NodeIdentity } from "#maceken/transport/identity-nod
 import { exactText } from "../lib/exact.ts";
 import type { Draw } from "../lib/random.ts";
 import { appOf, Counter, Echo } from "../lib/services.ts";
+import { until } from "../lib/until.ts";
 import { corpusArguments } from "./corpus.ts";
 import { jsonBodies } from "./http-target.ts";
 import { joined, mutated, randomBytes } from "./mutations.ts";
@@ -63,7 +64,7 @@ export class SocketTarget implements FuzzTarget {
       peers: { peer: null },
       onFatal: (error) => void fatal.push(error),
     });
-    for (let i = 0; i < 200 && !hasControl(root); i++) await new Promise((next) => setTimeout(next, 10));
+    await until("the control socket is open", () => hasControl(root));
     return new SocketTarget(random, root, node, await openIdentity(root, undefined), fatal);
   }
 

@@ -10,6 +10,7 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
 import { temporaryDirectory, removeDirectory } from "../lib/consumer-project.ts";
 import { script, Scripted } from "../lib/services.ts";
+import { until } from "../lib/until.ts";
 
 class Account {
   balance = 1;
@@ -221,7 +222,7 @@ describe("a node's audit", () => {
       .client("shelf")
       .run(poke, 3)
       .catch(() => undefined);
-    for (let i = 0; fatal === undefined && i < 500; i++) await new Promise((next) => setTimeout(next, 10));
+    await until("the node ends", () => fatal !== undefined);
     assert.equal((fatal as { code?: string }).code, "MK_HEAP_UNTRACKED_WRITE");
     assert.match(String(fatal), /shelf\.kept\.n/);
     await full.stop();

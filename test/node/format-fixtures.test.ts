@@ -201,8 +201,7 @@ for (const release of releases()) {
         void ask("slow", [], "key that waits");
         await ask("open", []);
         // The directory's last run was not stopped cleanly, so its deferred messages come one by one.
-        for (let i = 0; i < 500 && withoutTimers(service.log).length < 2; i++)
-          await new Promise((next) => setTimeout(next, 5));
+        await until("the deferred messages have run", () => withoutTimers(service.log).length >= 2);
         assert.deepEqual(withoutTimers(service.log), ["later before", "later after"]);
         await snapshot();
       }
@@ -256,7 +255,7 @@ for (const release of releases()) {
       insecurePlaintext: true,
     });
     const { outbox } = kernel.view.channels.get("absent")!;
-    for (let i = 0; i < 1000 && outbox.length > 0; i++) await new Promise((next) => setTimeout(next, 5));
+    await until("the outbox is empty", () => outbox.length === 0);
     assert.deepEqual(
       shelf.got.map((what) => `${what.length} of ${what[0]}`),
       ["0", "1", "2", "3"].map((digit) => `${1 << 20} of ${digit}`),

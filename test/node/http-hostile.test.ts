@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { MaceKenError } from "#maceken/base/error.js";
 import { Rejection, type Outcome } from "#maceken/base/rejection.js";
+import { until } from "../lib/until.ts";
 import { json, post, Raw, startEdge, type Edge } from "./http-harness.ts";
 
 const message = (body: string, more = ""): string =>
@@ -178,8 +179,7 @@ test("F38: bodies of all requests together have a bound: 503 beyond it, and room
     raw.socket.destroy();
     await raw.closed;
   }
-  await delay(50);
-  assert.equal((await post(edge, "/s/m", body("now"))).status, 200);
+  await until("their room is free again", async () => (await post(edge, "/s/m", body("now"))).status === 200);
 });
 
 test("F38: slow heads and slow bodies are 408", async () => {
