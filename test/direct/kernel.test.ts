@@ -97,7 +97,7 @@ test("one run finds all sleepers that have to wake, and the next gets its argume
   const node = startInUse(100);
   node.call("site.set", [range(50), "m#"]);
   assert.deepEqual([seen.runs, node.kernel.state.keyed!.size], [2, 50]);
-  node.isDiskSlow = true;
+  node.files.isSlow = true;
   node.call("site.set", [range(100), "k#"]);
   assert.equal(node.call("site.get", [["0", "99"]]), "k0,k99");
 });

@@ -143,7 +143,7 @@ describe("timers", () => {
       node.settle();
     }
     node.sweep();
-    node.scannedEntries = 0;
+    node.files.scannedEntries = 0;
     node.jump(60_000);
     node.settleUntil(() => node.events.includes(`c/399 ${due}`) && node.events.includes(`a/399 ${due}`));
     for (const owner of Object.keys(sizes))
@@ -151,7 +151,7 @@ describe("timers", () => {
         node.events.filter((event) => event.startsWith(owner)).slice(0, 300),
         range(300).map((id) => `${owner}/${id} ${due}`),
       );
-    assert.ok(node.scannedEntries < 10_000, `${node.scannedEntries} entries were read`);
+    assert.ok(node.files.scannedEntries < 10_000, `${node.files.scannedEntries} entries were read`);
   });
 
   test("the overdue timers of an owner that has to wait stay within its window, however often its keys are read", () => {

@@ -149,11 +149,11 @@ for (const fair of [true, false])
     const node = start(fair);
     for (const id of range(150)) node.call(`${reader(id)}.mail`);
     node.call(`${reader("next")}.remind`);
-    node.isDiskBusy = true;
+    node.files.isBusy = true;
     node.setMemory(shortage);
     node.pass(2_000);
     assert.equal(node.kernel.backlog.dueTimers.count, 1);
-    node.isDiskBusy = false;
+    node.files.isBusy = false;
     node.setMemory(enough);
     runFor(node, 1_000);
     assert.equal(triesOf(node, "mail"), 151);

@@ -126,14 +126,14 @@ test("timers behind a damaged block fire, and so do newer ones within its range;
 test("a damaged Bloom filter fails no key, and is found by a check", () => {
   const node = new Alarms("a");
   const [file] = node.kernel.state.sorted!.files;
-  const source = new SequentialFile(node.disk, directory, file!);
+  const source = new SequentialFile(node.files.disk, directory, file!);
   const { position } = pointerAt(source.top(), 0, pointerBytes);
   source.file.close();
   node.damageAt(position);
   assert.equal(node.call(`${alarmName("a", 1000)}.read`), "secret a1000");
   assert.equal(node.call(`${alarmName("a", 1)}.read`), "MK_NO_SUCH_KEY");
   assert.deepEqual(
-    checkSortedFile(node.disk, directory, file!).damage.map(({ last }) => last),
+    checkSortedFile(node.files.disk, directory, file!).damage.map(({ last }) => last),
     [""],
   );
 });

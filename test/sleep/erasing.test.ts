@@ -52,11 +52,11 @@ const erase = (node: KernelOnFiles, owner: string) => node.ask(`${nameOfPath(["o
 
 test("two erasures at once do not scan what their earlier batches have deleted", () => {
   const node = filledNode("a", "b");
-  node.scannedEntries = 0;
+  node.files.scannedEntries = 0;
   erase(node, "a");
   erase(node, "b");
   node.settle();
-  assert.ok(node.scannedEntries < 1.1 * 4 * keysOfKind, `${node.scannedEntries} entries were scanned`);
+  assert.ok(node.files.scannedEntries < 1.1 * 4 * keysOfKind, `${node.files.scannedEntries} entries were scanned`);
   const { erasing, sorted } = node.kernel.state;
   assert.deepEqual([sleepFigures(node.kernel).asleep, erasing, sorted!.erasedUpTo], [0, undefined, undefined]);
 });

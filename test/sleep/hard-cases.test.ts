@@ -83,12 +83,12 @@ describe("a file that is being written", () => {
     const node = new Store();
     node.call(`${box("used")}.add`);
     node.call(`${box("erased")}.add`);
-    node.isDiskBusy = true;
+    node.files.isBusy = true;
     node.sweep();
     node.call(`${box("used")}.add`);
     node.call(`${box("erased")}.leave`);
     node.call(`${box("other")}.add`);
-    node.isDiskBusy = false;
+    node.files.isBusy = false;
     node.settle();
     node.sweep();
     assert.deepEqual([node.call(`${box("used")}.add`), node.call(`${box("erased")}.add`)], [3, 1]);
@@ -97,10 +97,10 @@ describe("a file that is being written", () => {
   test("a sweep that a shortage has begun is tried again when the disk has room", () => {
     const node = new Store();
     node.call(`${box("a")}.add`);
-    node.isDiskFull = true;
+    node.files.isFull = true;
     node.setMemory({ shortage: "memory is short", isPaused: false });
     assert.equal(countSleepers(node.kernel.state), 0);
-    node.isDiskFull = false;
+    node.files.isFull = false;
     node.pass(10_000);
     assert.equal(countSleepers(node.kernel.state), 1);
   });
@@ -145,7 +145,7 @@ describe("a slow disk", () => {
     node.call(`${box("a")}.add`, [], { key: "first" });
     node.sweep();
     node.call(`${box("a")}.add`);
-    node.isDiskSlow = true;
+    node.files.isSlow = true;
     assert.equal(node.call(`${box("a")}.leave`, [["early", "last"]]), "last");
   });
 
@@ -168,7 +168,7 @@ describe("a slow disk", () => {
     for (const id of [...range(200), "z"]) node.ask(`${box(id)}.add`);
     node.settle();
     node.sweep();
-    node.isDiskSlow = true;
+    node.files.isSlow = true;
     node.restart(shelves(2), { settles: false });
     assert.equal(node.call(`${box("z")}.add`), 2);
   });

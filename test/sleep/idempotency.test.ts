@@ -113,22 +113,22 @@ describe("moving", () => {
 
   test("while a file is written, repetitions are answered, and new keys wait instead of being refused", () => {
     const node = new KernelOnFiles(plainApp, { limits: small });
-    node.isDiskBusy = true;
+    node.files.isBusy = true;
     assert.deepEqual(addAll(node, 20), addAll(node, 20));
     const waiting = node.ask("till.add", [], { key: "one more" });
     node.settle();
     assert.equal(waiting(), undefined);
-    node.isDiskBusy = false;
+    node.files.isBusy = false;
     node.settle();
     assert.equal(shown(waiting()), 21);
   });
 
   test("a crash before the file is listed loses no key", () => {
     const node = new KernelOnFiles(plainApp, { limits: small });
-    node.isDiskBusy = true;
+    node.files.isBusy = true;
     const answers = addAll(node, 15);
     assert.deepEqual([node.fileNumbers, counts(node).onDisk], [[1], 0]);
-    node.isDiskBusy = false;
+    node.files.isBusy = false;
     node.restart();
     assert.deepEqual(counts(node), { inMemory: 0, onDisk: 15 });
     assert.deepEqual(addAll(node, 15), answers);
@@ -216,10 +216,10 @@ describe("requests without an answer", () => {
 
   test("a key that gets its answer while the file is written keeps it", () => {
     const node = new KernelOnFiles(shopApp, atEveryChance);
-    node.isDiskBusy = true;
+    node.files.isBusy = true;
     node.call(`${shop("a")}.wait`, [], { key: "w" });
     node.call(`${shop("a")}.go`);
-    node.isDiskBusy = false;
+    node.files.isBusy = false;
     node.settle();
     assert.equal(node.call(`${shop("a")}.wait`, [], { key: "w" }), "went after 1");
     assert.deepEqual(counts(node), { inMemory: 0, onDisk: 1 });
@@ -361,10 +361,10 @@ describe("erasure", () => {
 
   test("an answer that is erased while its file is written does not come back", () => {
     const node = new KernelOnFiles(shopApp, { limits: small });
-    node.isDiskBusy = true;
+    node.files.isBusy = true;
     addAll(node, 12, "key", shop("gone"));
     node.call(`${shop("gone")}.leave`);
-    node.isDiskBusy = false;
+    node.files.isBusy = false;
     node.settle();
     compact(node);
     assert.deepEqual(addAll(node, 12, "key", shop("gone")), Array(12).fill("MK_ERASED"));
@@ -400,15 +400,15 @@ describe("a disk that is slow or fails", () => {
   test("requests wait in order for one prefetch, and other work goes on", () => {
     const node = new KernelOnFiles(plainApp, { limits: small });
     addAll(node, 10);
-    node.isDiskSlow = true;
-    node.isDiskBusy = true;
+    node.files.isSlow = true;
+    node.files.isBusy = true;
     const outcomes = ["new 1", "key 4", "new 2"].map((key) => node.ask("till.add", [], { key }));
     node.operate({ kind: "flushSorted" });
     assert.deepEqual(
       outcomes.map((outcome) => outcome()),
       [undefined, undefined, undefined],
     );
-    node.isDiskBusy = false;
+    node.files.isBusy = false;
     node.settle();
     assert.deepEqual(
       outcomes.map((outcome) => shown(outcome())),
@@ -418,9 +418,9 @@ describe("a disk that is slow or fails", () => {
 
   test("a full disk refuses new keys until it has room, and loses none", () => {
     const node = new KernelOnFiles(plainApp, { limits: small });
-    node.isDiskFull = true;
+    node.files.isFull = true;
     assert.deepEqual(addAll(node, 21).slice(19), [20, "MK_KEYS_FULL"]);
-    node.isDiskFull = false;
+    node.files.isFull = false;
     node.pass(6_000);
     assert.deepEqual(addAll(node, 21).slice(19), [20, 21]);
   });
@@ -428,8 +428,8 @@ describe("a disk that is slow or fails", () => {
   test("a key in a damaged block is refused, and its request does not run again", () => {
     const node = new KernelOnFiles(plainApp, { limits: small });
     addAll(node, 10);
-    const at = Buffer.from(node.disk.contents(pathOf(1))).indexOf("till.add");
-    node.disk.flipBit(pathOf(1), 8 * at);
+    const at = Buffer.from(node.files.disk.contents(pathOf(1))).indexOf("till.add");
+    node.files.disk.flipBit(pathOf(1), 8 * at);
     node.restart();
     const outcome = node.ask("till.add", [], { key: "key 0" });
     node.settle();

@@ -25,7 +25,7 @@ for (const [ranks, bounds, expected] of mismatches)
   test(`${JSON.stringify(bounds)} of ${JSON.stringify(ranks)} returns the rows, and warns once for each list`, () => {
     const node = depotOf(ranks);
     // The handler counts after its page, so it is undone and runs again after it has warned.
-    node.isDiskSlow = true;
+    node.files.isSlow = true;
     for (let times = 0; times < 2; times++) assert.equal(node.read("a", "own", "t", bounds).rows.length, 2);
     node.read(undefined, "all", "t", bounds);
     const warnings = warningsOf(node);

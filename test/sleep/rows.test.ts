@@ -89,7 +89,7 @@ for (let seed = firstSeed; seed < firstSeed + 2 * effort; seed++)
       sleepsNow = sleeps;
       // A file that is being written stays unlisted over the next steps, which use its keys.
       if (action !== "set" && action !== "end" && action !== "erase" && action !== "eraseOwner" && action !== "restart")
-        node.isDiskBusy = action === "busy";
+        node.files.isBusy = action === "busy";
       if (action === "set") {
         node.call(`${name}.set`, [fields]);
         model.set(name, { owner, id, ...fields });
@@ -99,7 +99,7 @@ for (let seed = firstSeed; seed < firstSeed + 2 * effort; seed++)
         node.call(`${ownerName(owner)}.erase`);
         for (const [each, item] of model) if (item.owner === owner) model.delete(each);
       } else if (action === "restart") node.restart();
-      else if (action === "slow") node.isDiskSlow = !node.isDiskSlow;
+      else if (action === "slow") node.files.isSlow = !node.files.isSlow;
       else if (action === "flush") node.operate({ kind: "flushSorted" });
       else if (action === "compact") node.operate({ kind: "compact" });
       else if (action === "rebuild") node.operate({ kind: "rebuildList", id: "items.own" });
@@ -111,7 +111,7 @@ for (let seed = firstSeed; seed < firstSeed + 2 * effort; seed++)
         edition = action === "extra" ? { ...edition, extra } : { ...edition, entry };
         node.restart(depot(++version, edition));
       }
-      if (node.isDiskBusy) node.isDiskSlow = false;
+      if (node.files.isBusy) node.files.isSlow = false;
       assertPages(node, owner, "own", tag, bounds)(model.values(), edition.entry);
       assertPages(node, undefined, "all", tag, bounds)(model.values(), edition.entry);
       if (edition.extra === undefined) continue;
@@ -139,21 +139,21 @@ test("the rows of sleepers are not in the heap, and reading them wakes nobody an
 
 test("a handler that is run again for a missing block gets its arguments as they were sent", () => {
   const node = depotWith(5);
-  node.isDiskSlow = true;
+  node.files.isSlow = true;
   const take = (): unknown => node.call(`${ownerName("a")}.take`, [{ tags: ["open"], limit: 1 }], { key: "once" });
   assert.deepEqual(take(), ["a 0 0", "a 1 0"]);
-  assert.ok(node.deferredScans > 0);
+  assert.ok(node.files.deferredScans > 0);
   assert.deepEqual(take(), ["a 0 0", "a 1 0"], "the repetition has the fingerprint that was stored");
 });
 
 test("pages() waits for missing blocks, and the program cannot catch that", () => {
   const node = depotWith(5);
-  node.isDiskSlow = true;
+  node.files.isSlow = true;
   const pages = node.ask(`${ownerName("a")}.all`, ["open"]);
   node.settle();
   node.pass(100);
   assert.deepEqual(shown(pages()), [["a 0 0", "a 1 0"], ["a 2 0", "a 3 0"], ["a 4 0"]]);
-  assert.ok(node.deferredScans >= 3);
+  assert.ok(node.files.deferredScans >= 3);
 });
 
 test("an erased owner, its groups, and a removed list leave the files", () => {
@@ -258,10 +258,10 @@ test("pages skip the rows of woken keys, wherever these are in the group", () =>
   node.fill("a", 200, 299, "closed");
   // The pages skip 248 rows each time, until that has cost as much as a flush.
   for (let times = 0; times < 100; times++) {
-    node.scannedEntries = 0;
+    node.files.scannedEntries = 0;
     assert.deepEqual([...ends(false), ...ends(true)], ["a 0 0", "a 150 0", "a 299 0", "a 199 0"]);
   }
-  assert.ok(node.scannedEntries < 10);
+  assert.ok(node.files.scannedEntries < 10);
   node.fill("a", 0, 1, "closed");
   node.fill("a", 150, 160, "closed");
   assert.deepEqual(ends(false), ["a 160 0", "a 161 0"]);

@@ -276,10 +276,10 @@ test("a module cannot write to an object that has left with its key", () => {
 test("entries that change while they are flushed keep their newest value", () => {
   const { node, control, run, read } = start(3);
   for (const id of [0, 1, 2]) run(id, add);
-  node.isDiskBusy = control.sleeps = true;
+  node.files.isBusy = control.sleeps = true;
   run(0, (note) => (note.tag = "done"));
   run(1, (note) => note.now.erase());
-  node.isDiskBusy = false;
+  node.files.isBusy = false;
   node.settle();
   node.operate({ kind: "compact" });
   node.restart();
@@ -293,14 +293,14 @@ test("the buffer keeps its bound on a full disk, and nothing is lost", () => {
   const awakeBytes = 400_000;
   const { node, run, read, buffered } = start(150, { limits: { awakeBytes } });
   const text = "x".repeat(1_000);
-  node.isDiskFull = true;
+  node.files.isFull = true;
   for (let id = 0; id < 150; id++) {
     run(id, (note) => Object.assign(note, { value: text + id, tag: "done" }).id);
     assert.ok(node.kernel.state.sorted!.buffer!.bytes < awakeBytes / 4 + 2_000);
   }
   assert.ok(node.notes.some(({ code }) => code === "MK_LOG_WRITE_FAILED"));
   node.restart();
-  node.isDiskFull = false;
+  node.files.isFull = false;
   node.pass(10_000);
   assert.equal(buffered(), 0);
   for (let id = 0; id < 150; id++)

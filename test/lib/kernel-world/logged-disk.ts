@@ -6,6 +6,8 @@
 import { assert } from "#maceken/base/assert.js";
 import { MaceKenError } from "#maceken/base/error.js";
 import type { KernelLoader } from "#maceken/kernel/kernel-loader.js";
+import { writeManifest } from "#maceken/log/disk/data-directory.js";
+import { manifestFormat } from "#maceken/log/disk/manifest.js";
 import type { DiskOperation } from "#maceken/log/disk/disk.js";
 import { examineTurnLog, type ExaminedLog, anchorOf } from "#maceken/log/reading/recover.js";
 import type { SnapshotWriter } from "#maceken/log/writing/snapshot-writer.js";
@@ -13,10 +15,11 @@ import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import type { TurnLogOptions } from "#maceken/log/writing/turn-log-options.js";
 import { MemoryDisk, type Fault } from "#maceken/sim/machines/memory-disk.js";
 import type { DiskOutcome } from "./simulated-node.ts";
+import { directory } from "./sorted-storage.ts";
 import { groupsOf } from "#maceken/log/reading/verify.js";
 import type { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
-const directory = "/node";
+const salt = 77;
 const markAfterIdleMs = 10;
 
 /**
@@ -83,12 +86,22 @@ export class LoggedDisk {
     disk.schedule = (complete) => void completions.push({ complete, readyAt: this.clock() + this.takesMs(this.#path) });
   }
 
+  /** The log itself needs no manifest, but the first sorted file changes it. */
+  createManifest(name: string): void {
+    writeManifest(this.disk, directory, { format: manifestFormat, name, salt, born: false, meta: new Uint8Array(0) });
+  }
+
+  /** Runs the action after the delay, like the completion of an operation in the background. A crash drops it. */
+  schedule(delayMs: number, action: () => void): void {
+    this.#completions.push({ complete: action, readyAt: this.clock() + delayMs });
+  }
+
   /** Reads the log on the disk. Call `begin` of the result next. Errors: MK_LOG_DAMAGED. */
   examine(events: LogEvents): ExaminedLog {
     const found = examineTurnLog(this.disk, {
       ...this.#sizes,
       directory,
-      salt: 77,
+      salt,
       born: this.durableTurn > 0,
       onDurable: (turn) => {
         this.durableTurn = turn;
@@ -113,7 +126,7 @@ export class LoggedDisk {
   examineRotten(
     below: (options: number) => number,
   ): { readonly file: string; readonly provenTurn: number; readonly lastTurn: number | undefined } | undefined {
-    const options = { ...this.#sizes, directory, salt: 77, onDurable: () => {}, onFailed: () => {} };
+    const options = { ...this.#sizes, directory, salt, onDurable: () => {}, onFailed: () => {} };
     const disk = this.disk.restart();
     const files = disk.list(directory).filter((name) => /^(log|snapshot)-\d+$/.test(name));
     if (files.length === 0) return undefined;

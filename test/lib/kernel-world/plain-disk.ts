@@ -9,12 +9,21 @@ export function isEmpty({ durable, snapshot }: SimulatedNode): boolean {
   return durable.length === 0 && snapshot === undefined;
 }
 
-export function loadFrom({ snapshot, durable, blocks, dropped }: SimulatedNode, loader: KernelLoader): void {
+export function readInto({ snapshot, durable }: SimulatedNode, loader: KernelLoader): void {
   for (const chunk of snapshot?.chunks ?? []) loader.snapshotChunk(chunk);
   for (const { bytes } of durable) loader.records(bytes);
+}
+
+export function loadFrom(node: SimulatedNode, loader: KernelLoader): void {
+  const { snapshot, blocks, dropped } = node;
+  readInto(node, loader);
   // Recovery cannot use blocks that the snapshot does not name.
   for (const block of blocks.keys()) if (snapshot?.blocks.has(block) !== true) blocks.delete(block);
   dropped.clear();
+}
+
+export function syncUpTo({ durable, unsynced }: SimulatedNode, turn: number): void {
+  while (unsynced.length > 0 && unsynced[0]!.turn <= turn) durable.push(unsynced.shift()!);
 }
 
 export function crashDisk({ durable, unsynced }: SimulatedNode, outcome: DiskOutcome): void {

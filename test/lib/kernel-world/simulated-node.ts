@@ -4,13 +4,15 @@
  */
 import { Queue } from "#maceken/base/queue.js";
 import type { Outcome } from "#maceken/base/rejection.js";
+import type { SortedFileId } from "#maceken/base/sorted-files.js";
 import type { CrashNote } from "#maceken/kernel/contract/crash-note.js";
-import type { KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.js";
+import type { EffectRequest, KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.js";
 import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
-import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
+import type { KernelLimits, KernelOptions } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { LoggedDisk } from "./logged-disk.ts";
+import type { SortedStorage } from "./sorted-storage.ts";
 import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
 import type { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
@@ -18,6 +20,8 @@ import type { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 export interface Append {
   readonly bytes: Uint8Array;
   readonly turn: number;
+  /** The sorted files that the state lists after this turn. */
+  readonly sortedFiles?: readonly SortedFileId[] | undefined;
 }
 
 export interface SimulatedNodeOptions {
@@ -32,6 +36,15 @@ export interface SimulatedNodeOptions {
   readonly acceptsAny?: boolean;
   /** Uses the real turn log instead of the simple disk. */
   readonly logged?: LoggedDisk;
+  /** The sorted files, which must be those of the node's kind of disk. Without them, no key falls asleep. */
+  readonly sorted?: SortedStorage;
+  /**
+   * Only for the simple disk: syncs and ticks queue up with the other inputs, as in an event loop. Otherwise the world
+   * chooses among them.
+   */
+  readonly hasOneQueue?: boolean;
+  /** Replaces options that the world gives to the kernel, or adds some. */
+  readonly kernelOptions?: Partial<KernelOptions>;
 }
 
 /** An input on its way to the node. It does not arrive before `dueAt`. */
@@ -71,7 +84,7 @@ export class SimulatedNode {
   readonly answers = new Map<number, Outcome<unknown>[]>();
   readonly notes: Note[] = [];
   /** The outside effects that were run, each with its key, in the order of the tries. */
-  readonly outside: { readonly key: string; readonly name: string; readonly args: readonly unknown[] }[] = [];
+  readonly outside: EffectRequest[] = [];
   alarmAt = Infinity;
   again = false;
   /** When the process started: monotonic clocks begin again with each process. */

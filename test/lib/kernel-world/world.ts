@@ -1,12 +1,14 @@
 /**
  * A small deterministic world of kernels, for the kernel's own tests: virtual time, first-in-first-out connections, and
  * a disk that only distinguishes "appended" and "durable", or the real turn log on a disk in memory (logged-disk.ts).
+ * Either disk can have sorted files (sorted-storage.ts).
  * Effects are performed one at a time. A node can be crashed between any two, or at any operation of its disk, so
  * K1-K10 are tested here before any real process runs. Connections lose nothing, and there are no partitions.
  */
 import { assert } from "#maceken/base/assert.js";
 import { MaceKenError } from "#maceken/base/error.js";
 import type { Outcome } from "#maceken/base/rejection.js";
+import type { CrashNote } from "#maceken/kernel/contract/crash-note.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { ExternalRequest, KernelInput, Operation } from "#maceken/kernel/contract/kernel-input.js";
 import type { TimeOfStep } from "#maceken/kernel/contract/kernel-input.js";
@@ -14,20 +16,35 @@ import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { Connections, splitFrames } from "./connections.ts";
 import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
-import { copyOf, crashDisk, dropBlock, installSnapshot, isEmpty, loadFrom, putBackOn } from "./plain-disk.ts";
+import {
+  copyOf,
+  crashDisk,
+  dropBlock,
+  installSnapshot,
+  isEmpty,
+  loadFrom,
+  putBackOn,
+  readInto,
+  syncUpTo,
+} from "./plain-disk.ts";
 import {
   durableTurn,
   SimulatedNode,
+  type Append,
   type Arrival,
   type DiskCopy,
   type DiskOutcome,
   type SimulatedNodeOptions,
 } from "./simulated-node.ts";
+import type { SortedStoragePorts } from "./sorted-storage.ts";
+import type { AppDefinition } from "#maceken/service/app.js";
 import { simulatedKey } from "#maceken/sim/machines/simulated-network.js";
 import { incarnationAt } from "#maceken/protocol/incarnation.js";
 
 /** The source of every decision in a run: an integer below `options`. */
 type Choose = (options: number, what: string) => number;
+
+type NewRequest = Omit<ExternalRequest, "kind" | "request" | "via"> & Partial<Pick<ExternalRequest, "via">>;
 
 export class KernelWorld {
   nowMs = 1_700_000_000_000;
@@ -53,13 +70,13 @@ export class KernelWorld {
   crashBefore: (node: SimulatedNode, effect: KernelEffect, boundary: number) => DiskOutcome | undefined = () =>
     undefined;
   /** The same, before each operation that changes the disk of a node with a turn log. */
-  crashBeforeDisk: (node: SimulatedNode, operation: string, boundary: number) => DiskOutcome | undefined = () =>
-    undefined;
+  crashBeforeDisk: (node: SimulatedNode, operation: string, path: string, boundary: number) => DiskOutcome | undefined =
+    () => undefined;
   /** Returns an error code to make that operation fail. */
   diskError: (node: SimulatedNode, operation: string) => string | null = () => null;
   /** Called when a log has failed and its node ends. Returns what its disk keeps. */
   afterLogFailed: (node: SimulatedNode) => DiskOutcome = () => "process";
-  /** How long the disk takes for an operation in the background. `path` is empty without a turn log. */
+  /** How long the disk takes for an operation in the background. On the plain disk, `path` is empty or "sorted-". */
   diskTakesMs: (node: SimulatedNode, path: string) => number = () => 0;
   /** How long a node waits between two slices of a snapshot. Turns run in the meantime. */
   sliceTakesMs: (node: SimulatedNode) => number = () => 0;
@@ -100,8 +117,36 @@ export class KernelWorld {
   /** Starts the node's process: birth, or recovery from the durable data. */
   start(node: SimulatedNode): void {
     assert(node.kernel === undefined, "a node runs once at a time");
-    const { app, dials, limits, drains = false, takesBack = false, acceptsAny = false } = node.options;
-    const kernel = new KernelCore({
+    node.options.sorted?.open(this.#sortedPortsOf(node));
+    const kernel = this.#newKernel(
+      node,
+      node.options.app,
+      node.openCrashNote(() => this.isDying()),
+    );
+    node.startedAt = this.nowMs;
+    node.kernel = kernel;
+    if (node.options.logged !== undefined) return this.#startLogged(node, kernel);
+    if (isEmpty(node)) this.#take(node, kernel.birth(this.#timeAtStart(node)));
+    else {
+      const loader = new KernelLoader(kernel);
+      loadFrom(node, loader);
+      this.#take(node, loader.finish(this.#timeAtStart(node)));
+    }
+    this.afterStep(node);
+  }
+
+  /** Loads the node's plain disk into a second kernel, which runs no turns. `finish` makes its state readable. */
+  load(node: SimulatedNode, app: AppDefinition, finish: (loader: KernelLoader) => unknown): KernelCore {
+    const kernel = this.#newKernel(node, app, undefined);
+    const loader = new KernelLoader(kernel);
+    readInto(node, loader);
+    finish(loader);
+    return kernel;
+  }
+
+  #newKernel(node: SimulatedNode, app: AppDefinition, crashNote: CrashNote | undefined): KernelCore {
+    const { dials, limits, drains = false, takesBack = false, acceptsAny = false } = node.options;
+    return new KernelCore({
       name: node.name,
       app,
       peering: {
@@ -114,22 +159,23 @@ export class KernelWorld {
       random: () => this.#choose(1 << 20, "random") / (1 << 20),
       newIncarnation: () => this.#newIncarnation(node),
       durable: true,
-      crashNote: node.openCrashNote(() => this.isDying()),
+      crashNote,
+      sorted: node.options.sorted?.reader,
       drains,
       takesBack,
       ...(limits === undefined ? {} : { limits }),
       ...(node.restoredAs === undefined ? {} : { restoredAs: node.restoredAs }),
+      ...node.options.kernelOptions,
     });
-    node.startedAt = this.nowMs;
-    node.kernel = kernel;
-    if (node.options.logged !== undefined) return this.#startLogged(node, kernel);
-    if (isEmpty(node)) this.#take(node, kernel.birth(this.#timeAtStart(node)));
-    else {
-      const loader = new KernelLoader(kernel);
-      loadFrom(node, loader);
-      this.#take(node, loader.finish(this.#timeAtStart(node)));
-    }
-    this.afterStep(node);
+  }
+
+  #sortedPortsOf(node: SimulatedNode): SortedStoragePorts {
+    // The operations of a logged disk have already taken their time.
+    const delayMs = (): number => (node.options.logged === undefined ? this.diskTakesMs(node, "sorted-") : 0);
+    return {
+      report: (input) => this.#push(node, input, delayMs()),
+      isDurablyListed: (file) => node.durable.at(-1)?.sortedFiles?.some(({ number }) => number === file) === true,
+    };
   }
 
   /** In the same order as in production: read the log, check the app against it, and only then write. */
@@ -154,8 +200,8 @@ export class KernelWorld {
     if (logged === undefined) return;
     logged.clock = () => this.nowMs;
     logged.takesMs = (path) => this.diskTakesMs(node, path);
-    logged.fault = (operation) => {
-      node.dying = this.crashBeforeDisk(node, operation, this.boundaries++);
+    logged.fault = (operation, path) => {
+      node.dying = this.crashBeforeDisk(node, operation, path, this.boundaries++);
       return node.dying === undefined ? this.diskError(node, operation) : "crash";
     };
   }
@@ -192,6 +238,7 @@ export class KernelWorld {
     node.arrivals.length = 0;
     if (node.options.logged === undefined) crashDisk(node, outcome);
     else node.options.logged.crash(outcome);
+    node.options.sorted?.crash?.();
     this.#connections.lose(node);
   }
 
@@ -248,6 +295,7 @@ export class KernelWorld {
   }
 
   copyDisk(node: SimulatedNode): DiskCopy {
+    assert(node.options.sorted === undefined, "a copy of a disk has no sorted files");
     return copyOf(node);
   }
 
@@ -270,7 +318,7 @@ export class KernelWorld {
     return this.incarnationClock === undefined ? unique : incarnationAt(unique, this.incarnationClock());
   }
 
-  request(node: SimulatedNode, request: Omit<ExternalRequest, "kind" | "request" | "via">): number {
+  request(node: SimulatedNode, request: NewRequest): number {
     const number = ++this.#lastRequest;
     this.#push(node, { kind: "request", request: number, via: "client", ...request });
     return number;
@@ -290,6 +338,11 @@ export class KernelWorld {
   /** Notifies the node that its memory is almost full, or no longer is. */
   lackMemory(node: SimulatedNode, shortage: string | undefined, isPaused = false): void {
     this.#push(node, { kind: "memory", verdict: { shortage, isPaused } });
+  }
+
+  /** Queues any other input for the node. */
+  send(node: SimulatedNode, input: KernelInput): void {
+    this.#push(node, input);
   }
 
   #push(node: SimulatedNode, input: KernelInput, delayMs = 0): void {
@@ -419,6 +472,8 @@ export class KernelWorld {
   }
 
   #step(node: SimulatedNode, input: KernelInput): void {
+    if (input.kind === "durable" && node.options.hasOneQueue === true) syncUpTo(node, input.turn);
+    node.options.sorted?.beforeStep?.(input);
     this.#take(node, node.kernel!.step(input, this.#time(node)));
     this.afterStep(node);
   }
@@ -444,10 +499,7 @@ export class KernelWorld {
     switch (effect.kind) {
       case "append":
         if (logged !== undefined) logged.log!.append(effect.bytes, effect.turn);
-        else {
-          node.unsynced.push({ bytes: effect.bytes, turn: effect.turn });
-          node.syncing = true;
-        }
+        else this.#appendToPlainDisk(node, effect);
         break;
       case "transmit":
         this.#transmit(node, effect.connection, effect.bytes);
@@ -493,6 +545,12 @@ export class KernelWorld {
         this.#push(node, { kind: "answersRead", file: effect.file, bytes });
         break;
       }
+      case "writeSorted":
+      case "mergeSorted":
+      case "keepSorted":
+      case "prefetch":
+        node.options.sorted!.perform(effect);
+        break;
       case "pause":
         node.paused.add(effect.connection);
         break;
@@ -523,7 +581,8 @@ export class KernelWorld {
         node.alarmAt = this.nowMs + effect.afterMs;
         break;
       case "again":
-        node.again = true;
+        if (node.options.hasOneQueue !== true) node.again = true;
+        else if (!node.arrivals.some(({ input }) => input.kind === "tick")) this.#push(node, { kind: "tick" });
         break;
       case "note":
         node.notes.push(effect.note);
@@ -533,6 +592,12 @@ export class KernelWorld {
     }
     if (logged !== undefined && node.effects.length === 0 && logged.log!.pendingBytes > 0)
       logged.log!.flush(this.#choose(2, "blocking sync") === 0);
+  }
+
+  #appendToPlainDisk(node: SimulatedNode, { bytes, turn }: Append): void {
+    node.unsynced.push({ bytes, turn, sortedFiles: node.kernel!.state.sorted?.files });
+    if (node.options.hasOneQueue === true) this.#push(node, { kind: "durable", turn });
+    else node.syncing = true;
   }
 
   // ---- the network
