@@ -3,12 +3,11 @@
  * the turn log, two and three crashes deep and in other orders of events; then storms drawn by lot. Knows no time but its caller's.
  */
 import { seededChance } from "#maceken/sim/time/choices.js";
-import { departuresOf, explore, type Depth } from "./exhaustive.ts";
-import { incarnationScenarios } from "./incarnations.ts";
+import { crashesOfEachKind, departuresOf, explore, type Depth } from "./exhaustive.ts";
 import { run, type Counts } from "./run.ts";
-import type { Scenario } from "./scenario.ts";
-import { faultyScenarios, scenarios } from "./scenarios.ts";
-import { stormPlan, stormScenario, type StormOptions } from "./storm.ts";
+import type { Scenario, Suite } from "./scenario.ts";
+import { stormPlan, type StormOptions } from "./storm.ts";
+import { sleepingSuite, suites, workerSuite } from "./suites.ts";
 import { runTrial, trialName, trialNamed, type Trial } from "./trial.ts";
 
 /** What was being tried when it was found, and what was found. */
@@ -30,6 +29,7 @@ export interface PartCount {
 }
 
 export interface Going {
+  readonly suite: Suite;
   readonly counts: Counts;
   readonly parts: Map<string, PartCount>;
   readonly seed: number;
@@ -48,11 +48,12 @@ function trying(what: () => string, action: () => void): void {
 }
 
 function inPart(
-  name: string,
-  { counts, parts, goOn }: Going,
+  part: string,
+  { suite, counts, parts, goOn }: Going,
   isSample: boolean,
   action: (goOn: () => boolean) => void,
 ): void {
+  const name = suite.prefix + part;
   const before = counts.crashes;
   let runs = 0;
   let wasCut = false;
@@ -103,59 +104,70 @@ const plain = (scenario: Scenario): Trial => ({ scenario, logged: false, strikes
 const logged = (scenario: Scenario): Trial => ({ scenario, logged: true, strikes: [], departure: undefined });
 
 export function everySingle(going: Going, oneIn = 1): void {
-  exploreAll("one crash", scenarios.map(plain), { strikes: 1, window: 0, oneIn }, going);
+  exploreAll("one crash", going.suite.scenarios.map(plain), { strikes: 1, window: 0, oneIn }, going);
 }
 
 /** Nodes that lose their past, a crash at every boundary around it. */
 export function everyIncarnation(going: Going, oneIn = 1): void {
-  exploreAll("new incarnations", incarnationScenarios.map(plain), { strikes: 1, window: 0, oneIn }, going);
+  exploreAll("new incarnations", going.suite.ofIncarnations.map(plain), { strikes: 1, window: 0, oneIn }, going);
 }
 
 export function everySingleLogged(going: Going, oneIn = 1): void {
-  exploreAll("one crash, turn log", scenarios.map(logged), { strikes: 1, window: 0, oneIn }, going);
+  exploreAll("one crash, turn log", going.suite.scenarios.map(logged), { strikes: 1, window: 0, oneIn }, going);
+}
+
+/** A sample of the single crashes can miss a rare kind of boundary, such as the rename of the manifest. This part has each kind. */
+function everyKindLogged(going: Going): void {
+  const part = "each kind of boundary";
+  let trials: Trial[] = [];
+  trying(
+    () => part,
+    () => (trials = crashesOfEachKind(going.suite.scenarios.map(logged), going.counts)),
+  );
+  exploreAll(part, trials, { strikes: 0, window: 0, oneIn: 1 }, going, true);
 }
 
 /** Two crashes: the second in the recovery from the first, or soon after. */
 export function pairs(going: Going, oneIn = 1): void {
-  exploreAll("two crashes", scenarios.map(plain), { strikes: 2, window: 30, oneIn }, going);
+  exploreAll("two crashes", going.suite.scenarios.map(plain), { strikes: 2, window: 30, oneIn }, going);
 }
 
 export function pairsLogged(going: Going, oneIn = 1): void {
-  exploreAll("two crashes, turn log", scenarios.map(logged), { strikes: 2, window: 40, oneIn }, going);
+  exploreAll("two crashes, turn log", going.suite.scenarios.map(logged), { strikes: 2, window: 40, oneIn }, going);
 }
 
 export function pairsOfIncarnations(going: Going, oneIn = 1): void {
   exploreAll(
     "new incarnations, two crashes",
-    incarnationScenarios.map(plain),
+    going.suite.ofIncarnations.map(plain),
     { strikes: 2, window: 30, oneIn },
     going,
   );
 }
 
 export function triples(going: Going, oneIn = 1): void {
-  exploreAll("three crashes", scenarios.map(plain), { strikes: 3, window: 20, oneIn }, going);
+  exploreAll("three crashes", going.suite.scenarios.map(plain), { strikes: 3, window: 20, oneIn }, going);
 }
 
 export function triplesLogged(going: Going, oneIn = 1): void {
-  exploreAll("three crashes, turn log", scenarios.map(logged), { strikes: 3, window: 30, oneIn }, going);
+  exploreAll("three crashes, turn log", going.suite.scenarios.map(logged), { strikes: 3, window: 30, oneIn }, going);
 }
 
 /** Each fault of transport and disk, once in a run. */
 export function everyFault(going: Going): void {
-  depart("a fault, no crash", [...faultyScenarios.map(plain), ...faultyScenarios.map(logged)], going, 0, 1);
+  depart("a fault, no crash", [...going.suite.faulty.map(plain), ...going.suite.faulty.map(logged)], going, 0, 1);
 }
 
 /** Each order of events that departs from the first one once. */
 export function everyOrder(going: Going, oneIn = 1): void {
-  depart("another order, no crash", scenarios.map(plain), going, 0, oneIn);
+  depart("another order, no crash", going.suite.scenarios.map(plain), going, 0, oneIn);
 }
 
 /** The same with a crash in each. */
 export function crashesInOtherOrders(going: Going, oneIn = 1): void {
   depart(
     "one crash in another order",
-    [...faultyScenarios.map(plain), ...faultyScenarios.map(logged), ...scenarios.map(plain)],
+    [...going.suite.faulty.map(plain), ...going.suite.faulty.map(logged), ...going.suite.scenarios.map(plain)],
     going,
     1,
     oneIn,
@@ -188,7 +200,12 @@ function depart(part: string, from: readonly Trial[], going: Going, strikes: 0 |
 }
 
 /** One storm: a scenario, and crashes in it, by its seed. */
-export function storm(seed: number, counts: Counts, tell?: (line: string) => void): void {
+function storm(
+  { prefix, ofIncarnations, storm: draw }: Suite,
+  seed: number,
+  counts: Counts,
+  tell?: (line: string) => void,
+): void {
   const below = seededChance(seed * 7 + 3);
   const options: StormOptions = {
     logged: below(3) === 0,
@@ -196,11 +213,12 @@ export function storm(seed: number, counts: Counts, tell?: (line: string) => voi
     most: [20, 150, 300][below(3)]!,
     comparesStates: below(5) === 0,
   };
-  const renewal = seed % 6 === 0 ? incarnationScenarios[below(incarnationScenarios.length)] : undefined;
+  const renewal =
+    seed % 6 === 0 && ofIncarnations.length > 0 ? ofIncarnations[below(ofIncarnations.length)] : undefined;
   const plan = stormPlan(seed, renewal === undefined ? options : { ...options, logged: false });
   trying(
-    () => `storm ${seed}`,
-    () => run(renewal ?? stormScenario(seed), { ...plan, ...(tell === undefined ? {} : { tell }) }, counts),
+    () => `${prefix}storm ${seed}`,
+    () => run(renewal ?? draw(seed), { ...plan, ...(tell === undefined ? {} : { tell }) }, counts),
   );
 }
 
@@ -211,14 +229,15 @@ export function storms(going: Going): void {
     share: { index, of },
   } = going;
   inPart("storms", going, true, (goOn) => {
-    for (let next = seed + index; goOn(); next += of) storm(next, counts);
+    for (let next = seed + index; goOn(); next += of) storm(going.suite, next, counts);
   });
 }
 
 /** What a violation is found by, once more. Errors: a name that is none. */
 export function again(name: string, counts: Counts, tell: (line: string) => void): void {
-  const [, number] = /^storm (\d+)$/.exec(name) ?? [];
-  if (number !== undefined) return storm(Number(number), counts, tell);
+  const [, prefix, number] = /^(.*)storm (\d+)$/.exec(name) ?? [];
+  const suite = suites.find((each) => each.prefix === prefix);
+  if (suite !== undefined) return storm(suite, Number(number), counts, tell);
   const trial = trialNamed(name);
   trying(
     () => name,
@@ -238,8 +257,9 @@ export interface Sample {
 /** What the campaign takes; the whole of it would be some millions. */
 export const all: Sample = { logged: 1, pairs: 1, pairsLogged: 8, triples: 4, orders: 2 };
 
-/** Everything, `points` of it; the parts that are cut off or sampled leave what they do not use to the storms. */
-export function campaign(points: number, sample: Sample, going: Going): void {
+/** The suite of the workers, until `points` crashes are counted; the parts that are cut off or sampled leave what they do not use to the storms. */
+export function campaign(points: number, sample: Sample, shared: Omit<Going, "suite">): void {
+  const going = { ...shared, suite: workerSuite };
   const { counts } = going;
   const upTo = (part: number): Going => {
     const until = Math.min(points, counts.crashes + Math.floor(points * part));
@@ -258,4 +278,46 @@ export function campaign(points: number, sample: Sample, going: Going): void {
   triplesLogged(upTo(0.01), sample.triples);
   crashesInOtherOrders(upTo(0.01), sample.orders);
   storms(upTo(1));
+}
+
+/** For the suite of sleeping keys, a sample also says how many crashes the storms get. */
+export interface SleepingSample extends Sample {
+  readonly triplesLogged: number;
+  readonly crashesInOtherOrders: number;
+  readonly stormPoints: number;
+}
+
+/** What the campaign takes of the suite of sleeping keys. */
+export const allOfSleeping: SleepingSample = {
+  logged: 1,
+  pairs: 3,
+  pairsLogged: 25,
+  triples: 8,
+  triplesLogged: 60,
+  orders: 1,
+  crashesInOtherOrders: 4,
+  stormPoints: Infinity,
+};
+
+/** The suite of sleeping keys, with at most `points` more crashes. Its parts are sampled instead of cut off, so each reaches every scenario. */
+export function sleepingCampaign(points: number, sample: SleepingSample, shared: Omit<Going, "suite">): void {
+  const { counts } = shared;
+  const upTo = (until: number): Going => ({
+    ...shared,
+    suite: sleepingSuite,
+    goOn: (what) => counts.crashes < until && shared.goOn(what),
+  });
+  const end = counts.crashes + points;
+  const going = upTo(end);
+  everyFault(going);
+  everyOrder(going, sample.orders);
+  everySingle(going);
+  everySingleLogged(going, sample.logged);
+  if (sample.logged > 1) everyKindLogged(going);
+  pairs(going, sample.pairs);
+  pairsLogged(going, sample.pairsLogged);
+  triples(going, sample.triples);
+  triplesLogged(going, sample.triplesLogged);
+  crashesInOtherOrders(going, sample.crashesInOtherOrders);
+  storms(upTo(Math.min(end, counts.crashes + sample.stormPoints)));
 }

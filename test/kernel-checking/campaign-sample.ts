@@ -1,31 +1,24 @@
-/** Half of the sample of `npm run campaign -- crashpoints` that is among the tests. */
+/** The samples of `npm run campaign -- crashpoints` that are among the tests, and what each must have met. */
 import assert from "node:assert/strict";
 import { seed } from "../lib/seed.ts";
-import { campaign, type PartCount } from "./campaign-run.ts";
+import { campaign, type Going, type PartCount, sleepingCampaign } from "./campaign-run.ts";
 import { noCounts } from "./run.ts";
+import { sleepingSuite } from "./suites.ts";
 
-/** Of a half. */
-const points = 5_000;
+/** What a sample must have done, so that a campaign fails if it no longer gets there. */
+interface Coverage {
+  /** The parts of which nothing may be left out. */
+  readonly wholeParts: readonly string[];
+  /** The parts that must have had a crash. How many they have is chance: a drawn first crash brings all that is drawn after it. */
+  readonly sampledParts: readonly string[];
+  /** The kinds of boundaries at which a node must have crashed. */
+  readonly boundaries: readonly string[];
+  readonly events: readonly string[];
+}
 
-export function sampleHalf(index: 0 | 1): void {
-  console.log(`# crash points: MACEKEN_SEED=${seed}`);
-  const counts = noCounts();
-  const parts = new Map<string, PartCount>();
-  campaign(
-    points,
-    { logged: 24, pairs: 30, pairsLogged: 200, triples: 50, orders: 20 },
-    { counts, parts, seed, share: { index, of: 2 }, goOn: () => true },
-  );
-  const list = (map: ReadonlyMap<string, number>): string =>
-    [...map].map(([what, count]) => `${what} ${count}`).join(", ");
-  console.log(
-    `# ${counts.crashes} crashes: ${[...parts].map(([part, { crashes, runs }]) => `${part} ${crashes} in ${runs} runs`).join(", ")}`,
-  );
-  console.log(`# before ${list(counts.byKind)}`);
-  console.log(`# on the way ${list(counts.seen)}`);
-  for (const part of ["a fault, no crash", "one crash", "new incarnations"])
-    assert.ok(parts.get(part)?.isWhole, `${part} was cut off`);
-  for (const part of [
+const ofWorkers: Coverage = {
+  wholeParts: ["a fault, no crash", "one crash", "new incarnations"],
+  sampledParts: [
     "one crash, turn log",
     "two crashes",
     "new incarnations, two crashes",
@@ -34,11 +27,8 @@ export function sampleHalf(index: 0 | 1): void {
     "three crashes, turn log",
     "one crash in another order",
     "storms",
-  ]) {
-    // How many a sample meets is chance: a drawn first crash brings all that is drawn after it.
-    assert.ok((parts.get(part)?.crashes ?? 0) > 0, `no crash of: ${part}`);
-  }
-  for (const what of [
+  ],
+  boundaries: [
     "append",
     "transmit",
     "answer",
@@ -49,10 +39,8 @@ export function sampleHalf(index: 0 | 1): void {
     "disk sync",
     "disk sync-directory",
     "disk rename",
-  ]) {
-    assert.ok((counts.byKind.get(what) ?? 0) > 0, `no crash before ${what}`);
-  }
-  for (const what of [
+  ],
+  events: [
     "duplicates",
     "messages sent again",
     "failed tries",
@@ -64,7 +52,102 @@ export function sampleHalf(index: 0 | 1): void {
     "pause",
     "failed syncs",
     "flipped bits",
-  ]) {
-    assert.ok((counts.seen.get(what) ?? 0) > 0, `${what} were not met`);
-  }
+    "replays without failures",
+  ],
+};
+
+const sleepingParts = (...parts: string[]): string[] => parts.map((part) => sleepingSuite.prefix + part);
+
+const ofSleeping: Coverage = {
+  wholeParts: sleepingParts("a fault, no crash", "one crash"),
+  sampledParts: sleepingParts(
+    "one crash, turn log",
+    "two crashes",
+    "two crashes, turn log",
+    "three crashes",
+    "three crashes, turn log",
+    "one crash in another order",
+    "storms",
+  ),
+  boundaries: [
+    "append",
+    "answer",
+    "outside",
+    "writeSorted",
+    "mergeSorted",
+    "keepSorted",
+    "prefetch",
+    "disk create of a sorted file",
+    "disk write of a sorted file",
+    "disk sync of a sorted file",
+    "disk unlink of a sorted file",
+    "disk create of the manifest",
+    "disk write of the manifest",
+    "disk sync of the manifest",
+    "disk rename of the manifest",
+    "disk sync-directory",
+    "disk rename",
+  ],
+  events: [
+    "keys that fall asleep",
+    "timers that fall asleep",
+    "effects that fall asleep",
+    "wakings",
+    "visits",
+    "visits while a file is written",
+    "buffer flushes",
+    "merges that keep tombstones",
+    "merges that drop tombstones",
+    "files listed during a snapshot",
+    "prefetches",
+    "direct calls of sleeping keys",
+    "direct calls of awake keys",
+    "direct calls of absent keys",
+    "direct calls that fail and are caught",
+    "transactions that are undone",
+    "repeated orders",
+    "audits after a recovery",
+    "failed syncs",
+    "replays without failures",
+  ],
+};
+
+/** Of a half. */
+const points = 5_000;
+
+export function sampleHalf(index: 0 | 1): void {
+  const sample = { logged: 24, pairs: 30, pairsLogged: 200, triples: 50, orders: 20 };
+  runSample(ofWorkers, { index, of: 2 }, (going) => campaign(points, sample, going));
+}
+
+export function sampleSleeping(): void {
+  const sample = {
+    logged: 40,
+    pairs: 30,
+    pairsLogged: 400,
+    triples: 40,
+    triplesLogged: 600,
+    orders: 8,
+    crashesInOtherOrders: 16,
+    stormPoints: 400,
+  };
+  runSample(ofSleeping, { index: 0, of: 1 }, (going) => sleepingCampaign(Infinity, sample, going));
+}
+
+function runSample(coverage: Coverage, share: Going["share"], run: (going: Omit<Going, "suite">) => void): void {
+  console.log(`# crash points: MACEKEN_SEED=${seed}`);
+  const counts = noCounts();
+  const parts = new Map<string, PartCount>();
+  run({ counts, parts, seed, share, goOn: () => true });
+  const list = (map: ReadonlyMap<string, number>): string =>
+    [...map].map(([what, count]) => `${what} ${count}`).join(", ");
+  console.log(
+    `# ${counts.crashes} crashes: ${[...parts].map(([part, { crashes, runs }]) => `${part} ${crashes} in ${runs} runs`).join(", ")}`,
+  );
+  console.log(`# before ${list(counts.byKind)}`);
+  console.log(`# on the way ${list(counts.seen)}`);
+  for (const part of coverage.wholeParts) assert.ok(parts.get(part)?.isWhole, `${part} was cut off`);
+  for (const part of coverage.sampledParts) assert.ok((parts.get(part)?.crashes ?? 0) > 0, `no crash of: ${part}`);
+  for (const what of coverage.boundaries) assert.ok((counts.byKind.get(what) ?? 0) > 0, `no crash before ${what}`);
+  for (const what of coverage.events) assert.ok((counts.seen.get(what) ?? 0) > 0, `${what} were not met`);
 }

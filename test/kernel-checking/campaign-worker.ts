@@ -1,5 +1,5 @@
 /** One process of `npm run campaign -- crashpoints`: does its share, and says over IPC how far it is and what it found. Told everything by one JSON argument. */
-import { all, campaign, Found, type Going, type PartCount } from "./campaign-run.ts";
+import { all, allOfSleeping, campaign, Found, type Going, type PartCount, sleepingCampaign } from "./campaign-run.ts";
 import { noCounts } from "./run.ts";
 
 export interface Work {
@@ -28,6 +28,8 @@ export type Report =
 // Deaths and failing handlers are errors by the thousand.
 Error.stackTraceLimit = 4;
 const reportEveryMs = 500;
+/** The share of the crashes that the scenarios with sleeping keys get. */
+const sleepingShare = 0.1;
 const { points, seed, share } = JSON.parse(process.argv[2]!) as Work;
 const say = (report: Report): Promise<void> => new Promise((sent) => process.send!(report, () => sent()));
 const { ppid } = process;
@@ -48,7 +50,7 @@ const tally = (): Tally => ({
   parts: [...parts],
 });
 try {
-  campaign(points, all, {
+  const going: Omit<Going, "suite"> = {
     counts,
     parts,
     seed,
@@ -63,7 +65,9 @@ try {
       }
       return true;
     },
-  });
+  };
+  sleepingCampaign(Math.ceil(points * sleepingShare), allOfSleeping, going);
+  campaign(points, all, going);
   await say({ kind: "done", tally: tally() });
 } catch (error) {
   const { trying } = error instanceof Found ? error : { trying: undefined };

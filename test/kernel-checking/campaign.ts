@@ -56,7 +56,7 @@ async function explore(): Promise<void> {
       .join(", ");
   for (const [part, { crashes: count, runs, isWhole }] of parts)
     console.log(
-      `${part.padEnd(24)} ${String(count).padStart(8)} crashes in ${String(runs).padStart(7)} runs${isWhole ? ", all that there are" : ""}`,
+      `${part.padEnd(36)} ${String(count).padStart(8)} crashes in ${String(runs).padStart(7)} runs${isWhole ? ", all that there are" : ""}`,
     );
   console.log(`crashed before ${list(byKind)}`);
   console.log(`on the way ${list(seen)}`);

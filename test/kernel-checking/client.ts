@@ -19,8 +19,9 @@ interface Letter {
 export function isSettled(world: KernelWorld): boolean {
   for (const { kernel } of world.nodes.values()) {
     if (kernel === undefined) return false;
-    const { calls, timers, effects, local, deferred } = kernel.state;
-    if (calls.size + timers.size + effects.size + local.size + deferred.size > 0) return false;
+    const { local, deferred } = kernel.state;
+    const { calls, timers, effects } = kernel.keys.totals();
+    if (calls + timers + effects + local.size + deferred.size > 0) return false;
     for (const { outbox } of kernel.channels.all()) if (outbox.length > 0) return false;
   }
   return true;
@@ -28,7 +29,20 @@ export function isSettled(world: KernelWorld): boolean {
 
 type Asked = Ordered & { answers: unknown[]; number: number };
 
-export class Client {
+/** What a run needs of a client. */
+export interface ScriptedClient {
+  readonly isDone: boolean;
+  /** What it has not finished, for the message of a violation. */
+  readonly waitsFor: string;
+  /** Called when a new process of any node has started. */
+  started(node: SimulatedNode): void;
+  /** Called between any two events of the world. */
+  goOn(): void;
+  /** Called when nothing is left to do in the world. */
+  quiet(): void;
+}
+
+export class Client implements ScriptedClient {
   readonly ordered: Asked[] = [];
   readonly #world: KernelWorld;
   readonly #script: ClientScript;

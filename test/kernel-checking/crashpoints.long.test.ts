@@ -6,19 +6,32 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { again } from "./campaign-run.ts";
-import { sampleHalf } from "./campaign-sample.ts";
+import { sampleHalf, sampleSleeping } from "./campaign-sample.ts";
 import { noCounts } from "./run.ts";
-import { trialName, trialNamed } from "./trial.ts";
+import { sleepingScenarios } from "./sleeping/scenarios.ts";
+import { runTrial, trialName, trialNamed } from "./trial.ts";
 
 for (const half of [0, 1] as const)
   test(`crash points: every boundary, every outcome, crashes in recoveries, storms; half ${half + 1}`, () =>
     sampleHalf(half));
 
+test("crash points of sleeping keys: sweeps, visits, the write buffer, merges and direct calls", sampleSleeping);
+
+test("each scenario with sleeping keys meets what it was written for, on both disks", () => {
+  for (const scenario of sleepingScenarios)
+    for (const logged of [false, true]) {
+      const trial = { scenario, logged, strikes: [], departure: undefined };
+      const counts = noCounts();
+      runTrial(trial, counts, { comparesStates: true });
+      for (const event of scenario.meets) assert.ok(counts.seen.has(event), `${trialName(trial)}: no ${event}`);
+    }
+});
+
 test("a run has a name, by which it is run again in the same way", () => {
   const name = "snapshots, turn log, choice 3.1, crash 40.1, crash 52.0";
   assert.equal(trialName(trialNamed(name)), name);
   assert.throws(() => trialNamed("no such scenario"), /no scenario/);
-  for (const each of [name, "storm 7"]) {
+  for (const each of [name, "storm 7", "merges, turn log, crash 90.1", "sleeping: storm 2"]) {
     const tell = (): string => {
       const lines: string[] = [];
       again(each, noCounts(), (line) => void lines.push(line));

@@ -59,3 +59,19 @@ export function* departuresOf(first: Trial, counts: Counts): Iterable<Trial> {
   for (let at = 0; at < options.length; at++)
     for (let pick = 1; pick < options[at]!; pick++) yield { ...first, departure: { at, pick } };
 }
+
+/** For each kind of boundary, a crash at the last one that these trials meet, with the first two outcomes there. */
+export function crashesOfEachKind(trials: readonly Trial[], counts: Counts): Trial[] {
+  const byKind = new Map<string, Trial[]>();
+  for (const trial of trials) {
+    const { kinds, outcomes } = runTrial(trial, counts, { comparesStates: false });
+    for (const [boundary, kind] of kinds.entries()) {
+      const tried = [0, 1].slice(0, outcomes[boundary]);
+      byKind.set(
+        kind,
+        tried.map((outcome) => ({ ...trial, strikes: [{ boundary, outcome }] })),
+      );
+    }
+  }
+  return [...byKind.values()].flat();
+}

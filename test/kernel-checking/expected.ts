@@ -1,10 +1,11 @@
 /**
  * What a scenario must have come to, whatever crashed meanwhile: computed from what was ordered, not from another run. Every message once and
- * in order, every answer once and true, every timer once, nothing left over.
+ * in order, every answer once and true, every timer once, nothing left over. sleeping/bank-model.ts does the same for banks.
  */
 import type { KernelWorld } from "../lib/kernel-world/world.ts";
 import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import type { Scenario } from "./scenario.ts";
+import { sortedLeftoversOf } from "./sleeping/sorted-entries.ts";
 import { hold } from "./witness.ts";
 import type { Order, Worker } from "./worker.ts";
 
@@ -218,23 +219,19 @@ function checkAnswers(name: string, worker: Worker, orders: readonly Order[], wo
 }
 
 function checkNothingLeft(node: SimulatedNode): void {
-  const { state, channels } = node.kernel!;
+  const { state, channels, keys } = node.kernel!;
   for (const { peer, outbox, inbox, received, consumed } of channels.all()) {
     hold(outbox.length === 0, () => `K6: ${outbox.length} messages of ${node.name} to ${peer} are not acknowledged`);
     hold(inbox.length === 0 && received === consumed, () => `K3: messages of ${peer} wait at ${node.name}`);
   }
-  const left = {
-    calls: state.calls.size,
-    local: state.local.size,
-    deferred: state.deferred.size,
-    effects: state.effects.size,
-    timers: state.timers.size,
-    suspended: state.suspended?.size ?? 0,
-  };
+  const { calls, effects, timers, suspended } = keys.totals();
+  const left = { calls, local: state.local.size, deferred: state.deferred.size, effects, timers, suspended };
   hold(
     Object.values(left).every((count) => count === 0),
     () => `something is left over at ${node.name}: ${JSON.stringify(left)}`,
   );
+  const leftovers = sortedLeftoversOf(node);
+  hold(leftovers.length === 0, () => `something is left over on the disk of ${node.name}: ${leftovers.join(", ")}`);
   for (const [key, { outcome }] of state.keys)
     hold(outcome !== null, () => `K10: the key ${key} of ${node.name} has no answer`);
 }

@@ -1,6 +1,6 @@
 /**
  * The turns of one node that survived, executed once more in their order by a node that never fails: no tries that were undone, no recoveries,
- * nothing in memory but what they left. States and outputs must be the same.
+ * nothing in memory but what they left. States and outputs must be the same. That node has no sorted files, so its keys never sleep.
  */
 import { readMessageValue } from "#maceken/codec/message-reader.js";
 import { Reader } from "#maceken/codec/reader.js";
@@ -14,7 +14,8 @@ import type { TurnResult } from "#maceken/turn/contract/turn-result.js";
 import { stepAside, type StepAside } from "#maceken/turn/work/set-aside.js";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
 import type { TurnInput } from "#maceken/turn/contract/turn-input.js";
-import { stateText } from "./state-text.ts";
+import { KeyView } from "#maceken/turn/view/key-view.js";
+import { type StateSource, stateText, textRegardlessOfSleep } from "./state-text.ts";
 import type { TurnClock } from "#maceken/turn/contract/turn-ports.js";
 
 /** The input as it was before its turn ran, for another state. */
@@ -36,6 +37,8 @@ export class Replay {
   readonly #bornAt: number;
   readonly #incarnation: string;
   readonly #ran: Ran[] = [];
+  /** Whether the keys of the original node sleep. */
+  readonly #sleeps: boolean;
   /** A turn that cannot be executed again was among them. */
   #isPartial = false;
 
@@ -44,9 +47,15 @@ export class Replay {
     this.#kernel = born;
     this.#bornAt = born.view.clock.now;
     this.#incarnation = born.view.incarnation;
+    this.#sleeps = born.options.sorted !== undefined;
   }
 
-  plan(input: TurnInput): Planned {
+  get isPartial(): boolean {
+    return this.#isPartial;
+  }
+
+  /** Undefined for a turn that the replay leaves out. */
+  plan(input: TurnInput): Planned | undefined {
     switch (input.kind) {
       case "request": {
         const { request, fingerprint } = input;
@@ -73,6 +82,8 @@ export class Replay {
       case "system":
         if ("message" in input) return planAside(input as StepAside);
         if (/^(retry|drop) a dead letter$/.test(input.what)) return () => input;
+        // Waking a key or listing a file must change nothing that a program can see.
+        if (this.#sleeps) return undefined;
         // What is learned of a peer is no matter of the heap.
         if (!/^(pin the key of|meet) /.test(input.what)) this.#isPartial = true;
         return () => ({ ...input, run: () => {} });
@@ -83,13 +94,23 @@ export class Replay {
 
   ran(
     turn: number,
-    planned: Planned,
+    planned: Planned | undefined,
     clock: TurnClock,
     options: ParkOptions,
     result: TurnResult,
     parkedWith?: Outcome<unknown>,
   ): void {
-    this.#ran.push({ turn, planned, clock, options, parkedWith, outputs: outputsOf(result) });
+    if (planned === undefined) return;
+    this.#ran.push({ turn, planned, clock, options, parkedWith, outputs: this.#outputsOf(result, clock.lastId) });
+  }
+
+  /** A key that enters the heap brings its old timers with it, and those are no output of the program. */
+  #outputsOf(result: TurnResult, lastIdBefore: number): string {
+    return outputsOf(result, this.#sleeps ? lastIdBefore : 0);
+  }
+
+  #textOf(source: StateSource): string {
+    return this.#sleeps ? textRegardlessOfSleep(source) : stateText(source);
   }
 
   /** Turns after this one did not survive. */
@@ -97,8 +118,8 @@ export class Replay {
     while (this.#ran.length > 0 && this.#ran.at(-1)!.turn > turn) this.#ran.pop();
   }
 
-  /** What is different from a run without failures, in words. */
-  compare(text: string): string | undefined {
+  /** What is different from a run without failures, in words. `last` is the kernel of the node's last process. */
+  compare(last: KernelCore): string | undefined {
     if (this.#isPartial) return undefined;
     const { app } = this.#kernel.options;
     const heap = new Heap(labelsOfRoot);
@@ -128,11 +149,12 @@ export class Replay {
           : executor.park(input, parkedWith, writer, { ...clock, lastId }, options);
       if (result.kind === "failed") return `turn ${turn} fails when it is executed again: ${String(result.error)}`;
       if (result.kind === "waiting") return `turn ${turn} has to wait when it is executed again`;
+      const now = this.#outputsOf(result, lastId);
       if (result.kind === "committed") lastId = result.lastId;
-      const now = outputsOf(result);
       if (now !== outputs) return `turn ${turn} gave out ${outputs}, and without failures ${now}`;
     }
-    const now = stateText({ state: root, lastId } as KernelCore);
+    const text = this.#textOf(last);
+    const now = this.#textOf({ state: root, lastId, heap, keys: new KeyView(executor) });
     return now === text
       ? undefined
       : `the surviving turns without failures leave another state: ${firstDifference(text, now)}`;
@@ -174,13 +196,14 @@ function copied(value: readonly unknown[]): () => unknown {
   return () => readMessageValue(new Reader(bytes));
 }
 
-function outputsOf(result: TurnResult): string {
+/** Timers up to the number `lastOmittedTimer` are left out. */
+function outputsOf(result: TurnResult, lastOmittedTimer: number): string {
   if (result.kind === "failed") return "failed";
   const { messages, answers, timers, localIds, deferredIds, effectKeys } = result.outputs;
   return JSON.stringify([
     messages.map(({ node, payload }) => `${node} ${Buffer.from(payload).toString("latin1")}`),
     answers.map(({ request, outcome }) => [request, outcome.ok ? outcome.value : String(outcome.error)]),
-    timers.map(({ id, dueAt }) => [id, dueAt]),
+    timers.filter(({ id }) => id > lastOmittedTimer).map(({ id, dueAt }) => [id, dueAt]),
     localIds,
     deferredIds,
     effectKeys.map((key) => key.slice(key.indexOf("."))),

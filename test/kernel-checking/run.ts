@@ -4,17 +4,21 @@
  */
 import { AssertionFailure } from "#maceken/base/assert.js";
 import { frameType } from "#maceken/protocol/frame.js";
+import { isSortedFile } from "#maceken/log/disk/file-names.js";
+import { manifestName } from "#maceken/log/disk/manifest.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { LoggedDisk } from "../lib/kernel-world/logged-disk.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
 import { BadTransport } from "./bad-transport.ts";
-import { Client, isSettled } from "./client.ts";
+import { Client, isSettled, type ScriptedClient } from "./client.ts";
 import { checkIncarnations } from "./incarnations.ts";
 import { Past } from "./past.ts";
 import { checkEnd } from "./expected.ts";
 import type { Scenario } from "./scenario.ts";
+import { SleepWatch } from "./sleeping/sleep-watch.ts";
+import { Teller } from "./sleeping/teller.ts";
 import { hold, Violation, Witness, type WitnessOptions } from "./witness.ts";
 import { code, killed, trouble, workerApp } from "./worker.ts";
 
@@ -61,6 +65,9 @@ const logSizes = [
   { segmentBytes: 1536, firstSegmentBytes: 1024, sliceBytes: 512 },
 ];
 
+/** The last requests of the tellers, and the sweeps and merges that are under way, end within this time on the slowest disk. */
+const finishBanksMs = 30_000;
+
 const wallOffsetsMs = [-500, 0, -5_000, 300];
 
 export function run(scenario: Scenario, plan: Plan, counts: Counts): void {
@@ -70,13 +77,24 @@ export function run(scenario: Scenario, plan: Plan, counts: Counts): void {
 const add = (map: Map<string, number>, what: string, count = 1): void =>
   void map.set(what, (map.get(what) ?? 0) + count);
 
+/** The name of the boundary before an operation of the disk. */
+function diskBoundaryName(operation: string, path: string): string {
+  const file = path.slice(path.lastIndexOf("/") + 1);
+  if (isSortedFile(file)) return `disk ${operation} of a sorted file`;
+  return file.startsWith(manifestName) ? `disk ${operation} of the manifest` : `disk ${operation}`;
+}
+
 class Run {
   readonly #scenario: Scenario;
   readonly #plan: Plan;
   readonly #counts: Counts;
   readonly #world: KernelWorld;
   readonly #witness: Witness;
-  readonly #clients: Client[];
+  readonly #workerClients: Client[];
+  readonly #tellers: Teller[];
+  /** Both of these. */
+  readonly #clients: ScriptedClient[];
+  readonly #sleep: SleepWatch | undefined;
   readonly #snapshotAt = new Map<SimulatedNode, number>();
   readonly #kernels = new Map<SimulatedNode, unknown>();
   readonly #transport: BadTransport | undefined;
@@ -110,18 +128,26 @@ class Run {
       scenario.badTransport === true ? new BadTransport((options) => plan.choose(options, "transport")) : undefined;
     this.#watch(world);
     this.#past = new Past(world, this.#witness);
-    this.#clients = scenario.clients.map((script, index) => new Client(world, script, `c${index}`, this.#past));
+    const sleep = scenario.sleep && new SleepWatch(world, scenario.sleep, (event) => add(counts.seen, event));
+    this.#sleep = sleep;
+    this.#workerClients = scenario.clients.map((script, index) => new Client(world, script, `c${index}`, this.#past));
+    this.#tellers = scenario.sleep?.tellers.map((script) => new Teller(world, script, sleep!)) ?? [];
+    this.#clients = [...this.#workerClients, ...this.#tellers];
     this.#blocksRefused = scenario.scarceBlocks ?? 0;
     for (const { name, dials, limits } of scenario.nodes) {
       const logged = plan.logged
-        ? {
-            logged: new LoggedDisk({
-              ...logSizes[plan.choose(logSizes.length, "sizes")]!,
-              ...(plan.choose(2, "sync policy") === 0 ? { syncPolicy: alwaysAsynchronous } : {}),
-            }),
-          }
-        : {};
-      world.add(name, { app: workerApp, dials, ...(limits === undefined ? {} : { limits }), ...logged });
+        ? new LoggedDisk({
+            ...logSizes[plan.choose(logSizes.length, "sizes")]!,
+            ...(plan.choose(2, "sync policy") === 0 ? { syncPolicy: alwaysAsynchronous } : {}),
+          })
+        : undefined;
+      world.add(name, {
+        app: workerApp,
+        dials,
+        ...(limits === undefined ? {} : { limits }),
+        ...(logged === undefined ? {} : { logged }),
+        ...sleep?.nodeOptions(name, logged),
+      });
     }
   }
 
@@ -136,8 +162,13 @@ class Run {
       if (outcome === undefined) this.#leaves(node, effect);
       return outcome;
     };
-    world.crashBeforeDisk = (node, operation, number) =>
-      this.#boundary({ number, node, what: `disk ${operation}`, pending: node.options.logged!.disk.unsynced.length });
+    world.crashBeforeDisk = (node, operation, path, number) =>
+      this.#boundary({
+        number,
+        node,
+        what: diskBoundaryName(operation, path),
+        pending: node.options.logged!.disk.unsynced.length,
+      });
     const { slowDisk, sliceEveryMs } = this.#scenario;
     if (sliceEveryMs !== undefined) world.sliceTakesMs = () => sliceEveryMs;
     if (slowDisk !== undefined)
@@ -221,6 +252,7 @@ class Run {
 
   #leaves(node: SimulatedNode, effect: KernelEffect): void {
     this.#witness.leaves(node, effect);
+    this.#sleep?.leaves(node, effect);
     if (effect.kind === "writeBlock") node.hasRoomForBlocks = --this.#blocksRefused < 0;
     if (
       effect.kind === "readBlock" ||
@@ -233,6 +265,7 @@ class Run {
 
   #stepped(node: SimulatedNode): void {
     this.#witness.stepped(node);
+    this.#sleep?.stepped(node);
     if (this.#kernels.get(node) !== node.kernel) {
       this.#kernels.set(node, node.kernel);
       for (const client of this.#clients ?? []) client.started(node);
@@ -286,25 +319,37 @@ class Run {
     const { quietMs = 3_000 } = this.#scenario;
     try {
       this.#runRounds(60, quietMs);
-      for (const client of this.#clients) if (!client.isDone) throw new Violation(`liveness: ${client.waitsFor}`);
+      this.#requireClientsDone();
       // From here on nothing goes wrong any more, and what is pending must come to its end.
       this.#isHealed = true;
       this.#runUntilQuiet(quietMs);
       this.#runRounds(10, quietMs);
+      if (this.#tellers.length > 0) this.#finishBanks();
       for (const node of this.#world.nodes.values()) this.#tally(node);
       if (this.#scenario.hasNewIncarnations === true) checkIncarnations(this.#world, this.#past);
       else
         checkEnd(
           this.#world,
           this.#scenario,
-          this.#clients.flatMap(({ ordered }) => ordered),
+          this.#workerClients.flatMap(({ ordered }) => ordered),
         );
-      if (this.#plan.comparesStates && this.#scenario.hasNewIncarnations !== true) this.#witness.finished();
+      if (this.#plan.comparesStates && this.#scenario.hasNewIncarnations !== true)
+        add(this.#counts.seen, "replays without failures", this.#witness.finished());
     } catch (error) {
       // An assertion of the product's that fails, or anything else that it throws, has found something too.
       if (error instanceof AssertionFailure || error instanceof Violation) throw error;
       throw new Violation(`${(error as Error).name}: ${(error as Error).stack}`, { cause: error });
     }
+  }
+
+  #requireClientsDone(): void {
+    for (const client of this.#clients) if (!client.isDone) throw new Violation(`liveness: ${client.waitsFor}`);
+  }
+
+  #finishBanks(): void {
+    for (const teller of this.#tellers) teller.finish();
+    this.#runUntilQuiet(finishBanksMs);
+    this.#requireClientsDone();
   }
 
   #runRounds(rounds: number, quietMs: number): void {

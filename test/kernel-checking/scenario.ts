@@ -1,5 +1,6 @@
 /** What a run consists of: nodes, and what clients and the world around them do. Data; nothing runs here. */
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
+import type { BankOrder } from "./sleeping/bank-model.ts";
 import type { Order } from "./worker.ts";
 
 export type Doing =
@@ -26,6 +27,28 @@ export interface ClientScript {
   readonly twice?: boolean;
 }
 
+export type TellerStep =
+  | BankOrder
+  /** `wait` goes on when nothing is left to do anywhere. The others begin their work on the node, and go on at once. */
+  | { readonly kind: "wait" | "sweep" | "flush" | "compact" }
+  /** Sends an order again with its idempotency key. `back` is 1 for the last order. */
+  | { readonly kind: "repeat"; readonly back: number };
+
+/** The only client of one bank. */
+export interface TellerScript {
+  readonly node: string;
+  readonly bank: string;
+  readonly steps: readonly TellerStep[];
+}
+
+export interface SleepScript {
+  /** When all idle keys fall asleep: after every step, or when a teller asks. The limit of memory applies in both cases. */
+  readonly sweeps: "always" | "on request";
+  /** Turns wait for a prefetch instead of reading a block that is not cached. */
+  readonly hasSlowReads?: boolean;
+  readonly tellers: readonly TellerScript[];
+}
+
 export interface NodeScript {
   readonly name: string;
   readonly dials: readonly string[];
@@ -38,6 +61,8 @@ export interface Scenario {
   readonly name: string;
   readonly nodes: readonly NodeScript[];
   readonly clients: readonly ClientScript[];
+  /** With this, the nodes have sorted files, and banks whose keys sleep in them. */
+  readonly sleep?: SleepScript;
   /** How often an item's handler fails, or ends its process, before it does what it is to do. */
   readonly trouble?: Readonly<Record<string, number>>;
   /** Deferred messages run in the order in which they were sent. */
@@ -49,7 +74,7 @@ export interface Scenario {
   /** Nodes lose their past: what must hold then is in incarnations.ts. */
   readonly hasNewIncarnations?: boolean;
   /** Disks take their time, so that much is executed that is not durable; or only for files whose names contain this. */
-  readonly slowDisk?: "all" | "outbox-" | "snapshot-" | "log-";
+  readonly slowDisk?: "all" | "outbox-" | "snapshot-" | "log-" | "sorted-";
   /** From one slice of a snapshot to the next: turns run meanwhile. */
   readonly sliceEveryMs?: number;
   /** So many blocks of messages find no room at first. */
@@ -58,6 +83,18 @@ export interface Scenario {
   readonly badDisk?: boolean;
   /** Longest virtual time that the end may take to become quiet. */
   readonly quietMs?: number;
+}
+
+/** Scenarios that a campaign explores and counts together. */
+export interface Suite {
+  /** What the names of its storms and of its parts of a campaign begin with. */
+  readonly prefix: string;
+  readonly scenarios: readonly Scenario[];
+  /** Those in which the transport or the disk can fail. */
+  readonly faulty: readonly Scenario[];
+  /** Those in which nodes lose their past. They need the plain disk. */
+  readonly ofIncarnations: readonly Scenario[];
+  storm(seed: number): Scenario;
 }
 
 /** All of these nodes dial each other. */

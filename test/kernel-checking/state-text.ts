@@ -4,12 +4,33 @@
  */
 import { refAddress } from "#maceken/codec/ref-value.js";
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
+import { countIdempotencyKeys } from "#maceken/turn/sorted/idempotency-counts.js";
 
 type Fields = Record<string, unknown>;
 
-const unordered = new Set(["timers", "calls", "local", "deferred", "effects", "keys", "sessions", "dead"]);
+export type StateSource = Pick<KernelCore, "state" | "lastId" | "heap" | "keys">;
 
-export function stateText({ state, lastId }: KernelCore): string {
+const byKey = (a: unknown, b: unknown): number => ((a as string | number) < (b as string | number) ? -1 : 1);
+
+/** It has the write buffer and the list of sorted files, but not the content of those files (sleeping/sorted-entries.ts). */
+export function stateText(source: StateSource): string {
+  return textOf(source, source.state as unknown as Fields);
+}
+
+/**
+ * A text that is the same whichever keys sleep, for a node whose work has ended. It leaves out the rows of lists and the answers of
+ * idempotency keys, which the tellers check with requests.
+ */
+export function textRegardlessOfSleep(source: StateSource): string {
+  const { sorted, sleep, idempotency, lists, ...others } = source.state;
+  const { inMemory, onDisk } = countIdempotencyKeys(source.state);
+  const services = Array.from(source.keys.all(), (key) => [key.name, key.readService()] as const);
+  const keyed = new Map(services.sort(([a], [b]) => byKey(a, b)));
+  const fields = Object.entries({ ...others, keyed, keys: inMemory + onDisk });
+  return textOf(source, Object.fromEntries(fields.sort(([a], [b]) => byKey(a, b))));
+}
+
+function textOf({ state, lastId, heap }: StateSource, fields: Fields): string {
   const numbers = new Map<object, number>();
   let text = `last ${lastId}\n`;
   const write = (value: unknown): void => {
@@ -39,7 +60,7 @@ export function stateText({ state, lastId }: KernelCore): string {
     } else if (value instanceof Map) writeMap(value);
     else if (value instanceof Set) {
       text += "set{";
-      for (const each of value) write(each);
+      for (const each of value === state.sorted?.deleted ? [...value].sort() : value) write(each);
       text += "},";
     } else if (value instanceof Date) text += `date ${value.getTime()},`;
     else if (value instanceof Error) text += `${value.name} ${value.message},`;
@@ -55,20 +76,17 @@ export function stateText({ state, lastId }: KernelCore): string {
   };
   const writeMap = (map: ReadonlyMap<unknown, unknown>): void => {
     text += "map{";
-    for (const [key, value] of map) {
+    for (const [key, value] of heap.isUnordered(map) ? [...map].sort(([a], [b]) => byKey(a, b)) : map) {
       write(key);
       write(value);
     }
     text += "},";
   };
-  for (const key of Object.keys(state)) {
+  for (const [key, value] of Object.entries(fields)) {
     // It describes the code, and no turn reads it.
     if (key === "outline") continue;
-    const value = (state as unknown as Fields)[key];
     text += `\n${key}: `;
-    if (unordered.has(key))
-      writeMap(new Map([...(value as Map<string | number, unknown>)].sort(([a], [b]) => (a < b ? -1 : 1))));
-    else write(value);
+    write(value);
   }
   const { secret } = (state.services.get("worker") ?? {}) as { secret?: number };
   return `${text}\nsecret ${String(secret)}`;

@@ -4,11 +4,10 @@
  */
 import { seededChance } from "#maceken/sim/time/choices.js";
 import type { DiskOutcome } from "../lib/kernel-world/simulated-node.ts";
-import { incarnationScenarios } from "./incarnations.ts";
 import { outcomeCount, outcomesOf } from "./outcomes.ts";
 import { run, type Boundary, type Counts, type Plan } from "./run.ts";
 import type { Scenario } from "./scenario.ts";
-import { faultyScenarios, scenarios } from "./scenarios.ts";
+import { scenarioNamed } from "./suites.ts";
 
 /** One crash: where, and which of the outcomes there. */
 export interface Strike {
@@ -34,6 +33,8 @@ export interface Trial {
 export interface Met {
   /** How many outcomes there are at each boundary. */
   readonly outcomes: number[];
+  /** The kind of each boundary. */
+  readonly kinds: string[];
   /** How many options each choice had. */
   readonly options: number[];
   /** Where states are compared: what each turn left, and the boundary that came next. */
@@ -53,10 +54,7 @@ export function trialName({ scenario, logged, strikes, departure }: Trial): stri
 /** Errors: a text that names no trial. */
 export function trialNamed(name: string): Trial {
   const [scenarioName, ...rest] = name.split(", ");
-  const scenario = [...scenarios, ...faultyScenarios, ...incarnationScenarios].find(
-    (each) => each.name === scenarioName,
-  );
-  if (scenario === undefined) throw new Error(`there is no scenario ${scenarioName}`);
+  const scenario = scenarioNamed(scenarioName!);
   const strikes: Strike[] = [];
   let logged = false;
   let departure: Departure | undefined;
@@ -79,7 +77,7 @@ export interface TrialOptions {
 
 export function runTrial(trial: Trial, counts: Counts, { comparesStates, parent, tell }: TrialOptions): Met {
   const { scenario, logged, strikes, departure } = trial;
-  const met: Met = { outcomes: [], options: [], texts: [] };
+  const met: Met = { outcomes: [], kinds: [], options: [], texts: [] };
   const last = strikes.at(-1)?.boundary;
   const choose = (options: number): number => {
     met.options.push(options);
@@ -101,6 +99,7 @@ export function runTrial(trial: Trial, counts: Counts, { comparesStates, parent,
       const strike = strikes.find((each) => each.boundary === boundary.number);
       if (strike === undefined) {
         met.outcomes[boundary.number] = outcomeCount(boundary, logged);
+        met.kinds[boundary.number] = boundary.what;
         return undefined;
       }
       if (boundary.number === last) struck = boundary.node.name;

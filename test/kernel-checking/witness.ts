@@ -10,6 +10,7 @@ import { frameType, readHello } from "#maceken/protocol/frame.js";
 import { durableTurn, type SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import type { TurnExecutor } from "#maceken/turn/executor.js";
 import { Replay } from "./replay.ts";
+import { findSortedViolation, sortedFilesText } from "./sleeping/sorted-entries.ts";
 import { stateText } from "./state-text.ts";
 
 export class Violation extends Error {
@@ -57,6 +58,16 @@ export interface WitnessOptions {
 
 const textOf = (bytes: Uint8Array): string =>
   Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("latin1");
+
+/** The state with the keys that sleep, as the disk has them at this moment. */
+function wholeStateText(node: SimulatedNode): string {
+  return stateText(node.kernel!) + sortedFilesText(node);
+}
+
+function checkSorted(node: SimulatedNode): void {
+  const violation = findSortedViolation(node);
+  hold(violation === undefined, () => violation!);
+}
 
 export class Witness {
   readonly #options: WitnessOptions;
@@ -109,12 +120,14 @@ export class Witness {
     book.executed = executed;
     book.durable = Math.max(book.durable, durable);
     if (executed === before) return;
-    const text = this.#options.comparesStates ? stateText(kernel) : undefined;
+    if (this.#options.comparesStates) checkSorted(node);
+    const text = this.#options.comparesStates ? wholeStateText(node) : undefined;
     for (let turn = before + 1; turn <= executed; turn++) {
       // Two turns of one step are one with its record of an event of the run: the state is that of both.
-      book.texts[turn] = executed - before <= 2 ? text : undefined;
+      const isKnown = text !== undefined && (turn === executed || executed - before <= 2);
+      book.texts[turn] = isKnown ? text : undefined;
       book.times[turn] = kernel.clock.now;
-      if (text !== undefined && executed - before <= 2) this.#options.remembers?.(node.name, turn, text);
+      if (isKnown) this.#options.remembers?.(node.name, turn, text);
     }
   }
 
@@ -160,9 +173,10 @@ export class Witness {
       () => `K1: ${node.name} recovers turn ${found}, where ${book.executed} was the last executed`,
     );
     hold(isBirth || kernel.clock.now >= (book.times[found] ?? 0), () => `K9: the time of ${node.name} went back`);
+    checkSorted(node);
     const text = book.texts[found] ?? this.#options.textBefore?.(node.name, found);
     if (!isBirth && text !== undefined && !this.#options.hasNewIncarnations) {
-      const now = stateText(kernel);
+      const now = wholeStateText(node);
       hold(
         now === text,
         () => `K1: the state of ${node.name} after turn ${found} is recovered as another one: ${difference(text, now)}`,
@@ -228,7 +242,7 @@ export class Witness {
       if (result.kind === "failed" || result.kind === "waiting") return result;
       for (const { request } of result.outputs.answers) book.answers.set(request, turn);
       for (const key of result.outputs.effectKeys) book.effects.set(key, turn);
-      if (result.kind === "committed") book.replay?.ran(kernel.executed, planned!, clock, options, result);
+      if (result.kind === "committed") book.replay?.ran(kernel.executed, planned, clock, options, result);
       return result;
     };
     executor.park = (input, outcome, writer, clock, options) => {
@@ -237,7 +251,7 @@ export class Witness {
       const planned = book.replay?.plan(input);
       const result = park.call(executor, input, outcome, writer, clock, options);
       for (const { request } of result.outputs.answers) book.answers.set(request, kernel.executed);
-      if (result.kind === "committed") book.replay?.ran(kernel.executed, planned!, clock, options, result, outcome);
+      if (result.kind === "committed") book.replay?.ran(kernel.executed, planned, clock, options, result, outcome);
       return result;
     };
   }
@@ -303,13 +317,16 @@ export class Witness {
 
   // ---- the end
 
-  /** The surviving turns executed without a failure give the same states and outputs. */
-  finished(): void {
+  /** The surviving turns executed without a failure give the same states and outputs. Returns how many nodes could be replayed. */
+  finished(): number {
+    let replayed = 0;
     for (const [node, { kernel, replay }] of this.#books) {
       if (replay === undefined || kernel === undefined) continue;
-      const wrong = replay.compare(stateText(kernel));
+      const wrong = replay.compare(kernel);
       hold(wrong === undefined, () => `oracle: ${node.name}: ${wrong}`);
+      if (!replay.isPartial) replayed++;
     }
+    return replayed;
   }
 }
 

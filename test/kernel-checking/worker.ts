@@ -65,10 +65,10 @@ export const code = { isRepaired: false };
 /** A deadly handler has begun: the world ends the process. */
 export const killed = { item: "" };
 
-const outside = { stamp: ([item]: [item: string]) => item };
+export const workerEffects = { stamp: ([item]: [item: string]) => item };
 type Answered = [item: string, value: unknown];
 
-export class Worker extends Service<typeof outside> {
+export class Worker extends Service<typeof workerEffects> {
   static readonly messages: Messages<Worker> = {
     order: true,
     take: true,
@@ -381,4 +381,4 @@ export class Worker extends Service<typeof outside> {
 
 export const workerApp = app({ version: 1 })
   .service("worker", () => new Worker())
-  .outside(outside) as unknown as AppDefinition;
+  .outside(workerEffects) as unknown as AppDefinition;
