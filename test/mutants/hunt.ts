@@ -19,6 +19,7 @@ import {
   type Going,
 } from "../kernel-checking/campaign-run.ts";
 import { noCounts } from "../kernel-checking/run.ts";
+import { sleepingSuite, workerSuite } from "../kernel-checking/suites.ts";
 import { churn } from "../sleep/churn.ts";
 import type { Hunted } from "./hunted.ts";
 import { simulateOwners, simulateParts, simulateReplicated, simulateShops, simulateSleep } from "./whole-nodes.ts";
@@ -50,7 +51,8 @@ function goOn(): boolean {
   return usedMs() - startedAt < budgetMs && counts.crashes + runs++ < budgetPoints;
 }
 
-const going: Going = { counts, parts: new Map(), seed, share: { index: 0, of: 1 }, goOn };
+const suite = detector === "crash points of sleeping keys" ? sleepingSuite : workerSuite;
+const going: Going = { suite, counts, parts: new Map(), seed, share: { index: 0, of: 1 }, goOn };
 
 /** A little of everything first, then from what is quick to what is thorough. */
 function check(): void {
@@ -74,7 +76,7 @@ function check(): void {
 
 let what = "";
 try {
-  if (detector === "checker") check();
+  if (detector === "checker" || suite === sleepingSuite) check();
   else if (detector === "storms") storms(going);
   else if (detector === "parts") what = await simulateParts(seed, goOn, counts);
   else if (detector === "owners") what = await simulateOwners(seed, goOn, counts);

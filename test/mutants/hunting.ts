@@ -6,6 +6,7 @@ import { copyWith } from "./copy.ts";
 import type { Hunted } from "./hunted.ts";
 import { type Mutant, ofParts, ofReplicatedLogs, ofSleep } from "./mutants.ts";
 import { ofOwners } from "./order-mutants.ts";
+import { ofSleepingCrashPoints } from "./sleep-mutants.ts";
 
 export const detectors = [
   "checker",
@@ -14,6 +15,7 @@ export const detectors = [
   "replicated logs",
   "parts",
   "sleeping keys",
+  "crash points of sleeping keys",
   "owners",
 ] as const;
 export type Detector = (typeof detectors)[number];
@@ -25,8 +27,10 @@ function detectorsOf(mutant: Mutant | undefined): readonly Detector[] {
   if (mutant !== undefined && ofReplicatedLogs.includes(mutant)) return ["replicated logs"];
   if (mutant !== undefined && ofParts.includes(mutant)) return ["parts"];
   if (mutant !== undefined && ofSleep.includes(mutant)) return ["sleeping keys"];
+  if (mutant !== undefined && ofSleepingCrashPoints.includes(mutant)) return ["crash points of sleeping keys"];
   if (mutant !== undefined && ofOwners.includes(mutant)) return ["owners"];
-  return ["checker", "storms", "whole nodes"];
+  const ofWorkers = ["checker", "storms", "whole nodes"] as const;
+  return mutant === undefined ? [...ofWorkers, "crash points of sleeping keys"] : ofWorkers;
 }
 
 /** Whole nodes only show how much a user's simulation finds: what counts is found by another detector. */

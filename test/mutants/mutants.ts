@@ -3,6 +3,7 @@
  * `find` must be in the file exactly once, so that a mutant that has gone stale says so.
  */
 import { ofOwners } from "./order-mutants.ts";
+import { ofSleepingCrashPoints } from "./sleep-mutants.ts";
 
 export interface Mutant {
   readonly name: string;
@@ -730,5 +731,6 @@ export const mutants: readonly Mutant[] = [
   ...ofReplicatedLogs,
   ...ofParts,
   ...ofSleep,
+  ...ofSleepingCrashPoints,
   ...ofOwners,
 ];

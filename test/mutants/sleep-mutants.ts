@@ -1,0 +1,53 @@
+/** Faults in sweeps, visits, merges and direct calls, which the crash points of sleeping keys must find. The first four show only after a crash. */
+import type { Mutant } from "./mutants.ts";
+
+export const ofSleepingCrashPoints: readonly Mutant[] = [
+  {
+    name: "sorted-name-not-synced",
+    file: "log/writing/sorted-jobs.js",
+    invariant: "K8",
+    find: "this.#work.syncDirectory(this.#options.directory, (error) => {",
+    replace: "((done) => done(null))((error) => {",
+    why: "a record lists a sorted file whose name a power loss can take",
+  },
+  {
+    name: "merge-not-logged",
+    file: "turn/sorted/sorted-store.js",
+    invariant: "K1",
+    find: "const sorted = touch(this.#state);",
+    replace: "const sorted = this.#state;",
+    why: "the record of a merge lacks the new list of files, so a recovery lists files that are removed",
+  },
+  {
+    name: "first-visit-not-logged",
+    file: "turn/sorted/sorted-store.js",
+    invariant: "K1",
+    find: "touch(sorted).buffer = {",
+    replace: "sorted.buffer = {",
+    why: "the log has the tombstones of the first visits but not their new entries, so a recovery loses those keys",
+  },
+  {
+    name: "sleeping-effects-forgotten",
+    file: "kernel/effects/effect-queues.js",
+    invariant: "K10",
+    find: "this.#queueOf(name).sleeping.searchAgain(false);",
+    replace: "this.#queueOf(name);",
+    why: "after a restart, an effect that sleeps with its key never runs",
+  },
+  {
+    name: "flush-drops-newer-entry",
+    file: "turn/sorted/write-buffer.js",
+    invariant: "K1",
+    find: "if (buffer.entries.get(key) === text)",
+    replace: "if (buffer.entries.has(key))",
+    why: "a key loses the visit that it has had while the write buffer was flushed",
+  },
+  {
+    name: "failed-direct-call-kept",
+    file: "turn/keys/direct-calls.js",
+    invariant: "K1",
+    find: "turn.runsAgain = turn.unacceptable === undefined;",
+    replace: "",
+    why: "the changes of a direct call that has failed stay if its caller catches the error",
+  },
+];
