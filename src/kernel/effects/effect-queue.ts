@@ -5,6 +5,7 @@
  *
  * Times are ms since the start of the process. effect-queues.ts moves runs through their phases.
  */
+import { assert } from "../../base/assert.ts";
 import { messageOf } from "../../base/error.ts";
 import type { NodePart } from "../../base/part.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
@@ -103,6 +104,7 @@ export class EffectQueue {
 
   /** Gives a queued run a slot. */
   release(run: Run): void {
+    assert(run.phase === "queued", "only a queued run gets a slot");
     const { lane } = run;
     const now = this.#ports.now();
     this.detach(run);
@@ -115,6 +117,7 @@ export class EffectQueue {
   }
 
   start(run: Run): void {
+    assert(run.phase === "released", "a run starts once for each slot that it gets");
     run.phase = "running";
     this.#noteStart(run, this.#ports.now());
   }
@@ -127,6 +130,7 @@ export class EffectQueue {
 
   /** Keeps the slot of a run whose try has ended, until `takeDue` returns it. */
   rest(run: Run, until: number): void {
+    assert(run.phase === "running", "only a running run can rest");
     run.phase = "resting";
     run.dueAt = until;
     this.#timedRuns.add(run);

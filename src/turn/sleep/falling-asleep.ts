@@ -3,6 +3,7 @@
  * keys, finds the objects that they share with the rest of the state, and makes batches of their entries. kernel/sleep/sweeper.ts writes each
  * batch as a file. A key that is used before that file is listed stays awake, and its entries are deleted again.
  */
+import { assert } from "../../base/assert.ts";
 import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
@@ -355,7 +356,8 @@ export class FallingAsleep {
       sleepers.add(header, shared);
       for (const request of requests) leaveHeap(state, request);
       if (timer !== undefined && timer.entry < timersFrom) timersFrom = timer.entry;
-      state.keyed!.delete(name);
+      const wasAwake = state.keyed!.delete(name);
+      assert(wasAwake, "only a key that is awake falls asleep");
       state.holds?.delete(name);
       leaveStubs(state, name, letters);
       rowsFallAsleep(state, name);
