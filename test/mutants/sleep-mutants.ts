@@ -19,12 +19,12 @@ export const ofSleepingCrashPoints: readonly Mutant[] = [
     why: "the record of a merge lacks the new list of files, so a recovery lists files that are removed",
   },
   {
-    name: "first-visit-not-logged",
-    file: "turn/sorted/sorted-store.js",
-    invariant: "K1",
-    find: "touch(sorted).buffer = {",
-    replace: "sorted.buffer = {",
-    why: "the log has the tombstones of the first visits but not their new entries, so a recovery loses those keys",
+    name: "sleeping-timers-not-logged",
+    file: "turn/sleep/falling-asleep.js",
+    invariant: "K9",
+    find: "touch(state.sleep).timersFrom = timersFrom;",
+    replace: "state.sleep.timersFrom = timersFrom;",
+    why: "the record of a sweep does not say where the timers of sleeping keys begin, so a recovery may miss them",
   },
   {
     name: "sleeping-effects-forgotten",
