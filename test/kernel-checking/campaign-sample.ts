@@ -123,9 +123,9 @@ export function sampleHalf(index: 0 | 1): void {
 export function sampleSleeping(): void {
   const sample = {
     logged: 40,
-    pairs: 30,
+    pairs: 20,
     pairsLogged: 400,
-    triples: 40,
+    triples: 25,
     triplesLogged: 600,
     orders: 8,
     crashesInOtherOrders: 16,

@@ -49,8 +49,8 @@ export const sleepingScenarios: readonly SleepingScenario[] = [
         { kind: "repeat", back: 1 },
         pay("cy", 100, "di", "ann"),
         { kind: "rename", account: "bob", handle: "ann" },
+        // A key that has had two visits wakes for the next write.
         { kind: "rename", account: "ann", handle: "anna" },
-        // Both have had two visits, so they wake.
         pay("ann", 5, "bob"),
         { kind: "rename", account: "bob", handle: "ann" },
         ...sweep,
@@ -174,7 +174,7 @@ export const sleepingScenarios: readonly SleepingScenario[] = [
     meets: ["snapshots", "files listed during a snapshot", "visits", "merges that drop tombstones"],
   },
   {
-    // Only the limit of memory begins sweeps here. Without `watchedInputs`, reads also defer right after a crash.
+    // Only the limit of memory begins sweeps here. With `watchedInputs` at 0, reads also defer right after a crash.
     name: "little memory and slow reads",
     nodes: mesh("a", { limits: { ...limits, awakeBytes: 6_000, watchedInputs: 0 } }),
     clients: [],
