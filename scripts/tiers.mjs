@@ -76,6 +76,7 @@ export const quick = {
     ],
     "the rooms and their imports": ["architecture"],
     "the old formats": ["keys/kept-records", "keys/kept-sorted-files", "node/format-fixtures"],
+    "crash points": ["kernel-checking/crashpoints"],
   },
 };
 
