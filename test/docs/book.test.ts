@@ -24,7 +24,7 @@ function spans(markdown: string, pattern: RegExp): string[] {
 }
 
 /** Files that a contributor or a command creates. */
-const made = new Set(["scratch.ts", "build/site/"]);
+const made = new Set(["scratch.ts", "build/site/", "build/long-tier/"]);
 
 /** The files and folders that a page names and that are in none of these folders. */
 function missingPaths(markdown: string, folders: readonly string[]): string[] {

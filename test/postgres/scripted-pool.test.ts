@@ -63,7 +63,9 @@ for (const [what, failingVerb, state, code, judgement] of [
     const { seen, pool } = scriptedPool((verb) => {
       if (verb === failingVerb) throw sqlError(state);
     });
-    const error = await transaction(pool, book)([], context).then(assert.fail, (thrown) => thrown);
-    assert.deepEqual([error.code, judge(error)], [code, judgement]);
+    await assert.rejects(transaction(pool, book)([], context), (error: { code: string }) => {
+      assert.deepEqual([error.code, judge(error)], [code, judgement]);
+      return true;
+    });
     assert.deepEqual([seen.verbs.slice(-2), seen.closed], [[failingVerb, "ROLLBACK"], 0]);
   });
