@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { join, relative } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { tryLock } from "../lock-file.mjs";
 import { shards } from "../tiers.mjs";
 import { concurrency, groupsOf, TestProcesses } from "./processes.mjs";
@@ -16,8 +17,11 @@ const stopTimeoutMs = 5_000;
 
 /** Returns the exit code. With `isAgain`, the files run even if they have passed. */
 export async function runRecorded(files, nodeOptions, isAgain) {
-  if (!tryLock(join(recordsFolder, "running.lock")))
-    fail("The tier long is running in this clone already. To see how far it is, add --report.");
+  const lock = join(recordsFolder, "running.lock");
+  if (!tryLock(lock))
+    fail(
+      `The tier long is running in this clone already (${lock} has its process id). To see how far it is, add --report.`,
+    );
   const record = new TreeRecord(nodeOptions);
   record.create();
   const isOpen = (unit) => isAgain || record.latest(unit)?.passed !== true;
@@ -61,6 +65,7 @@ class LongRun {
   #ended = 0;
   /** The exit code, once the run has been stopped. */
   #stopCode;
+  #isKilled = false;
 
   constructor(record, processes) {
     this.#record = record;
@@ -72,7 +77,7 @@ class LongRun {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
       process.on(signal, () => this.#stop(128 + constants.signals[signal], "Interrupted."));
     // The processes are in groups of their own, which would outlive an error of the runner.
-    process.on("exit", () => this.#signalAll("SIGKILL"));
+    process.on("exit", () => this.#killAll());
     const work = async () => {
       while (this.#started < jobs.length && this.#stopCode === undefined)
         await this.#runJob(jobs[this.#started++], jobs.length);
@@ -89,10 +94,13 @@ class LongRun {
     closeSync(descriptor);
     this.#running.add(child);
     const [code] = await once(child, "exit");
-    this.#running.delete(child);
+    const isStopped = this.#stopCode !== undefined;
+    // Interrupted tests may still be ending what they have started outside of their group. `#stop` limits this wait.
+    while (isStopped && !this.#isKilled && signalGroup(child, 0)) await delay(20);
     // Nodes that a failed test has left behind would slow down all later tests.
     signalGroup(child, "SIGKILL");
-    if (this.#stopCode !== undefined) return;
+    this.#running.delete(child);
+    if (isStopped) return;
     if (this.#record.hasTreeChanged()) {
       this.#stop(
         1,
@@ -125,7 +133,12 @@ class LongRun {
     this.#stopCode = code;
     console.log(`\n${why}`);
     this.#signalAll("SIGINT");
-    setTimeout(() => this.#signalAll("SIGKILL"), stopTimeoutMs).unref();
+    setTimeout(() => this.#killAll(), stopTimeoutMs).unref();
+  }
+
+  #killAll() {
+    this.#isKilled = true;
+    this.#signalAll("SIGKILL");
   }
 
   #signalAll(signal) {
@@ -138,14 +151,15 @@ function countIn(report, what) {
   return Number([...report.matchAll(new RegExp(`^ℹ ${what} (\\d+)$`, "gm"))].at(-1)?.[1] ?? 0);
 }
 
+/** Returns whether the group still has a process. */
 function signalGroup(child, signal) {
   // Windows has no process groups.
-  if (process.platform === "win32") child.kill(signal);
-  else
-    try {
-      process.kill(-child.pid, signal);
-    } catch (error) {
-      // The group is empty, or only processes of another user or zombies are left in it.
-      if (error.code !== "ESRCH" && error.code !== "EPERM") throw error;
-    }
+  if (process.platform === "win32") return child.kill(signal);
+  try {
+    return process.kill(-child.pid, signal);
+  } catch (error) {
+    // The group is empty, or only processes of another user are left in it.
+    if (error.code === "ESRCH" || error.code === "EPERM") return false;
+    throw error;
+  }
 }
