@@ -76,6 +76,7 @@ class LongRun {
   async run(jobs) {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
       process.on(signal, () => this.#stop(128 + constants.signals[signal], "Interrupted."));
+    if (process.env.npm_lifecycle_event === "test") this.#stopWithParent();
     // The processes are in groups of their own, which would outlive an error of the runner.
     process.on("exit", () => this.#killAll());
     const work = async () => {
@@ -84,6 +85,15 @@ class LongRun {
     };
     await Promise.all(Array.from({ length: concurrency }, work));
     return this.#stopCode;
+  }
+
+  /** A signal to npm alone ends the shell between npm and this process, and does not arrive here. */
+  #stopWithParent() {
+    const parent = process.ppid;
+    const check = () => {
+      if (process.ppid !== parent) this.#stop(128 + constants.signals.SIGTERM, "Interrupted, because npm has ended.");
+    };
+    setInterval(check, 500).unref();
   }
 
   async #runJob({ files, units, shard }, jobCount) {

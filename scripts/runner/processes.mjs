@@ -12,8 +12,8 @@ import { readTimes } from "./times.mjs";
 export const concurrency = availableParallelism() * 2;
 // A test that hangs fails, rather than the whole run. Far above what the files of one process take on a busy machine.
 const timeoutMs = { short: 15 * 60_000, long: 90 * 60_000 };
-// What still runs when all tests of a process have ended would keep it until then.
-const lingerMs = 30_000;
+// What still runs when all tests of a process have ended would keep it until then. The files' own `after` hooks may remove large folders.
+const lingerMs = { beforeHooks: 10 * 60_000, afterHooks: 30_000 };
 // Starting a process takes as long as most files, so some share one.
 const filesInProcess = 8;
 // Here files take long: fewer share a process, and these begin first, so that all processors are busy to the end.
@@ -116,13 +116,15 @@ const linger = () => {
   console.error("all tests have ended, but something that they began still runs");
   process.exit(1);
 };
-after(() => setTimeout(linger, ${lingerMs}).unref());
+// If a hook throws, the later ones do not run.
+after(() => setTimeout(linger, ${lingerMs.beforeHooks}).unref());
 let loaded;
 const all = new Promise((resolve) => (loaded = resolve));
 test(${JSON.stringify(`loads ${files.join(", ")}`)}, () => all);
 try {
 ${imports.join("\n")}
 } finally {
+  after(() => setTimeout(linger, ${lingerMs.afterHooks}).unref());
   // A file that does not load must fail the process, and not leave it waiting.
   loaded();
 }

@@ -80,3 +80,13 @@ test("neither a test that ran during an edit nor a part of a file counts as pass
   assert.deepEqual((await clone.test("--tier long log/c --name c")).ran, ["c"]);
   assert.match((await clone.test("--tier long log/c --report")).stdout, /^all +1 +0 +0 +1 /m);
 });
+
+test("a run ends with npm, which passes a signal on only to its shell", async (t) => {
+  const clone = new ToyClone(t);
+  clone.write({ "build/c.hangs": "" });
+  // The second command keeps the shell from replacing itself with Node.
+  const command = `"${process.execPath}" scripts/test.mjs --tier long log/c; true`;
+  const shell = clone.startProgram("sh", ["-c", command], { npm_lifecycle_event: "test" });
+  await until("the start of the test", () => clone.read("build/ran") !== "");
+  assert.match((await shell.kill("SIGTERM")).stdout, /npm has ended[^]*^all +1 +0 +0 +1 /m);
+});

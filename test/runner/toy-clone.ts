@@ -88,13 +88,17 @@ export class ToyClone {
     );
   }
 
-  /** Starts a script as in a terminal, without the variables of the run that this test belongs to. */
   start(script: string, args: readonly string[], variables: Readonly<Record<string, string>> = {}): Started {
+    return this.startProgram(process.execPath, [`scripts/${script}.mjs`, ...args], variables);
+  }
+
+  /** Starts it as in a terminal, without the variables of the run that this test belongs to. */
+  startProgram(program: string, args: readonly string[], variables: Readonly<Record<string, string>>): Started {
     const inherited = Object.entries(process.env).filter(
       ([name]) => !/^(?:NODE_TEST_CONTEXT|CI|MACEKEN_.*)$/.test(name),
     );
     const env = { ...Object.fromEntries(inherited), ...variables };
-    const child = spawn(process.execPath, [`scripts/${script}.mjs`, ...args], { cwd: this.path, env });
+    const child = spawn(program, args, { cwd: this.path, env });
     this.#started.push(new Started(child));
     return this.#started.at(-1)!;
   }
