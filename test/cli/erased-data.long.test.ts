@@ -202,19 +202,25 @@ test("a node grows in the middle of an erasure or a rebuild, and its lists follo
   const beforeErasure: number = (await desk.json("status", "data")).durable;
   await desk.post(`/orgs/${doomed}/leave`);
   await until("the erasure is over", async () => (await desk.json("status", "data")).erasing.length === 0);
-  const beforeRebuild: number = (await desk.json("status", "data")).durable;
   await desk.text("list", "data", "tickets.everywhere", "--rebuild");
   await desk.post("/reports/count");
   await desk.down();
+  // The node also runs turns of its own, so only its log tells in which turns the erasure and the rebuild have begun.
+  const log = await desk.text("log", "data", "--json", "--from", String(beforeErasure));
+  const turns: { turn: number; input: string }[] = log
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  const turnAfter = (start: RegExp): string => String(turns.find(({ input }) => start.test(input))!.turn + 1);
 
-  await desk.text("restore", "archive", "erasing", "--at", String(beforeErasure + 2), "--parts", "2");
+  await desk.text("restore", "archive", "erasing", "--at", turnAfter(/\.leave$/), "--parts", "2");
   assert.match(await desk.text("status", "erasing"), new RegExp(`^being erased +orgs/${doomed}$`, "m"));
   assert.match(await desk.text("keys", "erasing", `orgs/${doomed}`), /tickets \(being erased\)/);
   await desk.text("restore", "erasing", "erasing-4", "--parts", "4");
   await checkGrown("erasing-4", "--parts", "4");
   await desk.down();
 
-  await desk.text("restore", "archive", "rebuilding", "--at", String(beforeRebuild + 2), "--parts", "2");
+  await desk.text("restore", "archive", "rebuilding", "--at", turnAfter(/^rebuild the list/), "--parts", "2");
   assert.match(await desk.text("list", "rebuilding"), /everywhere .* being rebuilt/);
   await checkGrown("rebuilding", "--parts", "2");
   await desk.text("list", "rebuilding", "--rebuild");
