@@ -12,6 +12,7 @@ import { setTimeout } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { repository } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { isAlive } from "../lib/started.ts";
 import { bankApp, call, Folder, type Started } from "./harness.ts";
 
 const stock = readFileSync(join(repository, "create-maceken/template/stock.ts"), "utf8");
@@ -125,14 +126,6 @@ test("Ctrl-C ends a process that starts, and so does the end of the command", as
     while (isAlive(Number(pid))) await setTimeout(20);
   }
 });
-
-function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
-}
 
 test("maceken find needs no options, and only the nodes' own pages may search each other", async () => {
   const folder = new Folder();

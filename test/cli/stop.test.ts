@@ -9,6 +9,7 @@ import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { isChildOfNpm } from "#maceken/cli/run/stop-request.js";
+import { isAlive } from "../lib/started.ts";
 import { Folder, Started } from "./harness.ts";
 
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));
@@ -41,15 +42,6 @@ async function below(folder: Folder, script: string): Promise<{ readonly shell: 
   const { pid } = JSON.parse((await new Started(shell).until(/^(.*)\n/))[1]!) as { pid: number };
   after(() => isAlive(pid) && process.kill(pid, "SIGKILL"));
   return { shell, pid };
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch {
-    return false;
-  }
 }
 
 test("a node that npm started stops cleanly when npm is ended; one that nobody waits for goes on", {

@@ -1,11 +1,10 @@
 /** A process of `maceken run` for campaigns and benchmarks, whose programs lie in this repository, and the operators' commands for it. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { repository } from "./consumer-project.ts";
 import { Started } from "./started.ts";
 
-const repository = fileURLToPath(new URL("../..", import.meta.url));
 // The shared services must use the same build as the command.
 const maceken = ["--conditions=maceken-bundle", "dist/bundle/main.js"];
 

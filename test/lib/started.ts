@@ -63,3 +63,12 @@ export class Started {
     return this.ended;
   }
 }
+
+/** For a process that the test knows only by its id. */
+export function isAlive(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}

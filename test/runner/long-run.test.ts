@@ -4,18 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isAlive } from "../lib/started.ts";
 import { until } from "../lib/until.ts";
 import { ToyClone } from "./toy-clone.ts";
 
 const everything = ["a", "b", "c", "many1/2", "many2/2"];
-
-function isRunning(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
-}
 
 test("a run continues after an interruption and after a failure, and ends with one table", async (t) => {
   const clone = new ToyClone(t);
@@ -37,7 +30,7 @@ test("a run continues after an interruption and after a failure, and ends with o
   assert.match(interrupted.stdout, /^all +4 +2 +1 +1 /m);
   const [, output] = /^FAILED: test\/log\/b\.test\.ts\n +see (.*)$/m.exec(interrupted.stdout)!;
   assert.match(clone.read(output!), /b was made to fail/);
-  await until("the end of the test that hangs", () => !isRunning(hanging));
+  await until("the end of the test that hangs", () => !isAlive(hanging));
 
   clone.remove("build/c.hangs");
   const second = await clone.test("--tier long");
