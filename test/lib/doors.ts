@@ -76,6 +76,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "volatile",
   ],
   async: [
+    "aborted-turn",
     "call-frame",
     "collection-cursor",
     "context-above",
