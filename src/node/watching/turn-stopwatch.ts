@@ -54,6 +54,9 @@ export class TurnStopwatch implements TurnWatch {
   readonly #known = new Map<string, Map<string, Histogram>>();
   #running = false;
   #isUnready = false;
+  #runsAgain = false;
+  /** How often the current input has run without a pause. */
+  #runs = 0;
   #sinceMs = 0;
   #stepSinceMs = 0;
   #service = "";
@@ -102,17 +105,31 @@ export class TurnStopwatch implements TurnWatch {
     this.#isUnready = this.#running;
   }
 
+  runsAgain(): void {
+    this.#runsAgain = true;
+    this.#isUnready = false;
+  }
+
+  /** The watchdog limits each run of an input. The warning and the histogram take their sum, because nothing else runs between them. */
   ends(): void {
-    if (!this.#running) return;
-    this.#running = false;
-    this.#watchdog?.ends();
+    if (this.#running) {
+      this.#running = false;
+      this.#runs++;
+      this.#watchdog?.ends();
+    }
+    if (this.#runsAgain) this.#runsAgain = false;
+    else if (this.#runs > 0) this.#measure();
+  }
+
+  #measure(): void {
     const nowMs = performance.now();
     const tookMs = nowMs - this.#sinceMs;
     this.#sinceMs = nowMs;
     this.#ofHandler ??= this.#timesOfHandler();
     if (this.#isUnready) this.#isUnready = false;
     else this.#ofHandler.add(tookMs);
-    if (tookMs > this.#slowTurnMs) this.#wasSlow(tookMs);
+    if (tookMs > this.#slowTurnMs) this.#wasSlow(tookMs, this.#runs);
+    this.#runs = 0;
   }
 
   failed(handler: string, error: unknown): void {
@@ -143,7 +160,7 @@ export class TurnStopwatch implements TurnWatch {
     return times;
   }
 
-  #wasSlow(tookMs: number): void {
+  #wasSlow(tookMs: number, runs: number): void {
     this.slowTurns++;
     const handler = nameOf(this.#service, this.#method);
     const group = nameOf(this.#group, this.#method);
@@ -156,11 +173,12 @@ export class TurnStopwatch implements TurnWatch {
     const ms = Math.round(tookMs);
     if (this.lately.length === maxRecent) this.lately.shift();
     this.lately.push({ handler, ms, atMs: wallMs() });
+    const repeated = runs > 1 ? `. The turn had to be repeated, so this is the sum of ${runs} runs` : "";
     setImmediate(note, {
       level: "warn",
       code: "MK_TURN_SLOW",
-      message: `${formatHandler(handler)} ran for ${ms} ms and blocked everything else`,
-      fields: { handler, ms },
+      message: `${formatHandler(handler)} ran for ${ms} ms and blocked everything else${repeated}`,
+      fields: { handler, ms, ...(runs > 1 && { runs }) },
     });
   }
 }
