@@ -5,7 +5,6 @@ import type { Heap } from "../../heap/heap.ts";
 import { hasUnstoredObjects, UnstoredImage } from "../../heap/images/unstored-image.ts";
 import { entryOf } from "../../service/message-table.ts";
 import { classOfService } from "../../service/service-class.ts";
-import { replicateTogether } from "../lists/global-rows.ts";
 import { listFailed } from "../lists/row-format.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { EnteredKey } from "../running/entered-keys.ts";
@@ -59,8 +58,7 @@ function isToBlame({ entered }: ActiveTurn, { service, origin, method, role }: E
 /** After the turn's messages were put into the tables. Errors: MK_LIST_FAILED. */
 export function finishEntered(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap): void {
   if (!indexes.isLive) return;
-  if (turn.entered.hasWritingCalls) replicateTogether(turn, () => finishEach(turn, indexes, heap));
-  else finishEach(turn, indexes, heap);
+  finishEach(turn, indexes, heap);
   if (indexes.lists.stored.takeNewSearch()) scheduleRebuild(turn, indexes);
 }
 

@@ -2,8 +2,8 @@
  * Global lists in a node in parts. Each part stores the rows of its own keys, and replicates them to part 0, where the named
  * services read them. Rows travel as messages of the turn that changed them, so they arrive once and in order (K3, K4).
  *
- * The rows of a turn with direct calls are still one message each, so they have no limit, and a part 0 that runs 0.4.0 can read them. All
- * but the last say that more follow. Part 0 holds them back until it has the last, so no reader sees half of that turn.
+ * A turn sends one message for each key and list, so its rows have no limit, and a part 0 that runs 0.4.0 can read them. All but the last
+ * say that more follow. Part 0 holds them back until it has the last, so no reader sees half of a turn.
  *
  * A part that rebuilds a list sends `begin`, all its rows, and `end`. Part 0 asks for that whenever it starts without a
  * copy that fits its own function. So no order of deployments, rollbacks and restores leaves a copy wrong for good.
@@ -33,15 +33,37 @@ export type CopyMessage =
 
 type RowsMessage = Extract<CopyMessage, { 0: "rows" }>;
 
-/** Given while `replicateTogether` runs. */
-let together: RowsMessage[] | undefined;
+/** The messages that each turn sends when it commits. Only then is it known which rows are the last. */
+const unsent = new WeakMap<ActiveTurn, CopyMessage[]>();
 
 /** Whether this part sends the rows of the list to part 0. */
 export function isReplicated({ part }: NodeState, { isGlobal }: StoredList): boolean {
   return isGlobal && part !== undefined && part.index > 0;
 }
 
-export function sendToFirstPart(turn: ActiveTurn, [method, ...args]: CopyMessage): void {
+/** The message is kept until `flushToFirstPart`. */
+export function sendToFirstPart(turn: ActiveTurn, message: CopyMessage): void {
+  const messages = unsent.get(turn);
+  if (messages === undefined) unsent.set(turn, [message]);
+  else messages.push(message);
+}
+
+/** Call it just before the turn commits. A rebuild must not end while part 0 holds back some of its rows, so `end` goes last. */
+export function flushToFirstPart(turn: ActiveTurn): void {
+  const messages = unsent.get(turn);
+  if (messages === undefined) return;
+  const lastRows = messages.findLast(([method]) => method === "rows");
+  for (const message of messages) if (message[0] === "begin") send(turn, message);
+  for (const message of messages)
+    if (message[0] === "rows") send(turn, message === lastRows ? message : withMore(message));
+  for (const message of messages) if (message[0] === "end") send(turn, message);
+}
+
+function withMore([method, id, part, name, rows]: RowsMessage): RowsMessage {
+  return [method, id, part, name, rows, true];
+}
+
+function send(turn: ActiveTurn, [method, ...args]: CopyMessage): void {
   void turn.send(new MethodAddress(`${turn.ownNode}/${upkeepService}`, method), args);
 }
 
@@ -53,24 +75,7 @@ export function replicateRows(
   name: string,
   rows: StoredRows | undefined,
 ): void {
-  if (!isReplicated(turn.state, list)) return;
-  const message = ["rows", id, turn.state.part!.index, name, rows] as const;
-  if (together === undefined) sendToFirstPart(turn, message);
-  else together.push(message);
-}
-
-/** Part 0 applies all rows that `write` replicates in one turn. */
-export function replicateTogether(turn: ActiveTurn, write: () => void): void {
-  const messages: RowsMessage[] = [];
-  together = messages;
-  try {
-    write();
-  } finally {
-    together = undefined;
-  }
-  for (const [method, id, part, name, rows] of messages.slice(0, -1))
-    sendToFirstPart(turn, [method, id, part, name, rows, true]);
-  if (messages.length > 0) sendToFirstPart(turn, messages.at(-1)!);
+  if (isReplicated(turn.state, list)) sendToFirstPart(turn, ["rows", id, turn.state.part!.index, name, rows]);
 }
 
 /** In part 0. A message about a list that it does not have is dropped, because it asks again when it gets the list. */
