@@ -43,6 +43,11 @@ export const commands = {
         "generated programs that combine all features, against the numbered guarantees",
       ],
       [
+        "programs:twin",
+        "test/programs/twin/campaign.ts",
+        "generated programs that must do the same awake, asleep, restarted and in parts",
+      ],
+      [
         "mutants",
         "test/mutants/campaign.ts",
         "whether simulate and crashpoints find bugs that were planted on purpose",

@@ -18,7 +18,7 @@ export const maxTurns = 20_000;
 const maxEvents = 100_000;
 
 /** Makes a run fail that would otherwise never end. */
-function limitEvents(timeline: MachinePorts["timeline"]): void {
+export function limitEvents(timeline: MachinePorts["timeline"]): void {
   const step = timeline.step.bind(timeline);
   let events = 0;
   timeline.step = (untilMs) => {

@@ -171,6 +171,6 @@ export interface Program {
 }
 
 /** One line that is also an expression of JavaScript. */
-export function formatProgram(program: Program): string {
+export function formatProgram(program: object): string {
   return JSON.stringify(program).replace(/"(\w+)":/g, "$1:");
 }

@@ -9,7 +9,7 @@ import { drawProgram } from "./draw.ts";
 import { found } from "./found.ts";
 import { formatProgram } from "./program.ts";
 import { runProgram } from "./run.ts";
-import { shrink } from "./shrink.ts";
+import { shrink, simplerPrograms } from "./shrink.ts";
 
 const seeds = 8 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const first = firstSeedOf(seeds);
@@ -35,10 +35,10 @@ test("a program takes the same course each time", async () => {
 });
 
 test("shrinking leaves only what a failure needs", async () => {
-  const fails = async (program: Parameters<typeof formatProgram>[0]) => /op:"sleep"/.test(formatProgram(program));
+  const fails = async (program: object) => /op:"sleep"/.test(formatProgram(program));
   let seed = 1;
   while (!(await fails(drawProgram(seed)))) seed++;
-  const short = await shrink(drawProgram(seed), fails);
+  const short = await shrink(drawProgram(seed), simplerPrograms, fails);
   assert.deepEqual([short.parts, short.sleep, short.limits, short.history.length], [1, "never", {}, 1]);
   assert.equal(formatProgram(short).match(/op:"sleep"/g)!.length, 1);
 });

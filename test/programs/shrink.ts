@@ -1,11 +1,15 @@
 /** Makes a program shorter and plainer for as long as it still fails (delta debugging). */
 import type { Program, Script, Step } from "./program.ts";
 
-export async function shrink(program: Program, fails: (program: Program) => Promise<boolean>): Promise<Program> {
+export async function shrink<P>(
+  program: P,
+  simpler: (program: P) => Iterable<P>,
+  fails: (program: P) => Promise<boolean>,
+): Promise<P> {
   let best = program;
   // The search goes on at the position of its last success, and ends when a whole pass has none.
   for (let position = 0, hasShrunk = false; ; ) {
-    const candidate = [...simplerPrograms(best)][position];
+    const candidate = [...simpler(best)][position];
     if (candidate === undefined && !hasShrunk) return best;
     if (candidate === undefined) [position, hasShrunk] = [0, false];
     else if (await fails(candidate)) [best, hasShrunk] = [candidate, true];
@@ -13,7 +17,7 @@ export async function shrink(program: Program, fails: (program: Program) => Prom
   }
 }
 
-function* simplerPrograms(program: Program): Iterable<Program> {
+export function* simplerPrograms(program: Program): Iterable<Program> {
   for (const history of shorter(program.history)) yield { ...program, history };
   if (program.parts > 1) yield { ...program, parts: 1 };
   if (program.sleep !== "never") yield { ...program, sleep: "never" };
@@ -27,7 +31,7 @@ function* simplerPrograms(program: Program): Iterable<Program> {
 }
 
 /** The list without its last half, its first half, and each single item. */
-function* shorter<T>(items: readonly T[]): Iterable<readonly T[]> {
+export function* shorter<T>(items: readonly T[]): Iterable<readonly T[]> {
   if (items.length > 3) yield* [items.slice(0, items.length >> 1), items.slice(items.length >> 1)];
   for (let index = items.length - 1; index >= 0; index--) yield items.toSpliced(index, 1);
 }
@@ -50,6 +54,6 @@ function* simplerSteps<T extends object>(step: T): Iterable<T> {
     for (const simpler of simplerScripts(body)) yield { ...step, body: simpler };
 }
 
-function without<T extends object>(object: T, name: string): T {
+export function without<T extends object>(object: T, name: string): T {
   return Object.fromEntries(Object.entries(object).filter(([each]) => each !== name)) as T;
 }
