@@ -7,7 +7,6 @@
  * A run that only waits may fall asleep with its key, and then leaves memory. When its turn comes, its key is woken.
  */
 import { contextOf } from "../../base/async-context.ts";
-import { MaceKenError } from "../../base/error.ts";
 import { Queue } from "../../base/queue.ts";
 import { topOfName } from "../../base/service-key.ts";
 import { type EffectPolicy, policyOf, withoutLimits } from "../../service/effect.ts";
@@ -24,9 +23,11 @@ import type { EffectDone, EffectEvent, TryFailure } from "../contract/kernel-inp
 import type { KernelCounters, KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
 import type { RunLedger } from "../records/run-ledger.ts";
 import type { MemoryUse } from "../waiting/memory-use.ts";
+import { needOfDue } from "../waiting/needs.ts";
 import { poisonEffect, poisonNote } from "../waiting/parking.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
-import { type EffectLane, ownerOfEffect, type Run } from "./effect-lane.ts";
+import { type NeedPorts, WorkOnDisk } from "../waiting/work-on-disk.ts";
+import { ownerOfEffect, type Run } from "./effect-lane.ts";
 import { EffectQueue, type QueuePorts } from "./effect-queue.ts";
 import { EffectFigures, type QueuedEffectsView } from "./effect-figures.ts";
 import { type AddedWork, HeldLoops } from "./held-loops.ts";
@@ -43,8 +44,6 @@ const readCost = 4;
 const wakingCost = 4;
 /** As many steps of the cursor through the sleeping lanes come before a round of the event loop. */
 const maxSeeksInRow = 64;
-/** After an error of the disk, sleeping effects are left alone for this long. */
-const diskBackoffMs = 1_000;
 /** While memory keeps some lanes from starting a run, a step looks at this many for one that can. */
 const maxSkippedLanes = 64;
 /** The backoff during an outage can be short, because only effects that have a slot retry. */
@@ -66,15 +65,11 @@ export interface EffectQueuePorts {
   readonly memory: Pick<MemoryUse, "verdict">;
   readonly queue: Pick<TurnQueue, "addEffectOutcome" | "keepEffectOutcome" | "backlog">;
   readonly executor: { readonly sorted: SortedStore };
-  readonly sleep:
-    | {
-        readonly sweeper: { isBehind(isForRequest: boolean): boolean };
-        wakingFor(effect: Pick<SleepingEffect, "entry" | "name">): SystemInput;
-      }
-    | undefined;
+  /** Undefined in a kernel that wakes no keys. */
+  readonly sleep: object | undefined;
   /** False while turns wait for the disk, and after the last record. */
   readonly mayRunTurns: boolean;
-  readonly turns: { runNow(input: SystemInput): boolean };
+  readonly turns: NeedPorts & { runNow(input: SystemInput): void };
   emit(effect: KernelEffect): void;
   note(note: Note): void;
 }
@@ -100,6 +95,7 @@ export class EffectQueues implements QueuedEffectsView {
   readonly #fillOrder = new Set<EffectQueue>();
   /** By the key of the effect. */
   readonly #runs = new Map<string, Run>();
+  readonly #onDisk: WorkOnDisk;
   readonly #lending: SlotLending;
   readonly #loops: HeldLoops;
   readonly #figures: EffectFigures;
@@ -119,8 +115,6 @@ export class EffectQueues implements QueuedEffectsView {
   #hasChanged = false;
   #releasesLeft = maxReleasesInRow;
   #seeksLeft = maxSeeksInRow;
-  #noReadBefore = 0;
-  #lastReadError: string | undefined;
   /** Whether the input of this step has come from an effect. */
   #isReport = false;
   /** When `advance` has to be called although nothing happens, in ms since the start of the process. */
@@ -130,6 +124,14 @@ export class EffectQueues implements QueuedEffectsView {
     this.#kernel = kernel;
     const now = (): number => kernel.clock.processMs;
     const isOwnerPaused = (name: string, owner: string): boolean => isPausedFor(kernel.state, name, owner);
+    this.#onDisk = new WorkOnDisk("some effects of sleeping keys cannot be read, and wait", {
+      turns: kernel.turns,
+      now,
+      note: (note) => kernel.note(note),
+      resumed: () => {
+        this.#hasChanged = true;
+      },
+    });
     this.#queuePorts = {
       part: kernel.options.part,
       store: kernel.executor.sorted,
@@ -137,7 +139,7 @@ export class EffectQueues implements QueuedEffectsView {
       process: () => this.#firstTurn,
       now,
       isOwnerPaused,
-      damaged: (error) => this.#noteReadError(error),
+      damaged: (error) => this.#onDisk.report(error),
     };
     this.#figures = new EffectFigures(kernel, this.#runs, this.#queues, (name) => this.#queueOf(name));
     this.#lending = new SlotLending({ find: (key) => this.#runs.get(key), now, note: (note) => kernel.note(note) });
@@ -460,16 +462,17 @@ export class EffectQueues implements QueuedEffectsView {
       this.#settle(rested);
       if (isOpen() && queue.mayJump(rested)) this.#release(queue, rested, false);
     }
-    while (this.#seeksLeft > 0 && queue.sleeping.dueAt <= clock.processMs && this.#read(() => queue.seek()))
-      this.#seeksLeft--;
+    while (this.#seeksLeft > 0 && queue.sleeping.dueAt <= clock.processMs && this.#onDisk.isReadable) {
+      this.#onDisk.read(() => queue.seek());
+      if (this.#onDisk.isReadable) this.#seeksLeft--;
+    }
     while (this.#releasesLeft > 0 && queue.hasReadyLanes && isOpen()) if (!this.#releaseNext(queue)) break;
     if (this.#lending.hasLenders) this.#lending.noteDeadlock(queue);
     const opensAt = queue.hasReadyLanes && !isPaused ? queue.gate.opensAt(clock.processMs) : 0;
-    for (const at of [queue.dueAt, opensAt, this.#noReadBefore])
-      if (at > clock.processMs) this.#dueAt = Math.min(this.#dueAt, at);
+    for (const at of [queue.dueAt, opensAt]) if (at > clock.processMs) this.#dueAt = Math.min(this.#dueAt, at);
     if (queue.sleeping.dueAt <= clock.processMs) {
       // Lanes that have closed make room for the cursor.
-      if (this.#mayRead) this.#seeksLeft = 0;
+      if (this.#onDisk.isReadable) this.#seeksLeft = 0;
       return false;
     }
     return this.#releasesLeft > 0 && (this.#mayWake || !queue.sleeping.hasOpenLanes);
@@ -490,7 +493,13 @@ export class EffectQueues implements QueuedEffectsView {
       const lane = queue.nextLane();
       if (lane === undefined) break;
       const hasSleepers = lane.window !== undefined;
-      const isBlocked = hasSleepers && !this.#wakeFirst(queue, lane, mayStart);
+      const sleeper = hasSleepers && this.#mayWake ? this.#onDisk.read(() => queue.sleeping.first(lane)) : undefined;
+      const hasWoken = sleeper !== undefined && mayStart(topOfName(sleeper.name)) && this.#requireKey(sleeper);
+      if (hasWoken) {
+        queue.sleeping.take(lane);
+        this.#releasesLeft -= wakingCost;
+      }
+      const isBlocked = sleeper === undefined ? hasSleepers && !this.#mayWake : !hasWoken;
       const run = queue.firstOf(lane);
       const isSkipped = run === undefined ? isBlocked : !mayStart(ownerOfEffect(run.effect));
       if (isSkipped) {
@@ -504,54 +513,15 @@ export class EffectQueues implements QueuedEffectsView {
     return undefined;
   }
 
-  get #mayRead(): boolean {
-    return this.#kernel.clock.processMs >= this.#noReadBefore;
-  }
-
   get #mayWake(): boolean {
     const { mayRunTurns, sleep } = this.#kernel;
-    return mayRunTurns && sleep?.sweeper.isBehind(false) === false && this.#mayRead;
+    return mayRunTurns && sleep !== undefined && this.#onDisk.waitsFor === undefined;
   }
 
-  /** Wakes the key of the lane's first effect, if that sleeps. Returns false if memory or the disk does not allow that now. */
-  #wakeFirst(queue: EffectQueue, lane: EffectLane, mayStart: (owner: string) => boolean): boolean {
-    const { state, sleep, turns, clock } = this.#kernel;
-    let first: SleepingEffect | undefined;
-    const read = (): void => {
-      first = queue.sleeping.first(lane);
-    };
-    if (!this.#mayWake || !this.#read(read)) return false;
-    if (first === undefined) return true;
-    if (!mayStart(topOfName(first.name))) return false;
-    this.#releasesLeft -= wakingCost;
-    queue.sleeping.take(lane);
-    if (state.keyed!.has(first.name)) return true;
-    // After a failure, the second turn leaves the waking to a message. Both fail only if the disk does.
-    if (turns.runNow(sleep!.wakingFor(first)) || turns.runNow(sleep!.wakingFor(first))) return true;
-    queue.sleeping.add(lane, first);
-    this.#noReadBefore = clock.processMs + diskBackoffMs;
-    return false;
-  }
-
-  /** Returns false if the files cannot be read at the moment. */
-  #read(read: () => void): boolean {
-    if (!this.#mayRead) return false;
-    try {
-      read();
-      return true;
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-      this.#noReadBefore = this.#kernel.clock.processMs + diskBackoffMs;
-      this.#noteReadError(error);
-      return false;
-    }
-  }
-
-  #noteReadError({ code, message, remedy }: MaceKenError): void {
-    if (message === this.#lastReadError) return;
-    this.#lastReadError = message;
-    const what = `some effects of sleeping keys cannot be read, and wait: ${message}`;
-    this.#kernel.note({ level: "error", code, message: what, fields: { remedy } });
+  /** Returns false if the effect has to wait for its key. The key may have woken since the entry was read. */
+  #requireKey(effect: SleepingEffect): boolean {
+    const { state, turns } = this.#kernel;
+    return state.keyed!.has(effect.name) || turns.wakeFor(needOfDue(effect), this.#onDisk);
   }
 
   #release(queue: EffectQueue, run: Run, isBorrower: boolean): void {

@@ -60,7 +60,7 @@ export class SleepingLanes {
 
   // ---- lanes open and close
 
-  /** Notes an entry that has come into the files, or that was taken from its lane in vain. */
+  /** Notes an entry that has come into the files. */
   add(lane: EffectLane, effect: Pick<SleepingEffect, "entry" | "at"> & QueuePlace): void {
     const dueAt = this.dueAtOf(effect);
     const window =

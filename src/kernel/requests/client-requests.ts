@@ -8,8 +8,8 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { Queue } from "../../base/queue.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import type { SortedRead } from "../../base/sorted-files.ts";
-import { IdempotencyLookup, MissedRead } from "../../turn/sorted/idempotency-entries.ts";
+import type { Need } from "../../turn/contract/turn-result.ts";
+import { IdempotencyLookup } from "../../turn/sorted/idempotency-entries.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import { decodeAnswer, isOpenKey, type KnownKey } from "../../turn/state/kept-answers.ts";
 import { type NodeState, withTrace } from "../../turn/state/node-state.ts";
@@ -59,7 +59,14 @@ export type Admission =
    */
   | { readonly kind: "join" }
   /** The request stays at the head of its lane, until a read is done, or keys or answers have left the heap. */
-  | { readonly kind: "wait"; readonly read?: SortedRead };
+  | { readonly kind: "wait"; readonly need: Need };
+
+/** A read of the sorted files leaves its need here, as it would in a turn. */
+interface Lookup {
+  need: Need | undefined;
+}
+
+const waitForRoom: Admission = { kind: "wait", need: { kind: "room" } };
 
 /** How many requests a client may be ahead of the last answer that it has acknowledged. */
 const sessionWindow = 100_000;
@@ -134,12 +141,13 @@ export class ClientRequests {
       if (acknowledged >= number || number - known > sessionWindow)
         return refuse("MK_KEY_REUSED", "the numbers of the session's requests are out of order or too far apart");
     }
+    const lookup: Lookup = { need: undefined };
     let known: KnownKey | undefined;
     try {
-      known = state.keys.get(key) ?? this.#onDisk.find(key);
-      if (known === undefined && this.#isOfOtherUser(request, key, state)) return refuseOtherUser();
+      known = state.keys.get(key) ?? this.#onDisk.find(lookup, key);
+      if (known === undefined && this.#isOfOtherUser(lookup, request, key, state)) return refuseOtherUser();
     } catch (error) {
-      return this.#afterFailedRead(error);
+      return lookup.need === undefined ? this.#afterFailedRead(error) : { kind: "wait", need: lookup.need };
     }
     if (known === undefined) return this.#refuseHeavyOwner(request) ?? this.#admitNew(request, input, state);
     if (!isRepetition(known.fingerprint, fingerprint, service))
@@ -154,7 +162,7 @@ export class ClientRequests {
 
   /** `answer`: the bytes of a kept answer, or its position in a file. */
   #repeatAnswer(request: number, answer: Uint8Array | number): Admission {
-    if (this.#unsent.isFull) return { kind: "wait" };
+    if (this.#unsent.isFull) return waitForRoom;
     if (typeof answer === "number") {
       this.#answers.read(request, answer);
       return { kind: "join" };
@@ -171,7 +179,7 @@ export class ClientRequests {
 
   #admitNew(request: ExternalRequest, input: TurnInput, state: NodeState): Admission {
     if (request.request === this.#lastAdmitted || forgetsOne(request, state)) return { kind: "run", input };
-    if (this.#memory.requestRoom()) return { kind: "wait" };
+    if (this.#memory.requestRoom()) return waitForRoom;
     const why = this.#memory.refusal() ?? this.#answers.refusal(state);
     if (why !== undefined) return refuse("MK_KEYS_FULL", why);
     this.#lastAdmitted = request.request;
@@ -180,7 +188,6 @@ export class ClientRequests {
 
   /** A key that cannot be read is never taken for a new one. */
   #afterFailedRead(error: unknown): Admission {
-    if (error instanceof MissedRead) return { kind: "wait", read: error.read };
     if (!(error instanceof MaceKenError)) throw error;
     return { kind: "answer", outcome: { ok: false, error: this.#unreadable.reportFailure(error) } };
   }
@@ -202,10 +209,15 @@ export class ClientRequests {
    * Whether a request whose key is unknown for its caller may be the repeated call of another user, because the login
    * in a browser has changed between two tries (page-keys.ts). `stored` is the request's `keyOf`.
    */
-  #isOfOtherUser({ key, caller, repetition }: ExternalRequest, stored: string, state: NodeState): boolean {
+  #isOfOtherUser(
+    lookup: Lookup,
+    { key, caller, repetition }: ExternalRequest,
+    stored: string,
+    state: NodeState,
+  ): boolean {
     if (repetition?.mustBeKnown === true) return true;
     if (caller === undefined || key === undefined || !isPageKey(key)) return false;
-    const holder = this.#onDisk.holderOf(key) ?? stored;
+    const holder = this.#onDisk.holderOf(lookup, key) ?? stored;
     return holder !== stored || !this.#pageKeys.claim(key, stored, state);
   }
 

@@ -203,7 +203,8 @@ function worstKeyOf(input: string, { deaths }: RunLedger): string {
 
 /**
  * No two inputs of a node have the same name, except for requests that are equal or have the same key. Returns
- * undefined for system turns, which run no code of the program in a crash loop (kernel/sleep/kernel-sleep.ts).
+ * undefined for system turns and for the timers of sleeping keys, which run no code of the program in a crash loop
+ * (kernel/sleep/kernel-sleep.ts).
  */
 function nameOf({ input, channel }: NextTurn): string | undefined {
   if (input.kind === "system" || input.kind === "unusable") return undefined;
@@ -216,7 +217,7 @@ function nameOf({ input, channel }: NextTurn): string | undefined {
     case "deferred":
       return `deferred message ${input.id}`;
     case "timer":
-      return `timer ${input.id}`;
+      return input.need === undefined ? `timer ${input.id}` : undefined;
     case "effect":
       return `effect ${input.key}`;
     case "outcome":

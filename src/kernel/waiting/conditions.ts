@@ -45,6 +45,12 @@ export interface ConditionWait<W> {
   wokenBy: "signal" | "probe" | undefined;
 }
 
+/** Work that is not an input yet (work-on-disk.ts). A source stands for many inputs, so each probe and each broadcast resumes it. */
+export interface InputSource {
+  waitsFor: ConditionKind | undefined;
+  resume(): void;
+}
+
 interface TopicWaiters<W> {
   readonly topic: string;
   /** In the order of their arrival. */
@@ -56,6 +62,7 @@ interface TopicWaiters<W> {
 interface KindWaiters<W> {
   readonly kind: ConditionKind;
   readonly waiters: Set<W>;
+  readonly sources: Set<InputSource>;
   readonly topics: Map<string, TopicWaiters<W>>;
   /** The waiters that have not been probed in this round. */
   rest: Iterator<W> | undefined;
@@ -63,7 +70,7 @@ interface KindWaiters<W> {
 }
 
 export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
-  /** Only kinds with waiters. */
+  /** Only kinds with waiters or sources. */
   readonly #kinds = new Map<ConditionKind, KindWaiters<W>>();
   readonly #wake: (waiter: W) => void;
 
@@ -83,14 +90,34 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
       return;
     }
     this.remove(waiter);
-    const probeAt = now + (probeIntervalMs[kind] ?? Infinity);
-    const ofKind = this.#kinds.get(kind) ?? { kind, waiters: new Set(), topics: new Map(), rest: undefined, probeAt };
+    const ofKind = this.#waitersOf(kind, now);
     const ofTopic = ofKind.topics.get(topic) ?? { topic, waiters: new Set(), rest: undefined };
-    this.#kinds.set(kind, ofKind);
     ofKind.topics.set(topic, ofTopic);
     ofKind.waiters.add(waiter);
     ofTopic.waiters.add(waiter);
     waiter.wait = { ofKind, ofTopic, wokenBy: undefined };
+  }
+
+  addSource(source: InputSource, kind: ConditionKind, now: number): void {
+    source.waitsFor = kind;
+    this.#waitersOf(kind, now).sources.add(source);
+  }
+
+  #waitersOf(kind: ConditionKind, now: number): KindWaiters<W> {
+    let ofKind = this.#kinds.get(kind);
+    if (ofKind === undefined) {
+      const probeAt = now + (probeIntervalMs[kind] ?? Infinity);
+      ofKind = { kind, waiters: new Set(), sources: new Set(), topics: new Map(), rest: undefined, probeAt };
+      this.#kinds.set(kind, ofKind);
+    }
+    return ofKind;
+  }
+
+  #resumeSources({ kind, sources, waiters }: KindWaiters<W>): void {
+    const resumed = [...sources].filter(({ waitsFor }) => waitsFor === kind);
+    sources.clear();
+    if (waiters.size === 0) this.#kinds.delete(kind);
+    for (const source of resumed) source.resume();
   }
 
   /** Call it when the waiter has got past its condition, or its input is gone. */
@@ -100,7 +127,7 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
     waiter.wait = undefined;
     ofKind.waiters.delete(waiter);
     ofTopic.waiters.delete(waiter);
-    if (ofKind.waiters.size === 0) this.#kinds.delete(ofKind.kind);
+    if (ofKind.waiters.size + ofKind.sources.size === 0) this.#kinds.delete(ofKind.kind);
     if (ofTopic.waiters.size === 0) ofKind.topics.delete(ofTopic.topic);
     else if (wokenBy === "signal") this.#wakeNext(ofTopic);
     else if (wokenBy === "probe") this.#wakeFirst(ofTopic);
@@ -117,7 +144,10 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
 
   /** Wakes all waiters at once. That is for a condition which may have ended for one waiter, and not for the one before it. */
   broadcast(kind: ConditionKind, topic = ""): void {
-    for (const waiter of this.#kinds.get(kind)?.topics.get(topic)?.waiters ?? []) this.#wake(waiter);
+    const ofKind = this.#kinds.get(kind);
+    if (ofKind === undefined) return;
+    for (const waiter of ofKind.topics.get(topic)?.waiters ?? []) this.#wake(waiter);
+    if (ofKind.sources.size > 0) this.#resumeSources(ofKind);
   }
 
   #wakeFirst(ofTopic: TopicWaiters<W>): void {
@@ -138,6 +168,8 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
     for (const ofKind of this.#kinds.values()) {
       if (ofKind.probeAt > now) continue;
       ofKind.probeAt = now + probeIntervalMs[ofKind.kind]!;
+      this.#resumeSources(ofKind);
+      if (ofKind.waiters.size === 0) continue;
       const waiter = nextToProbe(ofKind);
       waiter.wait!.wokenBy ??= "probe";
       this.#wake(waiter);
@@ -150,7 +182,7 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
     return at;
   }
 
-  /** The waiters of each kind that has any. */
+  /** The waiters by kind. */
   *all(): Iterable<[kind: ConditionKind, waiters: ReadonlySet<W>]> {
     for (const [kind, { waiters }] of this.#kinds) yield [kind, waiters];
   }

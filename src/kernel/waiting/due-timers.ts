@@ -1,10 +1,12 @@
 /** The lane of timers: finds the timer that fires next, among those in the heap and those of sleeping keys. */
-import type { SystemInput, TurnInput } from "../../turn/contract/turn-input.ts";
+import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { Backlog } from "./backlog.ts";
+import { needOfDue } from "./needs.ts";
 import { copyOfEntry, type DueEntry, isDueBefore, isUpToDate, TimerQueue } from "./timer-queue.ts";
+import type { WorkOnDisk } from "./work-on-disk.ts";
 
 /** Reads the timers of sleeping keys in order, from some entry on. */
 export interface TimerCursor {
@@ -15,14 +17,12 @@ export interface TimerCursor {
 
 export interface SleepingTimerSource {
   readonly firstTimer: SleepingTimer | undefined;
-  /** False for a while after an error of the disk. */
-  readonly canReadTimers: boolean;
   timersFrom(entry: string): TimerCursor;
-  wakingFor(timer: SleepingTimer): SystemInput;
 }
 
 export interface TimerPorts {
   readonly backlog: Backlog;
+  readonly onDisk: Pick<WorkOnDisk, "isReadable">;
   state(): NodeState;
   now(): number;
   /** Whether this step has used up its time, so that the network is served next. */
@@ -33,8 +33,6 @@ export interface TimerPorts {
   receiverOf(input: TurnInput): string | undefined;
   /** Whether the timer has failed or has to wait, and so is in a side lane. */
   isAside(id: number): boolean;
-  /** Returns false, and lets the lane wait, if no further key may wake until a sweep has made room. */
-  requireRoom(): boolean;
 }
 
 export interface DueTimers {
@@ -49,14 +47,16 @@ export interface DueTimers {
   clear(): void;
   /** Call it when keys have left the heap, with the first timer of each. */
   fellAsleep(timers: readonly SleepingTimer[]): void;
-  /** The timers that were not admitted are asked about again. */
+  /** The timers that were not admitted, or could not be read, are asked about again. */
   release(): void;
   /** Call it once in each step. */
   advance(): void;
-  /** A timer, or the system turn that wakes the key of one. */
+  /** The next timer. It has a `need` if its key sleeps. */
   peek(): TurnInput | undefined;
   /** Removes the timer that `peek` has returned. */
   shift(): void;
+  /** Call it instead of `shift` when the need of that timer is met. Only a lane that keeps sleeping timers in memory has this. */
+  keyWoke?(): void;
   /** Only a lane in which owners take turns has this. */
   passTurns?(choose: ChooseOwner): void;
 }
@@ -111,8 +111,7 @@ export class OrderedTimers implements DueTimers {
 
   peek(): TurnInput | undefined {
     const ports = this.#ports;
-    const sleep = ports.sleep();
-    const asleep = sleep?.firstTimer;
+    const asleep = ports.sleep()?.firstTimer;
     while (this.#awake.dueAt <= ports.now()) {
       const next = this.#awake.next!;
       if (asleep !== undefined && isDueBefore(asleep, next)) break;
@@ -120,9 +119,8 @@ export class OrderedTimers implements DueTimers {
       this.#awake.shift();
     }
     if (asleep === undefined || asleep.dueAt > ports.now()) return undefined;
-    if (!this.#admits(asleep.id, asleep.name) || !ports.requireRoom()) return undefined;
-    ports.backlog.keyWakesFor(asleep.id);
-    return sleep!.wakingFor(asleep);
+    if (!this.#admits(asleep.id, asleep.name)) return undefined;
+    return { kind: "timer", id: asleep.id, need: needOfDue(asleep) };
   }
 
   /** `sleeper`: the name of the timer's key, if that sleeps. */

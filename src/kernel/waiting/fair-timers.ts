@@ -11,6 +11,7 @@ import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import { type DueTimers, isCurrent, type TimerCursor, type TimerPorts } from "./due-timers.ts";
+import { needOfDue } from "./needs.ts";
 import { rotateToChosen } from "./rotation.ts";
 import { copyOfEntry, type DueEntry, isDueBefore, TimerQueue } from "./timer-queue.ts";
 
@@ -61,7 +62,6 @@ export class FairTimers implements DueTimers {
   /** The owners that need a refill. */
   readonly #starved = new Set<TimerOwner>();
   #refill: Refill | undefined;
-  #waitsForDisk = false;
 
   constructor(ports: TimerPorts, maxAsleep: number) {
     this.#ports = ports;
@@ -69,7 +69,7 @@ export class FairTimers implements DueTimers {
   }
 
   get dueAt(): number {
-    const needsRefill = this.#starved.size > 0 && this.#ports.sleep()!.canReadTimers;
+    const needsRefill = this.#starved.size > 0 && this.#ports.onDisk.isReadable;
     if (this.#rotation.length > 0 || needsRefill) return 0;
     if (this.#owners.size >= maxOwners) return Infinity;
     return Math.min(this.#undealt.dueAt, this.#nextAsleep()?.dueAt ?? Infinity);
@@ -130,13 +130,8 @@ export class FairTimers implements DueTimers {
   }
 
   advance(): void {
-    const sleep = this.#ports.sleep();
     // Reading the first timer tells the next sweep where the entries of timers begin.
-    void sleep?.firstTimer;
-    if (this.#waitsForDisk && sleep!.canReadTimers) {
-      this.#waitsForDisk = false;
-      this.release();
-    }
+    void this.#ports.sleep()?.firstTimer;
     if (this.#undealt.length > 0) this.#undealt.compact(this.#ports.state().timers);
     // Each outcome of an effect is a step, and many may come in one round of the event loop.
     if (this.#ports.isStepLong()) return;
@@ -150,7 +145,7 @@ export class FairTimers implements DueTimers {
     this.#deal(1);
     for (let owner = this.#rotation.peek(); owner !== undefined; owner = this.#rotation.peek()) {
       const timer = this.#headOf(owner);
-      if (timer !== undefined && this.#mayBegin(owner, timer)) return this.#inputFor(owner, timer);
+      if (timer !== undefined && this.#mayBegin(owner, timer)) return inputFor(timer);
       this.#rotation.shift();
       if (timer !== undefined) this.#held.add(owner);
       else if (owner.skipped !== undefined) this.#starved.add(owner);
@@ -177,25 +172,14 @@ export class FairTimers implements DueTimers {
   }
 
   #mayBegin(owner: TimerOwner, timer: DueEntry | SleepingTimer): boolean {
-    const { backlog } = this.#ports;
-    if ("entry" in timer && !this.#ports.sleep()!.canReadTimers) {
-      this.#waitsForDisk = true;
-      return false;
-    }
+    const { backlog, onDisk } = this.#ports;
+    if ("entry" in timer && !onDisk.isReadable) return false;
     return !backlog.hasHeavyOwners || backlog.admits("timer", owner.name, timer.id);
   }
 
   /** An owner keeps its turn while its key wakes, so that no key waits in the heap for a whole rotation. */
-  #inputFor(owner: TimerOwner, timer: DueEntry | SleepingTimer): TurnInput | undefined {
-    if (!("entry" in timer)) return { kind: "timer", id: timer.id };
-    if (!this.#ports.requireRoom()) return undefined;
-    this.#ports.backlog.keyWakesFor(timer.id);
-    const waking = this.#ports.sleep()!.wakingFor(timer);
-    const committed = (): void => {
-      this.#pop(owner);
-      waking.committed!();
-    };
-    return { ...waking, committed };
+  keyWoke(): void {
+    this.#pop(this.#rotation.peek()!);
   }
 
   shift(): void {
@@ -289,13 +273,12 @@ export class FairTimers implements DueTimers {
   // ---- refilling
 
   #continueRefill(): void {
-    const sleep = this.#ports.sleep()!;
     this.#refill ??= this.#beginRefill();
     const refill = this.#refill;
     const { owners } = refill;
     for (let count = 0; count < timersPerStep && owners.size > 0; count++) {
       const timer = refill.cursor.peek();
-      if (!sleep.canReadTimers) return;
+      if (!this.#ports.onDisk.isReadable) return;
       if (timer === undefined || timer.entry >= this.#dealtBelow) {
         for (const owner of owners) this.#endSkipping(owner, owners);
         break;
@@ -350,4 +333,9 @@ export class FairTimers implements DueTimers {
     owner.skipped = undefined;
     this.#endStarving(owner);
   }
+}
+
+function inputFor(timer: DueEntry | SleepingTimer): TurnInput {
+  const { id } = timer;
+  return "entry" in timer ? { kind: "timer", id, need: needOfDue(timer) } : { kind: "timer", id };
 }

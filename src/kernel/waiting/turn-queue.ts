@@ -10,7 +10,6 @@ import type { NodePart } from "../../base/part.ts";
 import { Queue } from "../../base/queue.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { isPathName } from "../../base/service-key.ts";
-import type { SortedRead } from "../../base/sorted-files.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
 import { DeferredRequests, type DeferredPorts } from "../../turn/running/deferred-requests.ts";
@@ -39,6 +38,7 @@ import { PostponedRequests } from "./postponed-requests.ts";
 import { RetryLanes } from "./retry-lanes.ts";
 import { WaitingDeferred } from "./waiting-deferred.ts";
 import { upcomingServices } from "./upcoming-services.ts";
+import { type NeedPorts, WorkOnDisk } from "./work-on-disk.ts";
 
 /** After this many misses, the turn of an input waits for the disk. */
 const maxMisses = 3;
@@ -60,6 +60,7 @@ export interface NextTurn {
 
 export interface TurnQueuePorts extends Required<Omit<DeferredPorts, "waitsAside">> {
   readonly requests: ClientRequests;
+  readonly turns: NeedPorts;
   readonly part: NodePart | undefined;
   readonly observer?: KernelObserver | undefined;
   readonly memory: MemoryUse;
@@ -87,12 +88,12 @@ export interface SleepingKeySource extends SleepingTimerSource {
     isBehind(isForRequest: boolean): boolean;
     pinnedKeys(): Iterable<readonly [name: string, bytes: number]>;
   };
-  wait(lane: Lane, read: SortedRead | undefined): void;
 }
 
 export class TurnQueue {
   readonly backlog: Backlog;
   readonly timers: DueTimers;
+  readonly timersOnDisk: WorkOnDisk;
   readonly local: LocalMessages;
   readonly inboxes: Inboxes;
   readonly aside: RetryLanes;
@@ -104,10 +105,8 @@ export class TurnQueue {
   readonly #crowded = new CrowdedMilliseconds();
   readonly #effectOutcomes = new OutcomeQueue();
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
-  /** Stands for the lane of timers in the turn that wakes a key for its timer. That turn consumes nothing. */
-  readonly #waking = makeLane("timers", false, { isEmpty: () => true, peek: () => undefined, take: () => {} });
   /** The lane of the input that is being admitted or run. */
-  #current = this.#waking;
+  #current: Lane;
   /** The size of each outbox, and the number of dead letters, when an input last began to wait for room there. */
   readonly #fullOutboxBytes = new Map<string, number>();
   #fullLetterCount = 0;
@@ -161,6 +160,7 @@ export class TurnQueue {
   constructor(ports: TurnQueuePorts) {
     const { lanes } = this;
     this.#ports = ports;
+    this.#current = this.#laneOf.system;
     this.#waitingDeferred = new WaitingDeferred(lanes, this.#laneOf.deferred);
     this.#deferred = new DeferredRequests({ ...ports, waitsAside: (method) => this.#waitingDeferred.has(method) });
     const backlog = new Backlog({
@@ -177,11 +177,15 @@ export class TurnQueue {
       },
       maxBytes: ports.limits.inboxMemoryBytes,
     });
+    this.timersOnDisk = new WorkOnDisk("the timers of sleeping keys cannot be read, so they do not fire", {
+      ...ports,
+      resumed: () => this.#release(),
+    });
     const timerPorts: TimerPorts = {
       ...ports,
       backlog,
       isAside: (id) => this.isTimerAside(id),
-      requireRoom: () => this.#requireRoomForTimer(),
+      onDisk: this.timersOnDisk,
     };
     const maxAsleep = ports.limits.awakeBytes / 4 / sleepingTimerBytes;
     this.backlog = backlog;
@@ -311,11 +315,8 @@ export class TurnQueue {
     this.#current = lane;
     const input = lane.peek();
     if (input === undefined) return undefined;
-    if (input.kind !== "system") return { lane, input, channel: lane.channel, operation: undefined };
     const operation = lane === this.#laneOf.system ? this.#systemTurns.peek()?.operation : undefined;
-    if (lane !== this.#laneOf.timer) return { lane, input, channel: lane.channel, operation };
-    this.lanes.wake(lane);
-    return { lane: this.#waking, input, channel: undefined, operation };
+    return { lane, input, channel: lane.channel, operation };
   }
 
   #mayHaveToWait(lane: Lane): boolean {
@@ -427,10 +428,11 @@ export class TurnQueue {
     return this.#mayStay && this.#ports.sleep()?.sweeper.isBehind(isForRequest) === true;
   }
 
-  #requireRoomForTimer(): boolean {
-    if (!this.isCrowded) return true;
-    this.stay(this.#laneOf.timer, "room");
-    return false;
+  /** Call it when the need of the timer at the head of its lane is met. The timer fires at the lane's next turn. */
+  keyWokeFor(timer: number): void {
+    this.backlog.keyWakesFor(timer);
+    this.timers.keyWoke?.();
+    this.lanes.wake(this.#laneOf.timer);
   }
 
   /** A system turn never waits in a lane, also if it wakes a key for the input at the head of one. */
@@ -612,18 +614,15 @@ export class TurnQueue {
       }
       const admission = requests.admit(request, this.#ports.state());
       if (admission.kind === "run") return admission.input;
-      if (admission.kind === "wait") return this.#waitForAdmission(admission.read);
+      if (admission.kind === "wait") {
+        this.#ports.turns.wait(this.#current, admission.need);
+        return undefined;
+      }
       queue.shift();
       this.#current.misses = 0;
       if (admission.kind === "answer") this.#ports.answer(request.request, admission.outcome);
     }
     return undefined;
-  }
-
-  /** A kernel may get its sleep only at the end of the step in which the first request waits for room. */
-  #waitForAdmission(read: SortedRead | undefined): undefined {
-    if (read !== undefined) this.#ports.sleep()!.wait(this.#current, read);
-    else this.stay(this.#current, "room");
   }
 
   #postponeBehindOthers(request: ExternalRequest): void {

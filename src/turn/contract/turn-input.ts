@@ -25,6 +25,7 @@ import { isFinalCall } from "../state/final-calls.ts";
 import type { LiveRead } from "../state/live-reads.ts";
 import type { Payload } from "../state/payload.ts";
 import { nameOfService } from "../state/service-table.ts";
+import type { DueKeyNeed } from "./turn-result.ts";
 import { whoWaitsFor } from "./who-waits.ts";
 import { classOfService } from "../../service/service-class.ts";
 
@@ -66,7 +67,8 @@ export type TurnInput =
   | { readonly kind: "outcome"; readonly call: number; readonly outcome: Outcome<unknown>; readonly node: string }
   | { readonly kind: "local"; readonly id: number }
   | { readonly kind: "deferred"; readonly id: number; readonly request: DeferredRequest }
-  | { readonly kind: "timer"; readonly id: number }
+  /** With `need`, its key sleeps, and the kernel begins no turn for it yet. */
+  | { readonly kind: "timer"; readonly id: number; readonly need?: DueKeyNeed }
   /** `isDeadly`: the effect has ended the process too often, and is a dead letter even if a call waits for it. */
   | { readonly kind: "effect"; readonly key: string; readonly outcome: Outcome<unknown>; readonly isDeadly?: boolean }
   | SystemInput
