@@ -64,6 +64,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "referenced-constants",
     "renamed-fields",
     "retired-classes",
+    "savepoints",
     "shapes",
     "shared-prototypes",
     "sharing",
