@@ -6,7 +6,15 @@
 import { splitClassName } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { classOfInstance, isOfUnloadedClass, StandInRecord } from "../heap/classes/class-registry.ts";
-import { type CallFrame, frameFields, isRunning, runningFrame, whenNoneRuns } from "./call-frame.ts";
+import {
+  type CallFrame,
+  frameFields,
+  isRunning,
+  runningFrame,
+  whenNoneRuns,
+  afterStepCount,
+  keepAfterSteps,
+} from "./call-frame.ts";
 import {
   DurablePromise,
   isOutcomeNeeded,
@@ -94,6 +102,16 @@ export function cancelCall(promise: DurablePromise, error: Error): void {
 }
 
 let selfCancelled: CallFrame | undefined;
+
+/** Returns a function that forgets the cancellations of running functions from now on. */
+export function saveCancellations(): () => void {
+  const frame = selfCancelled;
+  const count = afterStepCount();
+  return () => {
+    selfCancelled = frame;
+    keepAfterSteps(count);
+  };
+}
 
 /** Whether the running function has cancelled its own call, so that its next await throws. */
 export function isCancellationPending(): boolean {

@@ -34,6 +34,7 @@ import { shapeIn } from "./objects/mark.ts";
 import { markConstants, ReferencedConstants } from "./objects/referenced-constants.ts";
 import { type HeapNote, ShapeTable } from "./objects/shapes.ts";
 import { requireNothingShared, markPrototypes, restoreShared } from "./objects/shared-prototypes.ts";
+import { findRefused } from "./images/storable-check.ts";
 
 /**
  * Labels the values directly below the root, such as the services by name. The path to a refused value starts with one.
@@ -309,6 +310,12 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
     this.dirty.settle();
     this.#end();
     this.constants.commit();
+  }
+
+  /** Throws what `commit` would throw for these new objects. Unlike `tryCommit`, it lets the turn go on. */
+  requireStorable(roots: readonly object[]): void {
+    const refused = findRefused(this, roots);
+    if (refused !== undefined) throw this.#describe(refused);
   }
 
   /** Throws what `commit` would throw. The turn stays open, and must be undone. */

@@ -86,6 +86,7 @@ export class InputRunner {
    */
   run(turn: ActiveTurn, input: TurnInput, settledCall: number): Rejection | MaceKenError | undefined {
     if (turn.state.erasing !== undefined && this.#erases(turn, input, settledCall)) return undefined;
+    if (input.kind !== "system") this.#keyed?.opener.requireOwedRoom(turn);
     switch (input.kind) {
       case "request":
         turn.accepts = input.accepts;
@@ -182,8 +183,7 @@ export class InputRunner {
     const onward = turn.onwardAddress(request.service);
     if (onward !== undefined) return this.#passOn(turn, request, onward);
     this.#ports.watch?.begins(request.service, request.method);
-    // Read before the key's `restarted()` runs: the count does not grow when the handler changes the same objects again.
-    const { dirtyCount } = this.#heap;
+    const { changeCount } = turn;
     let dispatched;
     try {
       dispatched = this.#dispatch(turn, request, target);
@@ -204,6 +204,7 @@ export class InputRunner {
       return new MaceKenError("MK_HTTP_METHOD", `${formatRequest(request)} is not declared readOnly`);
     const run = (): HandlerResult => callHandler(turn, handler, service, args);
     const result = isReadOnly ? whileReading(what, run) : run();
+    const changes = turn.countOwnChanges() - changeCount;
     if (isReadOnly && turn.entered.newborn?.isChanged() === true)
       throw new MaceKenError("MK_READ_ONLY", `${formatRequest(request)} is declared readOnly, and changed its service`);
     if ("rejection" in result) return result.rejection;
@@ -213,7 +214,7 @@ export class InputRunner {
       if (!(call instanceof SuspendedCall)) return call;
       lockGroup(turn, classOfService(service), request.service, request.method, call);
     } else {
-      const isPart = result.value instanceof ReplyState && !this.#onlyPassesOn(turn, result.value, dirtyCount);
+      const isPart = result.value instanceof ReplyState && !this.#onlyPassesOn(turn, result.value, changes);
       this.#answer(turn, request.origin, result.value, what, isPart);
     }
     return undefined;
@@ -238,7 +239,7 @@ export class InputRunner {
 
   #defer(turn: ActiveTurn, request: RequestMessage, deferredId: number | undefined): MaceKenError | undefined {
     assert(
-      deferredId === undefined || turn.entered.all.some(({ hasStarted }) => hasStarted),
+      deferredId === undefined || turn.entered.all.some(({ hasStarted, copy }) => hasStarted || copy !== undefined),
       "a deferred message is tried when its guard holds, unless `born()` or `restarted()` of its key has run since",
     );
     const { deferred } = turn.state;
@@ -267,13 +268,12 @@ export class InputRunner {
   }
 
   /** Whether the handler has done nothing except make the call whose reply it returns. */
-  #onlyPassesOn(turn: ActiveTurn, reply: ReplyState, dirtyCountBefore: number): boolean {
-    if (this.#heap.dirtyCount !== dirtyCountBefore || turn.entered.hasRemovals || turn.entered.hasWritingCalls)
-      return false;
+  #onlyPassesOn(turn: ActiveTurn, reply: ReplyState, changes: number): boolean {
+    const { hasRemovals, hasWritingCalls, newborn } = turn.entered;
+    if (changes > Number(turn.hasAskedFor(reply)) || hasRemovals || hasWritingCalls) return false;
     // A function that the handler has started may still run in this turn.
     if (hasReadyJobs()) return false;
-    const { newborn } = turn.entered;
-    return turn.onlyAsks(reply) && (newborn === undefined || newborn.isChanged() === false);
+    return newborn === undefined || newborn.isChanged() === false;
   }
 
   /**
@@ -283,7 +283,7 @@ export class InputRunner {
   #dispatch(turn: ActiveTurn, request: RequestMessage, target: object | undefined): Dispatch {
     const { service: name, method, args, sender, origin } = request;
     this.#keyed?.resume(turn, target);
-    const service = target ?? turn.state.services.get(name) ?? this.#keyed?.getOrCreate(turn, request);
+    const service = target ?? turn.state.services.get(name) ?? this.#keyed?.own.getOrCreate(turn, request);
     if (service !== undefined && sender.kind === "self" && origin.kind === "local" && sender.name) {
       const { messages = {} } = classOfService(service);
       const handler = Object.hasOwn(messages, method) ? undefined : findMethod(service, method);

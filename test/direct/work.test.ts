@@ -15,7 +15,7 @@ const fail = (box: Box) => {
 
 for (const sleep of [false, true])
   describe(sleep ? "with sleeping keys" : "with awake keys", () => {
-    test("timers, messages and the callbacks of `when` may call, and run once although their turn runs again", async () => {
+    test("timers, messages and the callbacks of `when` may call, and go on after a call that fails", async () => {
       await using boxes = await startBoxes({ sleep });
       const failAndAdd = numberOf((box) => {
         box.count++;
@@ -77,13 +77,13 @@ for (const sleep of [false, true])
       assert.deepEqual(await Promise.all([erased, refused, again]), [undefined, "MK_NO_SUCH_KEY", 0]);
     });
 
-    test("the turn's own key shows its rows of the previous turn, also after a call has come back to it", async () => {
+    test("the turn's own key shows its new rows when a call back to it has returned", async () => {
       await using boxes = await startBoxes({ sleep });
       const rows = await boxes.items("1").run(() => {
         item("2").run((box) => [(box.count = 5), direct(Item, "a", "1").add(9)]);
         return Item.lists.byCount().page().rows;
       });
-      assert.deepEqual(rows, ["1", "3", "2"]);
+      assert.deepEqual(rows, ["3", "2", "1"]);
       assert.deepEqual(await boxes.org.read(() => Item.lists.byCount().page().rows), ["3", "2", "1"]);
     });
 

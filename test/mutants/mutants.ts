@@ -324,7 +324,7 @@ const turns: readonly Mutant[] = [
     name: "key-not-taken",
     file: "turn/running/consume.js",
     invariant: "K10",
-    find: 'turn.takeKey(origin.key, input.fingerprint ?? "");',
+    find: 'state.keys.set(origin.key, new KeyState(input.fingerprint ?? "", turn.now));',
     replace: "",
     why: "the same key is done twice",
   },

@@ -30,11 +30,14 @@ export class UnstoredImage {
 
   /**
    * The image also has the open turn's changes of stored objects, from the index `firstDirty` in its list of dirty objects up
-   * to the present end of that list. A further write to one of these does not lengthen the list.
+   * to the present end of that list. A further write to one of these does not lengthen the list. Of the node's own tables,
+   * which are unordered, it has only the entries that have changed so far, because other keys add theirs.
    */
   constructor(heap: ImagedHeap, root: object, firstDirty = heap.dirty.count) {
-    const endDirty = heap.dirty.count;
-    this.#write = () => new UnstoredWriter(heap, root, firstDirty, endDirty);
+    const keyCounts = heap.dirty.befores
+      .slice(firstDirty, heap.dirty.count)
+      .map((before) => (before instanceof KeyedChanges && before.unordered ? before.keys.length : Infinity));
+    this.#write = () => new UnstoredWriter(heap, root, firstDirty, keyCounts);
     this.#first = this.#write();
   }
 
@@ -85,14 +88,16 @@ class UnstoredWriter extends ImageWriter {
   /** The names of the object whose slots are being written. */
   #keys: readonly string[] = [];
 
-  constructor(heap: ImagedHeap, root: object, firstDirty: number, endDirty: number) {
+  constructor(heap: ImagedHeap, root: object, firstDirty: number, keyCounts: readonly number[]) {
     // The engine allocates buffers of up to 64 bytes many times faster than larger ones.
     super(new Writer(64), heap);
     const shapeCount = this.shapes.size;
     this.#shapesDefined = shapeCount;
     try {
       this.#numberOf(root);
-      for (let at = firstDirty; at < endDirty; at++) this.#writeDirty(heap.dirty.objects[at]!, heap.dirty.befores[at]!);
+      const { objects, befores } = heap.dirty;
+      for (const [at, count] of keyCounts.entries())
+        this.#writeDirty(objects[firstDirty + at]!, befores[firstDirty + at]!, count);
       this.#writeAll();
     } finally {
       this.shapes.truncate(shapeCount);
@@ -109,10 +114,10 @@ class UnstoredWriter extends ImageWriter {
     return this.#bytes.every((bytes, at) => areSameBytes(bytes, other.#bytes[at]!));
   }
 
-  #writeDirty(object: object, before: object): void {
+  #writeDirty(object: object, before: object, keyCount: number): void {
     if (!(before instanceof KeyedChanges) || before.isIncomplete || before.own !== undefined)
       return this.#writeObject(object);
-    for (const key of before.keys) {
+    for (const key of before.keys.slice(0, keyCount)) {
       this.writeSlot(key);
       this.writeSlot(before.has(key));
       this.writeSlot(before.get(key));

@@ -1,10 +1,8 @@
-/** What the end of a turn does for each key that the turn has entered: keeps a new key, ends or erases keys, writes their rows, and stores visited ones. */
+/** What the end of a turn does for each key that the turn has entered: ends or erases keys, writes their rows, and stores visited ones. */
 import type { Rejection } from "../../base/rejection.ts";
 import { appended } from "../../base/short-list.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { hasUnstoredObjects, UnstoredImage } from "../../heap/images/unstored-image.ts";
-import { entryOf } from "../../service/message-table.ts";
-import { classOfService } from "../../service/service-class.ts";
 import { listFailed } from "../lists/row-format.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { EnteredKey } from "../running/entered-keys.ts";
@@ -12,24 +10,7 @@ import { nameOfService } from "../state/service-table.ts";
 import { settleEnded } from "./ending.ts";
 import { beginErasure, eraseKey } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { addKey } from "./newborn.ts";
-import { requireOnlyRead } from "../sleep/read-copies.ts";
 import { scheduleErasure, scheduleRebuild } from "./upkeep.ts";
-
-/**
- * Puts a key that the turn has made into the table. Returns false if that key is not kept: then the turn must be undone. Has the turn
- * wait if it has done more with the copy of a sleeper than read it.
- */
-export function keepEntered(turn: ActiveTurn, heap: Heap): boolean {
-  for (const key of turn.entered.all) {
-    const { origin } = key;
-    if (origin.kind === "copy" && key.role === "own") requireOnlyRead(turn, heap, key.name!);
-    if (origin.kind !== "new") continue;
-    if (!origin.newborn.isKept()) return false;
-    addKey(turn.state, key.name!, key.service);
-  }
-  return true;
-}
 
 /** The Rejection for the turn's own key, if it enters an occupied group of a unique list. Errors: MK_LIST_FAILED. */
 export function findDuplicate(
@@ -38,21 +19,13 @@ export function findDuplicate(
   heap: Heap,
 ): Rejection | undefined {
   if (!kinds.hasUniqueLists || !isLive || heap.dirtyCount === 0) return undefined;
-  const own = turn.entered.all.find((key) => key.role === "own" && isToBlame(turn, key));
+  const own = turn.entered.all.find((key) => key.isOwn && key.changedBy === "handler");
   const isKept = own?.fate === "kept" && exists(turn, own);
   return isKept && !turn.entered.isErasing(own.name!, kinds) ? lists.findDuplicate(turn, own) : undefined;
 }
 
-function exists({ state }: ActiveTurn, { name, service, visit }: EnteredKey): boolean {
-  return state.keyed!.get(name!) === service || visit !== undefined;
-}
-
-/** Whether the turn fails if the key's rows are not in order. It does not if it has only woken the key, or read it. */
-function isToBlame({ entered }: ActiveTurn, { service, origin, method, role }: EnteredKey): boolean {
-  // A trial is strict, because it is there to find failures before a deployment.
-  if (origin.kind === "woken") return entered.trial !== undefined;
-  if (role !== "own") return role === "written";
-  return method === undefined || entryOf(classOfService(service), method)?.readOnly !== true;
+function exists({ state }: ActiveTurn, key: EnteredKey): boolean {
+  return key.state === "asleep" || state.keyed!.get(key.name!) === key.service;
 }
 
 /** After the turn's messages were put into the tables. Errors: MK_LIST_FAILED. */
@@ -64,8 +37,7 @@ export function finishEntered(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap)
 
 function finishEach(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap): void {
   const { entered, outputs } = turn;
-  if (turn.state.sleep !== undefined)
-    for (const { visit } of entered.all) if (visit !== undefined) indexes.visits.settle(turn, visit);
+  if (turn.state.sleep !== undefined) indexes.visits.settle(turn);
   if (entered.hasRemovals) removeKeys(turn, indexes);
   settleEndedKeys(turn, indexes);
   if ((heap.dirtyCount === 0 && outputs.earlierImages.length === 0) || indexes.kinds.all.size === 0) return;
@@ -73,7 +45,7 @@ function finishEach(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap): void {
     const name = key.mayHaveChanged ? key.name : undefined;
     if (name === undefined) continue;
     if (indexes.kinds.lists.size > 0) updateRows(turn, indexes, heap, key, name);
-    if (key.visit !== undefined) indexes.visits.store(turn, key.visit);
+    if (key.visit !== undefined) indexes.visits.store(turn, key);
     // The guards of the key's deferred messages may hold now.
     if (indexes.work.deferred.has(name)) outputs.unlocked = appended(outputs.unlocked, name);
   }
@@ -83,7 +55,7 @@ function removeKeys(turn: ActiveTurn, indexes: KeyIndexes): void {
   const { state, entered } = turn;
   indexes.work.addUncommitted();
   // A call that only reads can erase too, in the callee's `restarted()`.
-  const hasCallees = entered.all.some(({ role }) => role !== "own");
+  const hasCallees = entered.all.some(({ isOwn }) => !isOwn);
   if (hasCallees || turn.outputs.earlierImages.length > 0) eraseEnteredBelow(turn, indexes);
   for (const name of entered.erasedNames ?? []) beginErasure(turn, indexes, name);
   if (entered.erasedNames !== undefined) scheduleErasure(turn, indexes);
@@ -96,11 +68,12 @@ function removeKeys(turn: ActiveTurn, indexes: KeyIndexes): void {
   }
 }
 
-/** The batches of an erasure would miss the keys that this turn has made or has visited, and would abort the last effects of the others. */
+/** The batches of an erasure would miss the keys that this turn has made or has woken, and would abort the last effects of the others. */
 function eraseEnteredBelow(turn: ActiveTurn, indexes: KeyIndexes): void {
   const { all, erasedNames } = turn.entered;
-  for (const { name, mayHaveChanged } of erasedNames === undefined ? [] : all) {
-    const owner = mayHaveChanged ? indexes.kinds.ownerOf(name!) : undefined;
+  for (const { name, mayHaveChanged, state, copy } of erasedNames === undefined ? [] : all) {
+    const hasWoken = copy !== undefined && state === "awake";
+    const owner = mayHaveChanged || hasWoken ? indexes.kinds.ownerOf(name!) : undefined;
     if (owner !== undefined && erasedNames!.has(owner)) eraseKey(turn, indexes, name!, owner);
   }
 }
@@ -123,7 +96,7 @@ function updateRows(turn: ActiveTurn, { kinds, lists }: KeyIndexes, heap: Heap, 
   const listed = { name, params: path.params, service };
   const hasUnwatched = image?.hasNewObjects ?? hasUnstoredObjects(service);
   const before = hasUnwatched ? new UnstoredImage(heap, service) : undefined;
-  const isStrict = isToBlame(turn, key);
+  const isStrict = key.changedBy === "handler";
   for (const list of path.kind.lists) {
     if (isStrict) lists.update(turn, list, listed);
     else lists.refresh(turn, list, listed);

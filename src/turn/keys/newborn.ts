@@ -8,7 +8,7 @@ import { UnstoredImage } from "../../heap/images/unstored-image.ts";
 import { entryOf, requireEntry } from "../../service/message-table.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { NewKey } from "../running/entered-keys.ts";
+import type { EnteredKey, NewKey } from "../running/entered-keys.ts";
 import type { NodeState, RequestMessage } from "../state/node-state.ts";
 
 const creatingMessages = new WeakMap<ServiceClass, readonly string[]>();
@@ -39,26 +39,27 @@ export function addKey(state: NodeState, name: string, service: object): void {
 
 /** A keyed service that the running turn has made for its own request. */
 export class Newborn implements NewKey {
+  readonly key: EnteredKey;
   readonly #turn: ActiveTurn;
   /** The service as `born()` has left it. Undefined if the key is kept in any case. */
   readonly #content: UnstoredImage | undefined;
   readonly #isReadOnly: boolean;
-  readonly #heap: Heap;
-  readonly #dirtyCount: number;
-  readonly #timerCount: number;
+  /** Whether the constructor or `born()` has sent a message or asked for an effect. */
+  readonly #hasSent: boolean;
+  readonly #changeCount: number;
 
   /**
    * Make it after `born()`, and before the handler runs. `entry`: that of the first message. `firstDirty`: how many objects were dirty
    * before the constructor ran.
    */
-  constructor(turn: ActiveTurn, heap: Heap, service: object, entry: MessageEntry | undefined, firstDirty: number) {
+  constructor(turn: ActiveTurn, heap: Heap, key: EnteredKey, entry: MessageEntry | undefined, firstDirty: number) {
     this.#turn = turn;
     this.#isReadOnly = entry?.readOnly === true;
     this.#content =
-      entry?.creates === true && !this.#isReadOnly ? undefined : new UnstoredImage(heap, service, firstDirty);
-    this.#heap = heap;
-    this.#dirtyCount = heap.dirtyCount;
-    this.#timerCount = turn.outputs.timers.length;
+      entry?.creates === true && !this.#isReadOnly ? undefined : new UnstoredImage(heap, key.service, firstDirty);
+    this.key = key;
+    this.#hasSent = turn.sends.length + turn.effects.length > 0;
+    this.#changeCount = turn.countOwnChanges();
   }
 
   get objects(): readonly object[] {
@@ -72,12 +73,12 @@ export class Newborn implements NewKey {
 
   /** A message with `creates` always keeps its key, one with `readOnly` never, and any other if it does something. */
   isKept(): boolean {
-    const { sends, effects, outputs, entered } = this.#turn;
+    const { outputs, entered } = this.#turn;
     // A deferred message needs the service whose guard it waits for, even if it will only read.
     if (outputs.deferredIds.length > 0) return true;
     if (this.#isReadOnly) return false;
-    if (entered.hasRemovals || entered.hasWritingCalls || sends.length + effects.length > 0) return true;
-    if (outputs.timers.length > this.#timerCount || this.#heap.dirtyCount > this.#dirtyCount) return true;
+    if (entered.hasRemovals || entered.hasWritingCalls || this.#hasSent) return true;
+    if (this.#turn.countOwnChanges() > this.#changeCount) return true;
     return this.isChanged() !== false;
   }
 }

@@ -22,7 +22,7 @@ export function computedRows(compute: () => Iterable<StoredRows>): RowSource {
   return index;
 }
 
-export class ScannedRows implements RowSource {
+class ScannedRows implements RowSource {
   readonly #compute: () => Iterable<StoredRows>;
 
   constructor(compute: () => Iterable<StoredRows>) {

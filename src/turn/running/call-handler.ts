@@ -22,6 +22,7 @@ export function callHandler(
   service: object,
   args: readonly unknown[],
 ): HandlerResult {
+  turn.hasCalledHandler = true;
   try {
     const value: unknown = handler.apply(service, args as unknown[]);
     return { value: value instanceof DurablePromise ? turn.work.begun(value) : value };

@@ -5,7 +5,7 @@
  */
 import { appended } from "../../base/short-list.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import type { RequestMessage, TimerState } from "../state/node-state.ts";
+import { KeyState, type RequestMessage, type TimerState } from "../state/node-state.ts";
 import { nextTime } from "../state/timetable.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
@@ -26,7 +26,9 @@ export function consume(
     case "request": {
       const { origin } = input.request;
       input.prepare?.(turn.now);
-      if (origin.kind === "external" && origin.key !== null) turn.takeKey(origin.key, input.fingerprint ?? "");
+      // The answer releases the key again if a repetition may get a better answer.
+      if (origin.kind === "external" && origin.key !== null)
+        state.keys.set(origin.key, new KeyState(input.fingerprint ?? "", turn.now));
       return input.request;
     }
     case "deferred":

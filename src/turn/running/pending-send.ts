@@ -4,6 +4,8 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import type { OutgoingMessage } from "../contract/turn-outputs.ts";
 import type { ReplyState } from "../state/node-state.ts";
+import type { Rejection } from "../../base/rejection.ts";
+import { failurePayload, outcomePayload, shortError } from "../state/payload.ts";
 
 /** It is complete, except that it is not yet known whether somebody waits for its outcome. */
 export interface PendingSend extends OutgoingMessage {
@@ -55,4 +57,17 @@ export function outboxFull(
     details: { ...details, exceedsQuota },
     remedy: "Send the messages in several turns, or raise --outbox-quota.",
   });
+}
+
+/** An error is always sent, shortened if necessary: the input is consumed in any case, and its caller must learn the outcome. */
+export function errorPayload(
+  call: number,
+  error: Rejection | MaceKenError,
+  what: string,
+  maxBytes: number,
+): Uint8Array {
+  const payloadOf = (told: Rejection | MaceKenError, name: string): Uint8Array =>
+    call !== 0 ? outcomePayload(call, { ok: false, error: told }, what) : failurePayload(name, told);
+  const payload = payloadOf(error, what);
+  return payload.length <= maxBytes ? payload : payloadOf(shortError(error), what.slice(0, 20));
 }

@@ -1,44 +1,49 @@
 /**
- * What a turn remembers of its earlier runs. The heap has no savepoints. So when a direct call fails after it may have changed something,
- * the whole turn is undone and runs again, and that call then throws its remembered error without running.
+ * What a turn remembers for the rare case that a failed direct call cannot be rolled back exactly (heap/savepoints.ts). The whole
+ * turn is then undone and runs again, and that call throws its remembered error without running.
  *
  * An error is only right for a run that has come the same way. So the calls of a run are logged, and the next run uses an error only while
- * its calls match that log. `this.turn.random()` repeats its values for this reason, also after sleeping callees have woken.
+ * its calls match that log. `this.turn.random()` repeats its values for this reason.
  */
 import type { MaceKenError } from "../../base/error.ts";
 import type { Rejection } from "../../base/rejection.ts";
-import type { EarlierRuns } from "../contract/turn-result.ts";
-import type { TurnPorts } from "../contract/turn-ports.ts";
+import { writeArguments } from "../../codec/message-writer.ts";
+import { readNarrow } from "../../codec/narrow-text.ts";
+import { Writer } from "../../codec/writer.ts";
 
-export interface LoggedCall {
-  /** Says which key and message were called. */
-  readonly identity: string;
-  readonly index: number;
-  /** `drawn`: how many random numbers the turn had used when the call failed. */
-  failure?: { readonly error: Rejection | MaceKenError; readonly drawn: number };
+/** A failed call that comes with other arguments runs again, this often in a turn. There must be an end, because an argument may be a new UUID each time. */
+const maxRetries = 16;
+
+export interface CallTarget {
+  readonly type: object;
+  readonly name: string;
+  readonly method: string;
 }
 
-export class Reruns implements EarlierRuns {
-  /** How many calls have failed, in all runs together. */
+interface Failure {
+  readonly error: Rejection | MaceKenError;
+  /** The callee's name and the arguments, as bytes. */
+  readonly input: string | undefined;
+  /** How many random numbers the turn had used when the call failed. */
+  readonly drawn: number;
+}
+
+export interface LoggedCall {
+  target: CallTarget;
+  readonly index: number;
+  failure: Failure | undefined;
+}
+
+export class Reruns {
+  /** How many calls have made the turn run again, without the retries. */
   failures = 0;
   /** Whether a run has made other calls than the one before. */
   hasDiverged = false;
-  wakings: number;
-  wokenBytes: number;
-  readonly draws: number[];
-  readonly #ports: Pick<TurnPorts, "drewAgain">;
+  readonly #draws: number[] = [];
   readonly #calls: LoggedCall[] = [];
   #nextCall = 0;
   #drawn = 0;
-  /** The draws before this index were used since the last waking. */
-  #used = 0;
-
-  constructor(ports: Pick<TurnPorts, "drewAgain">, earlier: EarlierRuns | undefined) {
-    this.#ports = ports;
-    this.draws = [...(earlier?.draws ?? [])];
-    this.wakings = earlier?.wakings ?? 0;
-    this.wokenBytes = earlier?.wokenBytes ?? 0;
-  }
+  #retries = 0;
 
   /** Call it before the turn runs again. */
   rewind(): this {
@@ -49,38 +54,62 @@ export class Reruns implements EarlierRuns {
 
   /** The next random number. `draw` makes it, unless an earlier run has done so. */
   draw(draw: () => number): number {
-    const index = this.#drawn++;
-    if (index === this.draws.length) this.draws.push(draw());
-    else if (index === this.#used) this.#ports.drewAgain?.(this.draws[index]!);
-    this.#used = Math.max(this.#used, this.#drawn);
-    return this.draws[index]!;
+    if (this.#drawn === this.#draws.length) this.#draws.push(draw());
+    return this.#draws[this.#drawn++]!;
   }
 
-  /** The log's entry for the next call, if the last run has made the same call there. Otherwise the rest of the log is dropped. */
-  match(identity: string): LoggedCall | undefined {
+  /**
+   * The log's entry for the next call, if the last run has made the same call there. Otherwise the rest of the log is dropped. Keys that
+   * did not exist before the turn (`isNew`) are told apart only by their order, so a new UUID as a name does no harm.
+   */
+  match(target: CallTarget, args: readonly unknown[], isNew: (name: string) => boolean): LoggedCall | undefined {
     const logged = this.#calls[this.#nextCall];
     if (logged === undefined) return undefined;
-    if (logged.identity !== identity) {
+    const { type, name, method } = logged.target;
+    const isSameKey = type === target.type && (name === target.name || (isNew(name) && isNew(target.name)));
+    if (!isSameKey || method !== target.method) {
       this.hasDiverged = true;
       this.#calls.length = this.#nextCall;
       return undefined;
     }
     this.#nextCall++;
+    logged.target = target;
+    const mayRetry = logged.failure !== undefined && this.#retries < maxRetries;
+    if (mayRetry && logged.failure!.input !== inputOf(target, args)) this.#retry(logged);
     this.#drawn = logged.failure?.drawn ?? this.#drawn;
     return logged;
   }
 
+  /** Forgets the failure of this call, and all later calls. */
+  #retry(call: LoggedCall): void {
+    const later = this.#calls.splice(call.index + 1);
+    this.failures -= 1 + later.filter(({ failure }) => failure !== undefined).length;
+    this.#retries++;
+    call.failure = undefined;
+  }
+
   /** Logs a call for which `match` has found nothing. */
-  add(identity: string): LoggedCall {
-    const logged = { identity, index: this.#nextCall++ };
+  add(target: CallTarget): LoggedCall {
+    const logged = { target, index: this.#nextCall++, failure: undefined };
     this.#calls.push(logged);
     return logged;
   }
 
   /** The calls that the failed one has made leave the log, because no later run makes them. */
-  fail(call: LoggedCall, error: Rejection | MaceKenError): void {
+  fail(call: LoggedCall, args: readonly unknown[], error: Rejection | MaceKenError): void {
     this.#calls.length = call.index + 1;
-    call.failure = { error, drawn: this.#drawn };
+    call.failure = { error, input: inputOf(call.target, args), drawn: this.#drawn };
     this.failures++;
+  }
+}
+
+/** Undefined if a call back to the caller has made the arguments unsendable. */
+function inputOf({ name }: CallTarget, args: readonly unknown[]): string | undefined {
+  const writer = new Writer(256);
+  try {
+    writeArguments(writer, [name, ...args], "arguments");
+    return readNarrow(writer.view());
+  } catch {
+    return undefined;
   }
 }

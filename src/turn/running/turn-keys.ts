@@ -24,6 +24,10 @@ export interface TurnKeys<Turn> {
   requireAwake(turn: Turn, name: string): void;
   /** Wakes a key in this turn, if it sleeps. The rest of the turn must run no code of the key. */
   wake(turn: Turn, name: string): void;
+  /** Wakes the key in this turn, if the service is a copy of a sleeper. */
+  adopt(turn: Turn, service: object): void;
+  /** Whether code that has run in the turn may have changed a volatile field. */
+  hasUsedVolatiles(turn: Turn): boolean;
   /** Has a sleeper woken and upgraded in a turn of its own. Returns false if that was tried before, and has failed. */
   upgradeLater(turn: Turn, name: string): boolean;
   /** A new copy of a sleeper's service, which may only be read. It has the new fields of its classes, but `upgraded` has not run. */

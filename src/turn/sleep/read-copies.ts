@@ -3,26 +3,24 @@
  * of it. The latest copies are kept, because a page asks the same question again and again.
  */
 import { whileReading } from "../../heap/changes/barrier.ts";
-import type { Heap } from "../../heap/heap.ts";
 import { type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
-import { idOf } from "../../heap/objects/mark.ts";
-import type { ActiveTurn } from "../running/active-turn.ts";
 import type { KeyCopy } from "../running/entered-keys.ts";
-import { waitForDisk } from "../running/needs.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import type { WakingPorts } from "./waking.ts";
 import { completeKey, upgradeCopy } from "./woken-upgrade.ts";
+import { awaitsUpgrade } from "../sorted/code-tags.ts";
 
 /** The limit for the images of the kept copies. Their objects take a few times as much. */
 const maxImageBytes = 2 * 1024 * 1024;
 
 /** Undefined if the key has to wake, because an upgrade has to run code for it. */
 export function makeReadCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper): KeyCopy | undefined {
+  if (awaitsUpgrade(state, sleeper)) return undefined;
   const group = ports.sleepers.load(sleeper, { decodes: true });
-  return upgradeCopy(state, ports, sleeper, group) ? completeCopy(sleeper, group, false) : undefined;
+  return upgradeCopy(state, ports, sleeper, group) ? completeCopy(sleeper, group) : undefined;
 }
 
 /** Also copies a key that an upgrade has yet to wake. It has its new fields, but `upgraded` has not run. */
@@ -31,28 +29,16 @@ export function copyBeforeUpgrade(sleepers: Sleepers, sleeper: Sleeper): KeyCopy
   const outdated = sleepers.findOutdated(sleeper, group);
   // An initialiser must not start work for a copy.
   if (outdated !== undefined) whileReading("a copy of a sleeping key", () => outdated.bringUpToDate());
-  return completeCopy(sleeper, group, true);
+  return completeCopy(sleeper, group);
 }
 
-function completeCopy(sleeper: Sleeper, group: StoredGroup, isOutdated: boolean): KeyCopy {
+function completeCopy(sleeper: Sleeper, group: StoredGroup): KeyCopy {
   const { name } = sleeper;
   const service = group.roots[0]!;
   noteKeyed(service, name);
   completeKey(name, group);
   watchGroup(group);
-  return { name, service, sleeper, group, isOutdated };
-}
-
-/** At the end of a turn whose own key is a copy. Its `restarted()` may have done something, or its request may have to wait. */
-export function requireOnlyRead(turn: ActiveTurn, heap: Heap, name: string): void {
-  const startedCount = turn.sends.length + turn.effects.length + turn.outputs.timers.length;
-  const hasWritten = turn.entered.hasRemovals || startedCount > 0 || hasTouchedCopy(heap);
-  if (hasWritten || turn.givenOutcome === undefined) throw waitForDisk(turn, { kind: "keys", names: [name] });
-}
-
-function hasTouchedCopy({ dirty }: Heap): boolean {
-  for (let i = 0; i < dirty.count; i++) if (idOf(dirty.objects[i]!) === 0) return true;
-  return false;
+  return { name, service, sleeper, group };
 }
 
 export class ReadCopies {

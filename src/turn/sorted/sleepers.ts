@@ -1,5 +1,5 @@
 /**
- * The table of sleeping keys, which lies in the sorted files. A key is either here or in the heap, never in both: waking and erasing take
+ * The table of sleeping keys, which lies in the sorted files. Between turns, a key is either here or in the heap, never in both: waking and erasing take
  * it out of this table, and a sweep puts it back (sleep/waking.ts, sleep/falling-asleep.ts).
  */
 import { MaceKenError } from "../../base/error.ts";
@@ -30,7 +30,6 @@ import {
   sleeperTag,
   spaceOf,
 } from "./sleeper-format.ts";
-import { restoreUnfinished } from "./idempotency-entries.ts";
 import { countHolder, keepShared } from "./shared-objects.ts";
 import { followShifts } from "./sleeping-timers.ts";
 import type { OnDamage, SortedStore } from "./sorted-store.ts";
@@ -154,9 +153,8 @@ export class Sleepers {
 
   // ---- in a turn
 
-  /** Takes a key out of the table. The idempotency keys of its unfinished requests return to the heap. */
+  /** Takes a key out of the table. */
   remove(sleeper: Sleeper): void {
-    restoreUnfinished(this.heap.root as NodeState, this.store, sleeper.entries);
     this.deleteEntries(sleeper.name, sleeper);
     this.#addToCounts(sleeper, -1);
   }

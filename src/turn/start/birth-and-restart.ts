@@ -22,7 +22,7 @@ import { noteOutline } from "../state/code-outline.ts";
 import type { NodeState, RestoredWith } from "../state/node-state.ts";
 import { readPayload } from "../state/payload.ts";
 import { allServices, namedServices } from "../state/service-table.ts";
-import { validateService } from "../running/service-check.ts";
+import { validateService } from "../keys/service-check.ts";
 import type { KeyedServices } from "../keys/keyed-services.ts";
 import { beginKeys, isBelowErased, rebuildAfterChanges, runAsKey } from "./keys-at-start.ts";
 import { isBeingErased } from "../state/erasures.ts";

@@ -25,13 +25,14 @@ import {
   type Origin,
   type DeadLetter,
 } from "../state/node-state.ts";
-import { setOpenOutcome } from "../state/kept-answers.ts";
 import { findService } from "../state/service-table.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
 import { outcomeOf, type TurnInput, requestOf } from "../contract/turn-input.ts";
 import { waitingFunction, whoWaitsFor } from "../contract/who-waits.ts";
 import { outdatedFramesOf } from "./letter-view.ts";
+import { appended } from "../../base/short-list.ts";
+import { setOpenOutcome } from "../state/kept-answers.ts";
 
 /** Finds the class of a key by its name, because a key whose first message fails does not exist. */
 type TypeOfKey = (name: string) => ServiceClass | undefined;
@@ -111,7 +112,7 @@ export function postpone(
   for (const call of held === undefined ? [] : "origin" in held ? [held] : held) {
     const { origin } = call;
     if (origin?.kind !== "external") continue;
-    if (origin.key !== null) turn.answerHeld(origin, outcome);
+    if (origin.key !== null) answerHeld(turn, origin.request, origin.key, outcome);
     else if (call instanceof SuspendedCall) {
       const error = new MaceKenError("MK_HANDLER_FAILED", outcome.error!.message, {
         remedy: goesOnAlone,
@@ -177,4 +178,10 @@ function expectAnswer(state: NodeState, key: string | null): void {
 /** The suspended functions of all held calls that could not go on as they were loaded. */
 export function outdatedHeldFrames({ dead }: NodeState): readonly CallFrame[] {
   return [...dead.values()].flatMap(outdatedFramesOf);
+}
+
+/** The request was not carried out yet. A repetition gets the same `outcome`, until the call goes on. */
+function answerHeld({ state, outputs }: ActiveTurn, request: number, key: string, outcome: Outcome<unknown>): void {
+  setOpenOutcome(state, key, outcome);
+  outputs.answers = appended(outputs.answers, { request, key, outcome, isLong: false, bytes: 0 });
 }

@@ -5,7 +5,7 @@ import { classOf } from "../../heap/classes/class-registry.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { notAService, Service } from "../../service/service.ts";
-import { checkExclusive } from "./exclusive.ts";
+import { checkExclusive } from "../running/exclusive.ts";
 
 /** `nameOf` names the service in an error. Errors: MK_SERVICE_INVALID, MK_NOT_COMPILED. */
 export function validateService(nameOf: () => string, service: unknown, app: AppDefinition): asserts service is object {

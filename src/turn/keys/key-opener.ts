@@ -1,0 +1,180 @@
+/**
+ * *Opens* a key for a message, whether it is the turn's own key or the callee of a direct call. A key that is awake is used as it is. A
+ * sleeper is given as a copy, unless the message needs it in the heap or an upgrade is due: then it wakes. A key that does not exist can be
+ * made. No handler has to run twice for any of this.
+ */
+import { AssertionFailure } from "../../base/assert.ts";
+import { formatName, keyOfName } from "../../base/service-key.ts";
+import { whileWriting } from "../../heap/changes/barrier.ts";
+import type { Heap } from "../../heap/heap.ts";
+import { watchGroup } from "../../heap/loading/group-reader.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import { type Addressed, entryOf, isInGroup } from "../../service/message-table.ts";
+import type { ServiceClass } from "../../service/messages.ts";
+import { classOfService, methodOf } from "../../service/service-class.ts";
+import type { AwakeServices } from "../contract/turn-ports.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { watchedBy } from "../running/aspects.ts";
+import { callHook } from "../running/call-handler.ts";
+import type { EnteredKey, KeyCopy } from "../running/entered-keys.ts";
+import { mustWait, waitForDisk } from "../running/needs.ts";
+import { makeReadCopy, ReadCopies } from "../sleep/read-copies.ts";
+import { hasWork } from "../sleep/visits.ts";
+import { adoptKey, adoptSleeper, type WakingPorts } from "../sleep/waking.ts";
+import { describeFailure } from "../sleep/woken-upgrade.ts";
+import { type Sleeper, sleeperTag } from "../sorted/sleeper-format.ts";
+import { noteKeyed } from "../state/service-table.ts";
+import type { KeyIndexes } from "./key-indexes.ts";
+import { validateService } from "./service-check.ts";
+
+/** Limits the sleepers that the direct calls of one turn load. */
+export interface LoadLimit {
+  count(sleeper: Sleeper, method: string): void;
+}
+
+export interface OpenerPorts extends WakingPorts {
+  readonly heap: Heap;
+  readonly app: AppDefinition;
+  /** The services that were made, or have run `restarted()`, since the process began. */
+  readonly started: AwakeServices;
+  indexes(): KeyIndexes;
+}
+
+export class KeyOpener {
+  copies = new ReadCopies();
+  readonly #ports: OpenerPorts;
+  /** A turn has brought keys into a crowded heap, because it could not be repeated. The next inputs wait in its place. */
+  #owesRoom = false;
+
+  constructor(ports: OpenerPorts) {
+    this.#ports = ports;
+  }
+
+  /**
+   * Enters the key of a message. Undefined if there is no such key. `limit` is given for a callee, and not for the turn's own key. Errors
+   * name the key: MK_UPGRADE_FAILED and the other codes of upgrades; MK_LOG_DAMAGED.
+   */
+  open(turn: ActiveTurn, { service: name, method }: Addressed, limit?: LoadLimit): EnteredKey | undefined {
+    const { state, entered } = turn;
+    const isOwn = limit === undefined;
+    const service = state.keyed!.get(name);
+    if (service !== undefined) return entered.getOrAdd(service, isOwn);
+    if (isOwn) this.requireRoom(turn);
+    const known = entered.findOutsideTable(name);
+    if (known?.mayHaveChanged === true || state.sleep === undefined) return known;
+
+    const kept = known?.copy ?? this.copies.take(name);
+    const sleeper = kept?.sleeper ?? this.#ports.sleepers.find(name, turn);
+    if (sleeper === undefined) return undefined;
+    limit?.count(sleeper, method);
+    // The class of a key without a kind is known only from its copy. Such a key may share objects through its factory, and is never visited.
+    const type = this.#ports.app.kinds.keyOf(name)?.kind.type;
+    const writes = type !== undefined && !onlyReads(type, method);
+    if (writes) this.requireRoom(turn);
+    const { isLive, visits } = this.#ports.indexes();
+    const maySleepOn = !writes || (isLive && visits.admits(turn, sleeper));
+    const copy = kept ?? (maySleepOn ? this.#copy(turn, sleeper, isOwn && !writes) : undefined);
+    if (maySleepOn && copy !== undefined && (writes ? !hasWork(copy) : servesRead(copy, method)))
+      return known ?? entered.addCopy(copy, isOwn);
+
+    // No code has run yet, so the turn's own key wakes in a turn of its own. It then stays awake and upgraded if its handler fails.
+    if (isOwn) throw waitForDisk(turn, { kind: "keys", names: [name] });
+    if (copy === undefined) return this.#wakeCallee(turn, sleeper);
+    const key = known ?? entered.addCopy(copy, isOwn);
+    this.adopt(turn, key);
+    return key;
+  }
+
+  /** Undefined if the key has to wake. Unless `throws`, that is also tried after an error, and succeeds or reports the true cause. */
+  #copy({ state }: ActiveTurn, sleeper: Sleeper, throws: boolean): KeyCopy | undefined {
+    try {
+      return makeReadCopy(state, this.#ports, sleeper);
+    } catch (error) {
+      if (throws || error instanceof AssertionFailure) throw error;
+      return undefined;
+    }
+  }
+
+  /** The key stays upgraded if its call then fails, and sleeps on unchanged if its upgrade does. */
+  #wakeCallee(turn: ActiveTurn, sleeper: Sleeper): EnteredKey {
+    const wake = (): EnteredKey => {
+      const key = adoptSleeper(turn, this.#ports, sleeper, false);
+      if (key.mayHaveChanged) this.#ports.heap.requireStorable(key.copy!.group.roots);
+      watchGroup(key.copy!.group);
+      if (key.mayHaveChanged) this.#ports.indexes().lists.stageUpgraded(turn, key);
+      return key;
+    };
+    this.requireRoom(turn);
+    try {
+      return whileWriting(() => turn.savepoints.atomically(undefined, wake));
+    } catch (error) {
+      throw error instanceof AssertionFailure || mustWait(turn, error) ? error : describeFailure(sleeper.name, error);
+    }
+  }
+
+  /** Wakes a key of which the turn has a copy. Does nothing for any other key. */
+  adopt(turn: ActiveTurn, key: EnteredKey): void {
+    if (key.state === "asleep") adoptKey(turn, this.#ports, key);
+  }
+
+  /** Constructs a key, makes it the current one, and runs `born()`. `admit` runs before `born()`. */
+  make(turn: ActiveTurn, name: string, isOwn: boolean, admit: (key: EnteredKey) => void): EnteredKey {
+    turn.constructing = name;
+    const key = turn.entered.construct(() => this.#construct(name), isOwn);
+    key.hasStarted = true;
+    admit(key);
+    callHook(key.service, "born");
+    return key;
+  }
+
+  #construct(name: string): object {
+    const { app } = this.#ports;
+    const service = app.makeKey(name);
+    validateService(() => `the key ${JSON.stringify(keyOfName(name) ?? formatName(name))}`, service, app);
+    noteKeyed(service, name);
+    return service;
+  }
+
+  // ---- before a key's code runs
+
+  /** Notes what the key's lists and aspects compare their values with. */
+  prepare(turn: ActiveTurn, key: EnteredKey): void {
+    if (key.isPrepared) return;
+    this.#ports.indexes().lists.enter(turn, key);
+    key.isPrepared = true;
+    key.watched = watchedBy(key.service, turn.ports);
+  }
+
+  /** Whether the key has a `restarted()`, and this is its first use since the process began or the key was loaded. */
+  needsRestart({ service, hasStarted }: EnteredKey): boolean {
+    return !hasStarted && methodOf(service, "restarted") !== undefined && !this.#ports.started.has(service);
+  }
+
+  // ---- backpressure
+
+  /** Before the turn brings a key into the heap: has it wait while the sweep is behind. Only its first such key can make it wait. */
+  requireRoom(turn: ActiveTurn): void {
+    if (turn.entered.hasRoom) return;
+    turn.entered.hasRoom = true;
+    if (turn.ports.isCrowded?.() !== true) return;
+    if (turn.isRepeatable) throw waitForDisk(turn, { kind: "room" });
+    this.#owesRoom = true;
+  }
+
+  /** Before any code runs for an input. */
+  requireOwedRoom(turn: ActiveTurn): void {
+    if (!this.#owesRoom) return;
+    this.requireRoom(turn);
+    this.#owesRoom = false;
+  }
+}
+
+export function onlyReads(type: ServiceClass, method: string): boolean {
+  return entryOf(type, method)?.readOnly === true;
+}
+
+/** A message of a locked group has to be deferred, even if it only reads. */
+function servesRead({ service, sleeper }: KeyCopy, method: string): boolean {
+  const type = classOfService(service);
+  return onlyReads(type, method) && !(sleeper.tags.includes(sleeperTag.locked) && isInGroup(type, method));
+}
