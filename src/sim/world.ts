@@ -224,7 +224,7 @@ export class World {
         namesOfParts(nodes, node),
       ),
       limits: settings.limits,
-      sleepsNow: sleepAtRandom(choices),
+      sleepsNow: sleepAtRandom(choices, settings),
       chooseOwner: ownersAtRandom(choices),
       log: settings.log,
       snapshots: settings.snapshots,

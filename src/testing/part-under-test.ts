@@ -142,7 +142,7 @@ export class PartUnderTest {
       // The clocks of this machine are right, and it is never suspended.
       longestAlarmMs: Infinity,
       warnsOfMistakes: true,
-      sleepsNow: (isIdle) => isIdle,
+      sleepsNow: (isIdle) => isIdle && "unlessBusy",
       listener: (machine) => ({
         started: (kernel) => {
           machine.kernel = kernel;

@@ -1,8 +1,9 @@
 /** Goal: direct calls fit in with timers, queues, suspended calls, erasures and dead letters. Method: boxes.ts, with keys awake and asleep. */
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
+import { after, before, describe, mock, test } from "node:test";
 import { app, direct, type Messages, ref, Rejection, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { letBusyKeysSleep } from "../sleep/watched-kernels.ts";
 import { type Box, codeOf, Item, item, numberOf, owner, startBoxes } from "./boxes.ts";
 
 const nothing = numberOf(() => {});
@@ -15,6 +16,9 @@ const fail = (box: Box) => {
 
 for (const sleep of [false, true])
   describe(sleep ? "with sleeping keys" : "with awake keys", () => {
+    before(() => letBusyKeysSleep(mock));
+    after(() => mock.restoreAll());
+
     test("timers, messages and the callbacks of `when` may call, and go on after a call that fails", async () => {
       await using boxes = await startBoxes({ sleep });
       const failAndAdd = numberOf((box) => {

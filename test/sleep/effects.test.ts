@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { performance } from "node:perf_hooks";
 import { test } from "node:test";
+import { keepContext } from "#maceken/base/async-context.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { delay } from "#maceken/base/timers-node.js";
 import { app, effect, type EffectOptions, type Messages, Service } from "#maceken/index.js";
@@ -161,6 +162,19 @@ test("a backoff sleeps with its time, its tries and its error, until an operator
   assert.equal(asleep().length, 1);
   node.restart();
   assert.equal(finish(), "a0?");
+});
+
+test("an effect keeps its asynchronous context while it sleeps", () => {
+  const { node, renew, fail, asleep } = start();
+  const context = { run: <T>(action: () => T): T => action() };
+  renew("a0");
+  keepContext(node.kernel.state.effects.get(node.tries[0]!.key)!, context);
+  for (let round = 0; round < 2; round++) {
+    fail(60_000);
+    assert.equal(asleep().length, 1);
+    node.pass(60_000);
+    assert.equal(node.tries[0]!.context, context);
+  }
 });
 
 test("`effects retry` wakes no sleeping keys while the sweep is behind", async () => {

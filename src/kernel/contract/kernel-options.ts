@@ -63,9 +63,10 @@ export interface KernelOptions {
   readonly sorted?: SortedReader | undefined;
   /**
    * Asked after steps that have used keys: whether all keys that can sleep should do so now, although there is enough memory.
-   * Tests and development use it, so that mistakes show early. `isIdle`: no input is ready to run.
+   * Tests and development use it, so that mistakes show early. `isIdle`: no input is ready to run. With "unlessBusy", keys with
+   * an effect, a deferred message, an `exclusive` call or a held call stay awake.
    */
-  readonly sleepsNow?: ((isIdle: boolean) => boolean) | undefined;
+  readonly sleepsNow?: ((isIdle: boolean) => boolean | "unlessBusy") | undefined;
   /** Only the simulator gives one. */
   readonly observer?: KernelObserver | undefined;
 }

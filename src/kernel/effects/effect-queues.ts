@@ -6,7 +6,7 @@
  *
  * A run that only waits may fall asleep with its key, and then leaves memory. When its turn comes, its key is woken.
  */
-import { contextOf } from "../../base/async-context.ts";
+import { type AsyncContext, contextOf, keepContext } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
 import { topOfName } from "../../base/service-key.ts";
 import { type EffectPolicy, policyOf, withoutLimits } from "../../service/effect.ts";
@@ -48,6 +48,8 @@ const maxSeeksInRow = 64;
 const maxSkippedLanes = 64;
 /** The backoff during an outage can be short, because only effects that have a slot retry. */
 const maxOutageBackoffMs = 1_000;
+/** This many sleeping effects keep their asynchronous context in memory. Further ones run without it. */
+const maxSleepingContexts = 10_000;
 
 /** How many runs memory allows. "one": one for each effect at a time, and none for an owner whose last outcome of that effect waits. */
 export type ReleaseLimit = "all" | "one" | "none";
@@ -95,6 +97,7 @@ export class EffectQueues implements QueuedEffectsView {
   readonly #fillOrder = new Set<EffectQueue>();
   /** By the key of the effect. */
   readonly #runs = new Map<string, Run>();
+  readonly #sleepingContexts = new Map<string, AsyncContext>();
   readonly #onDisk: WorkOnDisk;
   readonly #lending: SlotLending;
   readonly #loops: HeldLoops;
@@ -199,6 +202,7 @@ export class EffectQueues implements QueuedEffectsView {
     const { state, executed: turn } = this.#kernel;
     const hasErasedSleepers = abandonedKeys.some((key) => !this.#runs.has(key));
     for (const key of abandonedKeys) {
+      this.#sleepingContexts.delete(key);
       const run = this.#runs.get(key);
       // A try keeps its slot until the driver is told to end it.
       const isRunning = run?.phase === "running";
@@ -228,6 +232,9 @@ export class EffectQueues implements QueuedEffectsView {
   }
 
   #fellAsleep(run: Run): void {
+    const context = contextOf(run.effect);
+    if (context !== undefined && this.#sleepingContexts.size < maxSleepingContexts)
+      this.#sleepingContexts.set(run.effect.key, context);
     this.#queueOf(run.effect.name).fellAsleep(run);
     this.#figures.countFailedAsleep(run, 1);
     this.#drop(run);
@@ -236,6 +243,8 @@ export class EffectQueues implements QueuedEffectsView {
 
   /** An effect falls asleep only when the turn that has asked for it is durable, or with `markStarts`, whose mark comes later. */
   #woke(effect: EffectState, place: QueuePlace): void {
+    keepContext(effect, this.#sleepingContexts.get(effect.key));
+    this.#sleepingContexts.delete(effect.key);
     const run = this.#add(effect);
     const queue = this.#queueOf(effect.name);
     run.history = queue.sleeping.lastTryOf(place);

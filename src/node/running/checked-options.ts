@@ -102,7 +102,7 @@ export function checkedOptions(
       audit: options.audit ?? (isUnderTest() ? "amortised" : "rolling"),
       givesHints: isDevelopment,
       warnsOfMistakes: isDevelopment || isUnderTest(),
-      sleepsNow: isDevelopment ? (isIdle) => isIdle : undefined,
+      sleepsNow: isDevelopment ? (isIdle) => isIdle && "unlessBusy" : undefined,
       durable,
       drains: options.drainFrames === true,
       takesBack: options.takeBackFrom ?? options.takeBack === true,

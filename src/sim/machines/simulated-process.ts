@@ -61,7 +61,7 @@ export interface SimulatedNode {
   readonly longestAlarmMs?: number;
   readonly warnsOfMistakes?: boolean;
   /** When keys fall asleep (KernelOptions). */
-  sleepsNow(isIdle: boolean): boolean;
+  sleepsNow(isIdle: boolean): boolean | "unlessBusy";
   /** Whose turn it is, in an app with `fair`. Default: the owners come in rotation, as in production. */
   readonly chooseOwner?: ChooseOwner | undefined;
   runEffect(process: SimulatedProcess, request: EffectRequest): void;

@@ -84,13 +84,14 @@ export function drawClock(choices: ChoiceSource): ClockSetting {
 
 /**
  * Decides when the keys of one node are moved to disk. Nothing is drawn for a node whose keys never sleep, so that its
- * runs stay the same for each seed.
+ * runs stay the same for each seed. Sleep is like a restart, so busy keys stay awake where no process ever ends.
  */
-export function sleepAtRandom(choices: ChoiceSource): () => boolean {
+export function sleepAtRandom(choices: ChoiceSource, { areLogsRead }: WorldSettings): () => boolean | "unlessBusy" {
+  const which = areLogsRead === false ? "unlessBusy" : true;
   let oneIn: number | undefined;
   return () => {
     oneIn ??= oneOf(choices, [30, 5, 2], "sleep");
-    return choices.choose(oneIn, "sleep") === oneIn - 1;
+    return choices.choose(oneIn, "sleep") === oneIn - 1 ? which : false;
   };
 }
 

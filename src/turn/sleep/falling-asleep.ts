@@ -39,6 +39,7 @@ import { erasureOf } from "../state/erasures.ts";
 import { EffectState, EventState, type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
 import type { KeyWork } from "../work/key-work.ts";
+import { isHeldLetter } from "../work/letter-view.ts";
 import type { RecentKeys } from "./recent-keys.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { Kinds } from "../../service/kinds.ts";
@@ -59,7 +60,7 @@ const objectsPerKey = 10;
 /** What the tables and indexes need for a key, beside its objects. */
 const bytesPerKey = 400;
 
-/** Why an idle key stays awake. Only releases before 0.5.0 report "exclusive" and "held", but the metrics still have their labels. */
+/** Why an idle key stays awake. */
 export type AwakeReason = "shared" | "effect" | "deferred" | "exclusive" | "held" | "ended" | "timer" | "erasing";
 
 export interface StuckKeys {
@@ -86,6 +87,11 @@ export interface SleepPlan {
   readonly keepBytes: number;
   /** No key falls asleep if all of them fit into this. */
   readonly enoughBytes: number;
+  /**
+   * Whether the *busy* keys stay awake, given their memory and that of the other keys. A key is busy while it has an effect, a deferred
+   * message, an `exclusive` call or a held call. Sleep is like a restart, which a program expects least in the middle of such work.
+   */
+  keepsBusyKeys(busyBytes: number, otherBytes: number): boolean;
   /** Node time. Keys with a timer that is due by this time stay awake, as long as they fit into `dueBytes`. */
   dueBy(): number;
   readonly dueBytes: number;
@@ -102,6 +108,10 @@ export interface SleepPlan {
 interface Candidate {
   readonly name: string;
   readonly bytes: number;
+}
+
+interface MeasuredKey extends Candidate {
+  readonly isBusy: boolean;
 }
 
 /** A key whose entries are in a batch. */
@@ -127,6 +137,8 @@ export class FallingAsleep {
   awakeBytes = 0;
   freedBytes = 0;
   sleptCount = 0;
+  /** Whether there are busy keys, and the plan keeps them awake. */
+  keepsBusyKeys = false;
   readonly stuck = new Map<AwakeReason, StuckKeys>();
   /** The sizes of the keys that stay awake for work which ends without further inputs (`isPinned`). */
   readonly pinned = new Map<string, number>();
@@ -186,7 +198,8 @@ export class FallingAsleep {
 
   /** Returns the keys that should sleep, the least recently used last. */
   *#measure(names: readonly string[]): Generator<undefined, Candidate[]> {
-    const candidates: Candidate[] = [];
+    const keys: MeasuredKey[] = [];
+    let busyBytes = 0;
     for (const name of names) {
       if (this.#sharing.work >= this.#sliceEnd) yield this.#endSlice();
       this.#sharing.work += imageWorkFactor;
@@ -197,9 +210,25 @@ export class FallingAsleep {
       const rowBytes = bytesOfRows(rowsOfKey(this.#state, name).values());
       const bytes = this.#sharing.claim(this.#rootsOf(name)) + rowBytes + bytesPerKey;
       this.awakeBytes += bytes;
-      if (this.awakeBytes > this.#plan.keepBytes) candidates.push({ name, bytes });
+      const isBusy = this.#whyBusy(name) !== undefined;
+      if (isBusy) busyBytes += bytes;
+      keys.push({ name, bytes, isBusy });
     }
-    return candidates;
+    this.keepsBusyKeys = busyBytes > 0 && this.#plan.keepsBusyKeys(busyBytes, this.awakeBytes - busyBytes);
+    return this.#leastRecentOf(keys, this.keepsBusyKeys ? busyBytes : 0);
+  }
+
+  /** `reservedBytes`: the memory of the busy keys that stay. Other keys make room for them, even recently used ones. */
+  #leastRecentOf(keys: readonly MeasuredKey[], reservedBytes: number): Candidate[] {
+    const { keepBytes, enoughBytes } = this.#plan;
+    let recentBytes = 0;
+    let stayingBytes = reservedBytes;
+    for (const [at, { bytes, isBusy }] of keys.entries()) {
+      recentBytes += bytes;
+      if (!isBusy) stayingBytes += bytes;
+      if (recentBytes > keepBytes || stayingBytes > enoughBytes) return keys.slice(at);
+    }
+    return [];
   }
 
   /** The service, and the key's entries in the node's tables. */
@@ -312,7 +341,7 @@ export class FallingAsleep {
     // The outcome is on its way in a message of the node to itself, which shares it with the reply.
     if (this.#indexes.work.calls.of(name).some(([, { outcome }]) => outcome !== null)) return false;
     const reason = this.#whyAwake(name);
-    if (reason === undefined) return true;
+    if (reason === undefined) return !this.#staysBusy(name);
     this.#noteStuck(reason, name);
     if (isPinned(this.#indexes, name, this.#plan)) this.pinned.set(name, bytes);
     else if (reason === "timer") this.#dueBytes += bytes;
@@ -331,6 +360,21 @@ export class FallingAsleep {
     return work.timers.of(name).some(([id, { dueAt }]) => dueAt <= dueBy || plan.isTimerAside(id))
       ? "timer"
       : undefined;
+  }
+
+  /** Such a key is not pinned, because a later sweep can move it. */
+  #staysBusy(name: string): boolean {
+    const reason = this.keepsBusyKeys ? this.#whyBusy(name) : undefined;
+    if (reason !== undefined) this.#noteStuck(reason, name);
+    return reason !== undefined;
+  }
+
+  #whyBusy(name: string): AwakeReason | undefined {
+    const { effects, deferred, dead } = this.#indexes.work;
+    if (effects.has(name)) return "effect";
+    if (deferred.has(name)) return "deferred";
+    if (this.#state.holds?.has(name) === true) return "exclusive";
+    return dead.has(name) && dead.of(name).some(([, letter]) => isHeldLetter(letter)) ? "held" : undefined;
   }
 
   #noteStuck(reason: AwakeReason, name: string, object?: object): undefined {
