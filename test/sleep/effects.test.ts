@@ -62,9 +62,9 @@ const shopOf = (effects: ReturnType<typeof effectsWith>) =>
 const nameOf = (id: string): string => nameOfPath(["orgs", id[0]!, "plans", id.slice(1)]);
 
 /** `renew("a1 a2")` has two plans of the owner a ask for the effect. */
-function start(options: EffectOptions = {}, limits: Partial<KernelLimits> = {}) {
+function start(options: EffectOptions = {}, limits: Partial<KernelLimits> = {}, sleepsNow = (): boolean => true) {
   const node = new KernelOnFiles(shopOf(effectsWith({ concurrency: 1, ...options })), {
-    sleepsNow: () => true,
+    sleepsNow,
     audit: "off",
     limits,
   });
@@ -162,6 +162,30 @@ test("a backoff sleeps with its time, its tries and its error, until an operator
   assert.equal(asleep().length, 1);
   node.restart();
   assert.equal(finish(), "a0?");
+});
+
+for (const sleepsAgain of [false, true])
+  for (const options of [{}, { concurrency: 8, perKey: { key: () => "k", concurrency: 1 } }])
+    test(`the effects of ${"perKey" in options ? "a `perKey` key" : "an owner"} keep their order if their keys ${sleepsAgain ? "sleep again" : "stay awake"}`, () => {
+      const { node, renew, finish } = start(options, {}, () => sleepsAgain);
+      const asked = "a0 a1 a2 a1 a2 a1 a3 a1 a2 a4 a3 a5 a2 a1 a4 a6 a1";
+      renew(asked);
+      assert.equal(node.kernel.state.keyed!.size, 1);
+      for (const id of ["a4", "a7"]) node.call(`${nameOf(id)}.renew`);
+      assert.equal(finish(), `${asked} a4 a7`);
+    });
+
+test("with one slot, no effect overtakes one whose key waits for room", () => {
+  const { node, renew, finish } = start({}, {}, () => false);
+  renew("a0 a1");
+  node.call(`${nameOf("a2")}.renew`);
+  const { sweeper } = node.kernel.sleep!;
+  sweeper.isBehind = () => true;
+  assert.equal(finish(), "a0");
+  sweeper.isBehind = () => false;
+  node.operate({ kind: "flushSorted" });
+  node.step(0);
+  assert.equal(finish(), "a1 a2");
 });
 
 test("an effect keeps its asynchronous context while it sleeps", () => {

@@ -7,6 +7,16 @@ export interface Due {
 
 export class DueHeap<T extends Due> {
   readonly #items: T[] = [];
+  readonly #isBefore: (a: T, b: T) => boolean;
+
+  /** `isBefore` may also order the items that are due at the same time. */
+  constructor(isBefore = (a: T, b: T): boolean => a.dueAt < b.dueAt) {
+    this.#isBefore = isBefore;
+  }
+
+  get first(): T | undefined {
+    return this.#items[0];
+  }
 
   /** Infinity if the heap is empty. */
   get dueAt(): number {
@@ -44,13 +54,13 @@ export class DueHeap<T extends Due> {
   #settle(item: T, from: number): void {
     const items = this.#items;
     let index = from;
-    while (index > 0 && item.dueAt < items[(index - 1) >> 1]!.dueAt) {
+    while (index > 0 && this.#isBefore(item, items[(index - 1) >> 1]!)) {
       this.#put(items[(index - 1) >> 1]!, index);
       index = (index - 1) >> 1;
     }
     for (let child = 2 * index + 1; child < items.length; child = 2 * index + 1) {
-      if (child + 1 < items.length && items[child + 1]!.dueAt < items[child]!.dueAt) child++;
-      if (items[child]!.dueAt >= item.dueAt) break;
+      if (child + 1 < items.length && this.#isBefore(items[child + 1]!, items[child]!)) child++;
+      if (!this.#isBefore(items[child]!, item)) break;
       this.#put(items[child]!, index);
       index = child;
     }

@@ -5,7 +5,7 @@
 import { topOfName } from "../../base/service-key.ts";
 import type { LastTry, SleepingEffect } from "../../turn/sleep/sleeper-work.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
-import type { Due } from "./due-heap.ts";
+import { type Due, DueHeap } from "./due-heap.ts";
 import { type Linked, LinkedList } from "./linked-list.ts";
 import type { StartGate } from "./start-gate.ts";
 
@@ -95,7 +95,11 @@ export interface LaneWindow {
   hasSkipped: boolean;
 }
 
-/** The list has its queued runs. The lane is itself an item of its queue's rotation. */
+function isOlder(run: Run, other: Run): boolean {
+  return other.isYoungerThan(run.dueAt, run.effect.call);
+}
+
+/** The list has the queued runs that have arrived in the order of their age. The lane is itself an item of its queue's rotation. */
 export class EffectLane extends LinkedList<Run> implements Due, Linked<EffectLane> {
   readonly id: string;
   /** How many runs belong to it, in any phase, and how many of them have a slot. */
@@ -109,10 +113,29 @@ export class EffectLane extends LinkedList<Run> implements Due, Linked<EffectLan
   /** When it has to be looked at again. */
   dueAt = Infinity;
   heapIndex = -1;
+  /** The queued runs that have arrived after younger ones, as those of a key that wakes do. Most lanes never have any. */
+  #late: DueHeap<Run> | undefined = undefined;
 
   constructor(id: string, gate: StartGate | undefined) {
     super();
     this.id = id;
     this.gate = gate;
+  }
+
+  /** The queued run that has waited longest. */
+  get oldest(): Run | undefined {
+    const late = this.#late?.first;
+    return late !== undefined && (this.first === undefined || isOlder(late, this.first)) ? late : this.first;
+  }
+
+  add(run: Run): void {
+    if (this.last === undefined || !isOlder(run, this.last)) return this.push(run);
+    this.#late ??= new DueHeap(isOlder);
+    this.#late.add(run);
+  }
+
+  override remove(run: Run): void {
+    if (this.has(run)) super.remove(run);
+    else this.#late!.remove(run);
   }
 }

@@ -86,7 +86,7 @@ export class EffectQueue {
     return lane;
   }
 
-  /** Lets a detached run wait, from `dueAt` on in its lane. It goes to the front if it is older than the run there. */
+  /** Lets a detached run wait, from `dueAt` on in its lane. */
   enqueue(run: Run, dueAt = run.dueAt): void {
     run.dueAt = dueAt;
     this.waitingCount++;
@@ -97,8 +97,7 @@ export class EffectQueue {
     }
     const { lane } = run;
     run.phase = "queued";
-    if (lane.first?.isYoungerThan(dueAt, run.effect.call) === true) lane.unshift(run);
-    else lane.push(run);
+    lane.add(run);
     this.#review(lane);
   }
 
@@ -140,9 +139,9 @@ export class EffectQueue {
   detach(run: Run): void {
     const { lane, phase, hasSlot } = run;
     run.phase = "ended";
-    this.#timedRuns.remove(run);
     if (phase === "queued") lane.remove(run);
     else if (phase === "paused") this.#paused.delete(run);
+    else this.#timedRuns.remove(run);
     if (phase === "queued" || phase === "delayed" || phase === "paused") this.waitingCount--;
     if (!hasSlot) return;
     this.slots.delete(run);
@@ -259,13 +258,13 @@ export class EffectQueue {
 
   /** The first run of the lane that is awake, and whose owner is not paused. */
   firstOf(lane: EffectLane): Run | undefined {
-    for (let run = lane.first; run !== undefined && this.#isPaused(run); run = lane.first) {
+    for (let run = lane.oldest; run !== undefined && this.#isPaused(run); run = lane.oldest) {
       lane.remove(run);
       run.phase = "paused";
       this.#paused.add(run);
     }
     this.#review(lane);
-    return lane.first;
+    return lane.oldest;
   }
 
   #isPaused({ effect }: Run): boolean {
@@ -275,6 +274,11 @@ export class EffectQueue {
   /** Whether the lane and the owner of a run allow it to start ahead of its turn. */
   mayJump(run: Run): boolean {
     return run.phase === "queued" && this.#opensAt(run.lane) <= this.#ports.now() && !this.#isPaused(run);
+  }
+
+  /** Whether each lane has one try at a time, so that the outside sees their order. */
+  get isSerial(): boolean {
+    return this.policy.concurrency === 1 || this.policy.perKey?.concurrency === 1;
   }
 
   hasRoomIn({ takenSlots }: EffectLane): boolean {
@@ -292,7 +296,7 @@ export class EffectQueue {
   /** Lets the lane take its turn if it can, or wait for its time, or forgets it. */
   #review(lane: EffectLane): void {
     const now = this.#ports.now();
-    const workAt = lane.first === undefined ? (lane.window?.dueAt ?? Infinity) : 0;
+    const workAt = lane.oldest === undefined ? (lane.window?.dueAt ?? Infinity) : 0;
     if (this.#rotation.has(lane)) {
       if (workAt <= now) return;
       this.#rotation.remove(lane);
@@ -317,7 +321,7 @@ export class EffectQueue {
     const visit = (run: Run | undefined): void => {
       oldest = Math.min(oldest, run?.effect.at ?? Infinity);
     };
-    for (const { first } of this.#lanes.values()) visit(first);
+    for (const lane of this.#lanes.values()) visit(lane.oldest);
     for (const runs of [this.slots, this.#timedRuns.items, this.#paused]) for (const run of runs) visit(run);
     return oldest;
   }

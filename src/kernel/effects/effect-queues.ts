@@ -27,7 +27,7 @@ import { needOfDue } from "../waiting/needs.ts";
 import { poisonEffect, poisonNote } from "../waiting/parking.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import { type NeedPorts, WorkOnDisk } from "../waiting/work-on-disk.ts";
-import { ownerOfEffect, type Run } from "./effect-lane.ts";
+import { type EffectLane, ownerOfEffect, type Run } from "./effect-lane.ts";
 import { EffectQueue, type QueuePorts } from "./effect-queue.ts";
 import { EffectFigures, type QueuedEffectsView } from "./effect-figures.ts";
 import { type AddedWork, HeldLoops } from "./held-loops.ts";
@@ -159,7 +159,8 @@ export class EffectQueues implements QueuedEffectsView {
     const { state, ledger, lastId } = this.#kernel;
     this.#firstTurn = turn;
     this.#found = { beganAt: ledger.beganAt, lastId };
-    for (const effect of state.effects.values()) this.#queueOf(effect.name).enqueue(this.#add(effect));
+    // The sleeping effects of earlier processes are due from 0 on too.
+    for (const effect of state.effects.values()) this.#queueOf(effect.name).enqueue(this.#add(effect), 0);
     for (const { name } of sleepingEffectGroups(state)) this.#queueOf(name).sleeping.searchAgain(false);
     this.#hasChanged = true;
   }
@@ -216,10 +217,7 @@ export class EffectQueues implements QueuedEffectsView {
     const work = this.#loops.workOf(outputs);
     for (const key of effectKeys) this.#asked(state.effects.get(key)!, turn, work);
     for (const key of sleptEffects) this.#fellAsleep(this.#runs.get(key)!);
-    // Each goes to the front of its lane if it is older than the run there.
-    for (const { effect, place } of wokenEffects.toSorted(
-      (a, b) => b.place.dueAt - a.place.dueAt || b.effect.call - a.effect.call,
-    ))
+    for (const { effect, place } of wokenEffects)
       if (state.effects.get(effect.key) === effect) this.#woke(effect, place);
     if (hasErasedSleepers || wokenEffects.length > 0) this.#figures.forgetGone();
   }
@@ -502,15 +500,9 @@ export class EffectQueues implements QueuedEffectsView {
       const lane = queue.nextLane();
       if (lane === undefined) break;
       const hasSleepers = lane.window !== undefined;
-      const sleeper = hasSleepers && this.#mayWake ? this.#onDisk.read(() => queue.sleeping.first(lane)) : undefined;
-      const hasWoken = sleeper !== undefined && mayStart(topOfName(sleeper.name)) && this.#requireKey(sleeper);
-      if (hasWoken) {
-        queue.sleeping.take(lane);
-        this.#releasesLeft -= wakingCost;
-      }
-      const isBlocked = sleeper === undefined ? hasSleepers && !this.#mayWake : !hasWoken;
-      const run = queue.firstOf(lane);
-      const isSkipped = run === undefined ? isBlocked : !mayStart(ownerOfEffect(run.effect));
+      const next = hasSleepers ? this.#oldestOf(queue, lane, mayStart) : queue.firstOf(lane);
+      const run = next === "blocked" ? undefined : next;
+      const isSkipped = run === undefined ? next === "blocked" : !mayStart(ownerOfEffect(run.effect));
       if (isSkipped) {
         // A skipped lane costs nothing. Otherwise it would exhaust each step, and the next one would follow at once.
         skipped++;
@@ -518,6 +510,30 @@ export class EffectQueues implements QueuedEffectsView {
       }
       if (hasSleepers) this.#releasesLeft -= readCost;
       if (run !== undefined) return run;
+    }
+    return undefined;
+  }
+
+  /**
+   * The oldest run of a lane that has sleeping effects. A younger run goes first if the oldest has to wait for its key, unless the queue
+   * is serial and the node itself is about to end that wait.
+   */
+  #oldestOf(queue: EffectQueue, lane: EffectLane, mayStart: (owner: string) => boolean): Run | "blocked" | undefined {
+    const onDisk = this.#onDisk;
+    while (this.#releasesLeft > 0) {
+      const sleeper = onDisk.read(() => queue.sleeping.first(lane));
+      const awake = queue.firstOf(lane);
+      if (sleeper === undefined) return awake ?? (onDisk.isReadable ? undefined : "blocked");
+      if (!mayStart(topOfName(sleeper.name))) return awake ?? "blocked";
+      if (!this.#mayWake || !this.#requireKey(sleeper)) {
+        const keepsOrder = queue.isSerial && onDisk.isReadable && this.#limit === "all";
+        return awake === undefined || keepsOrder ? "blocked" : awake;
+      }
+      queue.sleeping.take(lane);
+      this.#releasesLeft -= wakingCost;
+      const run = queue.firstOf(lane);
+      // Otherwise the entry was outdated, and the next one may still be older than this run.
+      if (run?.effect.call === sleeper.call) return run;
     }
     return undefined;
   }

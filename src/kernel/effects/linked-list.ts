@@ -6,7 +6,7 @@ export interface Linked<T> {
 
 export class LinkedList<T extends Linked<T>> {
   first: T | undefined = undefined;
-  #last: T | undefined = undefined;
+  last: T | undefined = undefined;
 
   /** Ask only about an item that can be in no other list. */
   has(item: T): boolean {
@@ -14,13 +14,8 @@ export class LinkedList<T extends Linked<T>> {
   }
 
   push(item: T): void {
-    this.#join(this.#last, item);
+    this.#join(this.last, item);
     this.#join(item, undefined);
-  }
-
-  unshift(item: T): void {
-    this.#join(item, this.first);
-    this.#join(undefined, item);
   }
 
   remove(item: T): void {
@@ -32,7 +27,7 @@ export class LinkedList<T extends Linked<T>> {
   #join(previous: T | undefined, next: T | undefined): void {
     if (previous === undefined) this.first = next;
     else previous.next = next;
-    if (next === undefined) this.#last = previous;
+    if (next === undefined) this.last = previous;
     else next.previous = previous;
   }
 }

@@ -147,7 +147,7 @@ export class SleepingLanes {
   first(lane: EffectLane): SleepingEffect | undefined {
     const { window } = lane;
     const isNext = (dueAt: number, call: number): boolean =>
-      lane.first?.isYoungerThan(dueAt, call) ?? dueAt <= this.#ports.now();
+      lane.oldest?.isYoungerThan(dueAt, call) ?? dueAt <= this.#ports.now();
     if (window === undefined || !isNext(window.dueAt, 0)) return undefined;
     if (window.ahead.length === 0) this.#read(lane, window);
     const first = window.ahead.at(-1);
