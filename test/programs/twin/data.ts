@@ -31,7 +31,7 @@ export class Data {
   overflows = false;
   /** The key's upgrade to an even version fails. */
   isBrittle = false;
-  /** The key's `restarted()` writes. */
+  /** The key's `restarted()` writes, and its `upgraded()` sends a message. */
   isRestless = false;
   /** The key has called `end()` or `erase()`. */
   isGone = false;
@@ -79,6 +79,9 @@ export const changes: Readonly<Record<Change, (data: Data, n: number, turn: stri
   },
   alias(data, n) {
     data.alias = labels[n % labels.length]!;
+  },
+  swap(data) {
+    [data.label, data.alias] = [data.alias, data.label];
   },
   put(data, n) {
     data.map.set(n === 11 ? data.box : n % 4, n < 6 ? { count: n } : data.box);

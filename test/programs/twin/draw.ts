@@ -17,8 +17,8 @@ const themes: readonly (readonly [operations: string, events: string])[] = [
   ["box box freeze hold hold rich put show", "audit"],
   ["drain drain each join count ifCount ifResult ifValue page grow", "rebuild"],
   ["label label label label alias holders holders overflow", "rebuild request"],
-  ["label label label alias alias alias holders", "upgrade upgrade"],
-  ["brittle brittle read join each ifResult finally", "upgrade upgrade"],
+  ["label label label alias alias swap holders", "upgrade upgrade"],
+  ["brittle brittle restless job grow read join each ifResult finally", "upgrade upgrade"],
   ["job job job release release cancel cancel", "message audit"],
   ["timer timer timer alarm alarm stop", "audit compact"],
   ["effect effect tell tell send send finally", "message"],
@@ -35,7 +35,7 @@ const nesting = new Set([...loops, ...calling, ...withOther, ...words("try hold 
 /** A turn may have only 100 failed calls that freeze or delete, and the others would make long answers. */
 const notInBulk = new Set([...nesting, ...words("freeze delete show global page")]);
 const withoutOperand = new Set(
-  words("add show global refuse throw freeze brittle restless alarm stop release cancel end erase"),
+  words("add swap show global refuse throw freeze brittle restless alarm stop release cancel end erase"),
 );
 const maxDepth = 4;
 
@@ -79,11 +79,11 @@ class Drawing {
   program(): Program {
     const random = this.#random;
     const births = [...new Set(this.#members)].map(
-      (member): Event => ({
+      (member, index): Event => ({
         op: "request",
         to: this.#owner + member,
         via: "make",
-        body: this.#script({ depth: maxDepth }),
+        body: [...this.#labels(index), ...this.#script({ depth: maxDepth })],
       }),
     );
     return {
@@ -103,6 +103,24 @@ class Drawing {
     return Array.from({ length: min + this.#random.below(max - min + 1) }, draw);
   }
 
+  /** Each key begins with the label that its neighbour has as an alias, so the rows of two versions can be mistaken for each other. */
+  #labels(n: number): Script {
+    if (!this.#operations.includes("alias")) return [];
+    return [
+      { op: "label", n },
+      { op: "alias", n: n + 1 },
+    ];
+  }
+
+  /** A short script that random steps would seldom give, if the program has its theme. */
+  #motif(op: Event["op"]): Partial<Message> {
+    const random = this.#random;
+    if (op === "upgrade" && this.#operations.includes("alias")) return { via: "call", body: [{ op: "swap" }] };
+    if (!this.#operations.includes("end") || random.chance(70)) return {};
+    const birth: Step = { op: "try", body: [{ op: "make", to: random.from(["/tasks/3", "/tasks/3", "/items/4"]) }] };
+    return { via: "make", body: [{ op: "call", to: "", body: [{ op: random.from(words("end end erase")) }] }, birth] };
+  }
+
   #kill(): Kill {
     const random = this.#random;
     const atMs = random.from([0, 0, 0, moments.resume - 1, moments.timers - 1]);
@@ -117,7 +135,7 @@ class Drawing {
     const mayAsk = op === "message" && this.#operations.some((each) => each === "release" || each === "end");
     const via =
       mayAsk && random.chance(50) ? "ask" : random.from(words<Message["via"]>("make make make call call later read"));
-    return { op, ...this.#message(via) };
+    return { op, ...this.#message(via), ...(random.chance(40) && this.#motif(op)) };
   }
 
   #message(via: Message["via"]): Message {

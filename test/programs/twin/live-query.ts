@@ -29,21 +29,20 @@ export class LiveQuery {
     const { process } = this.#node.machineOf(this.#path);
     if (process === this.#process) return;
     this.#process = process;
-    this.#ask(process!);
+    this.#node.timeline.after(0, process, () => this.#ask(process!));
   }
 
+  /** The driver queues a request that is made during a step, so the query can run between any two steps. */
   #ask(process: SimulatedProcess): void {
     const read = new LiveRead(() => this.#ask(process));
     this.#read?.cancel();
     this.#read = read;
     const request = { service: storedName(this.#path), method: this.#method, args: structuredClone(this.#args) };
-    this.#node.timeline.after(0, process, () =>
-      process.driver!.submit({ ...request, via: "http", mustRead: read }, (outcome) => {
-        if (outcome.ok) this.answers.push(linesOf(outcome));
-        if (read !== this.#read) return;
-        this.lines = linesOf(outcome);
-        if (!outcome.ok && outcome.error.code === "MK_HELD_BACK") this.#process = undefined;
-      }),
-    );
+    process.driver!.submit({ ...request, via: "http", mustRead: read }, (outcome) => {
+      if (outcome.ok) this.answers.push(linesOf(outcome));
+      if (read !== this.#read) return;
+      this.lines = linesOf(outcome);
+      if (!outcome.ok && outcome.error.code === "MK_HELD_BACK") this.#process = undefined;
+    });
   }
 }

@@ -80,7 +80,10 @@ export class Model {
       const { path, data } = key;
       key.listed = undefined;
       if (failing.has(path)) continue;
-      if (kindOf(path) !== "tasks") convert(data, key.version, this.version);
+      if (kindOf(path) !== "tasks") {
+        convert(data, key.version, this.version);
+        if (data.isRestless) key.marks.push(`upgraded from ${key.version}`);
+      }
       key.version = this.version;
       key.watched = data.value;
       key.admitted = labelOf(data, this.version);

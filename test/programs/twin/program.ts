@@ -28,6 +28,7 @@ export type Change =
   | "add"
   | "label"
   | "alias"
+  | "swap"
   | "put"
   | "delete"
   | "array"

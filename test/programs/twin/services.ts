@@ -73,8 +73,10 @@ export const linesOf = (outcome: Outcome<any>): readonly string[] =>
   outcome.ok ? outcome.value.lines : linesOfError(outcome.error);
 const classOf = (kind: string): any => ({ orgs: Org, items: Item, tasks: Task })[kind];
 
+/** The third list has only rows of the other two, unless they show half of a turn. */
 function globalRows(): string[] {
-  return [Item.lists.even, Item.lists.odd].flatMap((rows) => rows().page({ limit: 1_000 }).rows);
+  const { even, odd, all } = Item.lists;
+  return [...new Set<string>([even, odd, all].flatMap((rows) => rows().page({ limit: 1_000 }).rows))];
 }
 
 class Member extends Service<typeof effects> {
@@ -82,6 +84,7 @@ class Member extends Service<typeof effects> {
   readonly data = new Data();
   marks: string[] = [];
   restarts = 0;
+  version = outside.stage.version;
   asked: { resolve(result: Result): void }[] = [];
   timer: Timer | undefined;
   alarm: { readonly tick: number; readonly timer: Timer } | undefined;
@@ -92,11 +95,19 @@ class Member extends Service<typeof effects> {
     this.path = path;
   }
 
+  convert(from: number): void {
+    this.version = outside.stage.version;
+    convert(this.data, from, this.version);
+    if (this.data.isRestless) void this.turn.send(this.mark, `upgraded from ${from}`);
+  }
+
   // ---- messages
 
   call(call: Call): Result {
     if (call.nonce === undefined) outside.stage.begins(call.turn);
     if (this instanceof Task) outside.stage.entersVolatile();
+    else if (this.version !== outside.stage.version)
+      outside.stage.complain("a handler runs before its key is upgraded");
     return interpret(this.hostOf(call), call);
   }
 
@@ -256,7 +267,7 @@ class Org extends Member {
   static readonly aspects = aspects;
 
   upgraded(from: number): void {
-    convert(this.data, from, outside.stage.version);
+    this.convert(from);
   }
 }
 
@@ -273,7 +284,7 @@ class Item extends Member {
     if (this.data.isRestless) this.restarts++;
   }
   upgraded(from: number): void {
-    convert(this.data, from, outside.stage.version);
+    this.convert(from);
     if (outside.stage.failsUpgrade(this.path)) throw new Error("a bug in the upgrade");
   }
 }
@@ -375,15 +386,20 @@ function listsOf(version: number, global: boolean) {
   };
 }
 
-function globalList(group: number) {
+function globalList(...groups: number[]) {
   const rowOf = ({ path, data: { value } }: Member) =>
-    groupOf(value) === group ? { row: `${path}=${value}` } : undefined;
+    groups.includes(groupOf(value)) ? { row: `${path}=${value}` } : undefined;
   return list(rowOf, { global: true });
 }
 
 /** The classes get the lists of this version, so all processes must change their version together. */
 export function shopOf(version: number, { isUndivided, fair }: Program, sleep: boolean) {
-  Item.lists = { ...listsOf(version, isUndivided === true), even: globalList(0), odd: globalList(1) };
+  Item.lists = {
+    ...listsOf(version, isUndivided === true),
+    even: globalList(0),
+    odd: globalList(1),
+    all: globalList(0, 1),
+  };
   Task.lists = listsOf(version, false);
   return app({ version, fair, ...(isUndivided && { parts: false }) })
     .service("hub", () => new Hub())
