@@ -129,14 +129,32 @@ export class ArrayChanges {
     return positions.length === 1 ? positions : positions.sort((a, b) => oldIndexes[a]! - oldIndexes[b]!);
   }
 
+  /** Returns a function that makes this record forget all later announcements. It does not change the array. */
+  mark(): () => void {
+    const { front, oldIndexes, oldValues, whole, mayBeSparse } = this;
+    const positions = this.#positions;
+    const frontCount = front.length;
+    const keptCount = oldIndexes.length;
+    return () => {
+      for (const index of oldIndexes.splice(keptCount)) positions?.delete(index);
+      oldValues.length = keptCount;
+      front.length = frontCount;
+      this.front = front;
+      this.oldIndexes = oldIndexes;
+      this.oldValues = oldValues;
+      this.whole = whole;
+      this.mayBeSparse = mayBeSparse;
+      this.#positions = positions;
+    };
+  }
+
   undo(): void {
     const { array, whole } = this;
     if (whole !== undefined) {
       restoreElements(array, whole, this.mayBeSparse);
       return;
     }
-    for (let end = this.front.length; end > 0; end -= maxArguments)
-      array.unshift(...this.front.slice(Math.max(0, end - maxArguments), end));
+    prepend(array, this.front);
     for (const position of this.positionsInOrder) {
       const index = this.oldIndexes[position]!;
       // Elements are written one after the other, because a gap would make the array sparse for the engine.
@@ -145,6 +163,11 @@ export class ArrayChanges {
     }
     array.length = this.length;
   }
+}
+
+export function prepend(array: unknown[], elements: readonly unknown[]): void {
+  for (let end = elements.length; end > 0; end -= maxArguments)
+    array.unshift(...elements.slice(Math.max(0, end - maxArguments), end));
 }
 
 /** Makes a dense array hold exactly these elements; `named` when it may have other properties. */

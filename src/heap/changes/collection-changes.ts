@@ -43,11 +43,11 @@ export class MapChanges extends KeyedChanges {
     return mapGet.call(this.collection, key);
   }
 
-  protected put(key: unknown, value: unknown): void {
+  put(key: unknown, value: unknown): void {
     mapSet.call(this.collection, key, value);
   }
 
-  protected remove(key: unknown): void {
+  remove(key: unknown): void {
     noteDelete(this.collection);
     mapDelete.call(this.collection, key);
   }
@@ -57,11 +57,11 @@ export class MapChanges extends KeyedChanges {
     mapClear.call(this.collection);
   }
 
-  protected isOrdered(): boolean {
+  isOrdered(): boolean {
     return true;
   }
 
-  protected orderedKeys(): unknown[] {
+  orderedKeys(): unknown[] {
     return [...mapKeys.call(this.collection)];
   }
 
@@ -87,11 +87,11 @@ export class SetChanges extends KeyedChanges {
     return undefined;
   }
 
-  protected put(key: unknown): void {
+  put(key: unknown): void {
     setAdd.call(this.collection, key);
   }
 
-  protected remove(key: unknown): void {
+  remove(key: unknown): void {
     noteDelete(this.collection);
     setDelete.call(this.collection, key);
   }
@@ -101,11 +101,11 @@ export class SetChanges extends KeyedChanges {
     setClear.call(this.collection);
   }
 
-  protected isOrdered(): boolean {
+  isOrdered(): boolean {
     return true;
   }
 
-  protected orderedKeys(): unknown[] {
+  orderedKeys(): unknown[] {
     return [...setValues.call(this.collection)];
   }
 

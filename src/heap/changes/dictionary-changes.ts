@@ -43,9 +43,24 @@ export class DictionaryChanges extends KeyedChanges {
     this.whole ??= new OwnBefore(this.collection, Object.getOwnPropertyNames(this.collection), undefined);
   }
 
-  /** Whether the recorded operations explain the object's current content. Only valid when the turn is over. */
+  /** Whether the recorded operations explain the object's current content. A write that is still to come may change that. */
   get explainsContent(): boolean {
     return this.whole === undefined && this.keys.every((key) => puts(this.lastOf(key)) || !this.has(key));
+  }
+
+  override get followsOrder(): boolean {
+    return this.explainsContent;
+  }
+
+  override mark(): () => void {
+    const rewind = super.mark();
+    const { whole } = this;
+    const awaited = this.#awaited;
+    return () => {
+      rewind();
+      this.whole = whole;
+      this.#awaited = awaited;
+    };
   }
 
   override settle(): void {
@@ -62,11 +77,11 @@ export class DictionaryChanges extends KeyedChanges {
     return this.collection[key as string];
   }
 
-  protected put(key: unknown, value: unknown): void {
+  put(key: unknown, value: unknown): void {
     setOwn(this.collection, key as string, value);
   }
 
-  protected remove(key: unknown): void {
+  remove(key: unknown): void {
     delete this.collection[key as string];
   }
 
@@ -74,11 +89,11 @@ export class DictionaryChanges extends KeyedChanges {
     for (const name of Object.getOwnPropertyNames(this.collection)) delete this.collection[name];
   }
 
-  protected isOrdered(key: unknown): boolean {
+  isOrdered(key: unknown): boolean {
     return !isIndex(key as string);
   }
 
-  protected orderedKeys(): unknown[] {
+  orderedKeys(): unknown[] {
     return Object.getOwnPropertyNames(this.collection).filter((name) => !isIndex(name));
   }
 

@@ -5,7 +5,7 @@
  * are left to the audit. K1.
  */
 import { isStored } from "../objects/mark.ts";
-import { touch, touchBytes } from "./barrier.ts";
+import { beforeIrreversible, touch, touchBytes } from "./barrier.ts";
 import { precedeMethod } from "./native-disguise.ts";
 
 /** The globals of Node that are used here. Other runtimes may not have them. */
@@ -108,5 +108,7 @@ function isIterable(value: unknown): value is Iterable<unknown> {
 }
 
 function withoutPersistentBuffers(transfer: Iterable<unknown>): unknown[] {
-  return [...transfer].filter((item) => !(item instanceof ArrayBuffer && isStored(item)));
+  const transferred = [...transfer].filter((item) => !(item instanceof ArrayBuffer && isStored(item)));
+  transferred.forEach(beforeIrreversible);
+  return transferred;
 }

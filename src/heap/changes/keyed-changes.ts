@@ -27,6 +27,12 @@ const absent: unique symbol = Symbol("absent");
 /** Up to this many operations are searched one by one for the last one of a key. */
 const maxSearched = 8;
 
+/** Reads and writes a Map, Set or dictionary without announcing anything. */
+export type KeyedAccess = Pick<
+  KeyedChanges,
+  "collection" | "has" | "get" | "put" | "remove" | "isOrdered" | "orderedKeys" | "putInOrder"
+>;
+
 export abstract class KeyedChanges {
   /** For the log. Values are read when the record is written, so several sets of a key in a row need only one entry. */
   operations: readonly KeyedOperation[] = none;
@@ -51,9 +57,11 @@ export abstract class KeyedChanges {
   #inserted = 0;
   /** How many entries of `order` the turn has made stale. */
   #deleted = 0;
-  #lastOfKey: Map<unknown, KeyedOperation> | undefined = undefined;
+  #lastOfKey: Map<unknown, KeyedOperation | undefined> | undefined = undefined;
   /** The operations before this index were followed by a `clear`. */
   #from = 0;
+  /** For each operation since the first `mark`: the operation on the same key before it. */
+  #previous: (KeyedOperation | undefined)[] | undefined = undefined;
 
   constructor(collection: object, unordered: boolean) {
     this.unordered = unordered;
@@ -66,13 +74,13 @@ export abstract class KeyedChanges {
   abstract readonly hasValues: boolean;
   abstract has(key: unknown): boolean;
   abstract get(key: unknown): unknown;
-  protected abstract put(key: unknown, value: unknown): void;
-  protected abstract remove(key: unknown): void;
+  abstract put(key: unknown, value: unknown): void;
+  abstract remove(key: unknown): void;
   protected abstract removeAll(): void;
   /** Whether the key is ordered by insertion. The integer keys of an object are not. */
-  protected abstract isOrdered(key: unknown): boolean;
+  abstract isOrdered(key: unknown): boolean;
   /** The keys for which `isOrdered` is true, in order. */
-  protected abstract orderedKeys(): unknown[];
+  abstract orderedKeys(): unknown[];
   protected abstract entries(): [unknown, unknown][];
 
   /** The last operation on the key in this turn, or since its last `clear`. */
@@ -84,15 +92,19 @@ export abstract class KeyedChanges {
   }
 
   #record(kind: KeyedOperation, key: unknown): void {
+    this.#previous?.push(this.lastOf(key));
     const operations = appended(this.operations, kind);
     const keys = appended(this.keys, key);
     this.operations = operations;
     this.keys = keys;
     if (this.#lastOfKey !== undefined) this.#lastOfKey.set(key, kind);
-    else if (operations.length - this.#from > maxSearched) {
-      this.#lastOfKey = new Map();
-      for (let i = this.#from; i < operations.length; i++) this.#lastOfKey.set(keys[i], operations[i]!);
-    }
+    else if (operations.length - this.#from > maxSearched) this.#indexOperations();
+  }
+
+  #indexOperations(): void {
+    const { keys, operations } = this;
+    this.#lastOfKey = new Map();
+    for (let i = this.#from; i < operations.length; i++) this.#lastOfKey.set(keys[i], operations[i]!);
   }
 
   beforeSet(key: unknown): void {
@@ -149,6 +161,55 @@ export abstract class KeyedChanges {
     return this.#deleted > 0 || this.copy !== undefined;
   }
 
+  /** Whether the turn may have inserted the key, perhaps after deleting it. */
+  mayHaveMoved(key: unknown): boolean {
+    return this.isIncomplete || this.lastOf(key) === operation.insert;
+  }
+
+  /** Whether `order`, if there is one, has all keys in their present order. */
+  get followsOrder(): boolean {
+    return this.copy === undefined;
+  }
+
+  /** Returns a function that makes this record forget all later announcements. It does not change the collection. */
+  mark(): () => void {
+    this.#previous ??= [];
+    const { copy, isIncomplete, own, growth } = this;
+    const operationCount = this.operations.length;
+    const valueCount = this.undoValues.length;
+    const inserted = this.order === undefined ? this.#inserted : this.order.keys.length - this.#orderLength;
+    const deleted = this.#deleted;
+    const from = this.#from;
+    return () => {
+      this.#truncateOperations(operationCount, from);
+      (this.undoValues as unknown[]).length = valueCount;
+      if (this.order !== undefined) this.order.keys.length = this.#orderLength + inserted;
+      this.#inserted = inserted;
+      this.#deleted = deleted;
+      this.copy = copy;
+      this.isIncomplete = isIncomplete;
+      this.own = own;
+      this.growth = growth;
+    };
+  }
+
+  #truncateOperations(count: number, from: number): void {
+    while (this.operations.length > count) {
+      (this.operations as KeyedOperation[]).pop();
+      const key = (this.keys as unknown[]).pop();
+      const previous = this.#previous!.pop();
+      this.#lastOfKey?.set(key, previous);
+    }
+    if (this.#from === from) return;
+    this.#from = from;
+    this.#indexOperations();
+  }
+
+  /** Call it instead of `undo` if a rollback has restored the collection. */
+  discard(): void {
+    if (this.order !== undefined) this.order.keys.length = this.#orderLength;
+  }
+
   undo(): void {
     if (this.copy !== undefined) {
       this.removeAll();
@@ -162,11 +223,11 @@ export abstract class KeyedChanges {
     const { order } = this;
     if (order === undefined) return;
     order.keys.length = this.#orderLength;
-    if (this.#deleted > 0) this.#putInOrder(order.sequence(this.#orderLength, (key) => this.has(key)));
+    if (this.#deleted > 0) this.putInOrder(order.sequence(this.#orderLength, (key) => this.has(key)));
   }
 
   /** Removes and inserts again all keys from the first one that is out of order. */
-  #putInOrder(sequence: readonly unknown[]): void {
+  putInOrder(sequence: readonly unknown[]): void {
     const now = this.orderedKeys();
     let at = 0;
     while (at < sequence.length && Object.is(now[at], sequence[at])) at++;

@@ -6,9 +6,10 @@
  * compilers use hidden properties instead of tables.
  */
 import type { ClassMembers, ClassRecord, TableEntry } from "../classes/class-record.ts";
+import { classOfInstance } from "../classes/class-registry.ts";
 import { shapeIn } from "../objects/mark.ts";
 import { nativeDefineProperty } from "../objects/own-properties.ts";
-import { touch } from "./barrier.ts";
+import { touch, writeObserver } from "./barrier.ts";
 
 type Table = WeakMap<object, unknown> | WeakSet<object>;
 
@@ -182,6 +183,11 @@ export function withSideTables(info: ClassMembers): ClassMembers {
   };
 }
 
+/** The class of a stored object, or of a new one that a savepoint may have to restore. */
+function classInState(object: object): ClassRecord | undefined {
+  return shapeIn(object)?.record ?? (writeObserver()?.observes(object) === true ? classOfInstance(object) : undefined);
+}
+
 const watched = new WeakSet<Table>();
 
 /** Gives the table methods of its own that notify the heap before an entry of a stored object changes. */
@@ -190,7 +196,7 @@ function watch(table: Table): void {
   watched.add(table);
   const keepsState = new Map<ClassRecord, boolean>();
   const before = (object: object): void => {
-    const record = typeof object === "object" && object !== null ? shapeIn(object)?.record : undefined;
+    const record = typeof object === "object" && object !== null ? classInState(object) : undefined;
     if (record === undefined) return;
     let isState = keepsState.get(record);
     if (isState === undefined) {

@@ -31,6 +31,16 @@ export function notePretender(object: object, what: string): void {
   unusual.set(object, what);
 }
 
+const proxy = "a Proxy";
+
+export function noteProxy(object: object): void {
+  notePretender(object, proxy);
+}
+
+export function isProxy(object: object): boolean {
+  return unusual.get(object) === proxy;
+}
+
 /**
  * Notes that a persistent object may have got a symbol as a key. If anything was noted, a turn checks the objects that
  * it changed more closely.

@@ -107,6 +107,10 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
     if (this.#large?.object === object) this.#large.afterUndo(before);
   }
 
+  seeRolledBack(object: object, isReordered: boolean): void {
+    if (this.#large?.object === object) this.#large.afterRollback(isReordered);
+  }
+
   seeUnstorable(object: object): void {
     if (this.#withGaps.has(object)) this.#unstorable = object;
   }

@@ -6,12 +6,14 @@
  * - Keys of a Map or Set: the parts hold the keys that existed at T and were not deleted before they were written, in
  *   their order. The engine's iterator misses none of them, and undo, which may insert them again, keeps their order.
  *   Keys that were inserted after T come behind them, and are in the patches. The parts end where the iterator meets
- *   the first of these, so they do end, even if turns insert faster than slices are written.
+ *   the first of these, so they do end, even if turns insert faster than slices are written. In an unordered table,
+ *   undo puts a deleted key back at the end, so after an undo the iterator skips the inserted keys instead.
  * - Arrays: changes can be relative (shift), so the parts show the array as of T (earlier-array.ts).
  *
  * heap-snapshot.ts uses this for the objects that `isLarge` selects, and image-reader.ts reads the parts. K1.
  */
 import { ArrayChanges } from "../changes/array-changes.ts";
+import { turnRecordOf } from "../changes/dirty-list.ts";
 import { isSameKey, KeyedChanges, operation } from "../changes/keyed-changes.ts";
 import { isFixed, type Shape } from "../objects/shapes.ts";
 import { EarlierArray } from "./earlier-array.ts";
@@ -64,6 +66,8 @@ export class LargeImage {
   hasChanged = false;
   /** Keys that turns after T have inserted, which come after all others. */
   readonly #inserted = new Set<unknown>();
+  /** Whether keys that existed at T may lie behind inserted ones. */
+  #isOutOfOrder = false;
   /** The changes that turns made since the last part, without those of undone turns. */
   readonly #pendingChanges = new Set<KeyedChanges>();
 
@@ -93,12 +97,31 @@ export class LargeImage {
     if (before instanceof ArrayChanges) this.#elements?.undone(before);
     if (!(before instanceof KeyedChanges)) return;
     this.#pendingChanges.delete(before);
-    if (!before.movesOthers) return;
+    this.#isOutOfOrder ||= before.unordered;
+    if (before.movesOthers) this.#continueBehindLast();
+  }
+
+  /** Like `afterUndo`, for a savepoint. The turn's earlier changes are still in the object. */
+  afterRollback(isReordered: boolean): void {
+    this.hasChanged = true;
+    this.#isOutOfOrder ||= this.shape.heap.isUnordered(this.object);
+    if (!isReordered) return;
+    const changes = turnRecordOf(this.object);
+    if (changes instanceof KeyedChanges && changes.mayHaveMoved(this.#last?.key)) this.#last = undefined;
+    this.#continueBehindLast();
+  }
+
+  /** Begins again if the key written last is gone, or may have moved behind keys that are not written yet. */
+  #continueBehindLast(): void {
+    this.#takeChanges();
     this.#entries = this.#allEntries();
-    if (this.#last === undefined || !before.has(this.#last.key)) return;
-    for (;;) {
-      const { done, value } = this.#entries.next();
-      if (done === true || isSameKey(this.#keyOf(value), this.#last.key)) return;
+    const last = this.#last;
+    if (last === undefined || this.#isOutOfOrder || this.#inserted.has(last.key)) return;
+    const entries = this.#allEntries();
+    for (let next = entries.next(); next.done !== true; next = entries.next()) {
+      if (!isSameKey(this.#keyOf(next.value), last.key)) continue;
+      this.#entries = entries;
+      return;
     }
   }
 
@@ -144,7 +167,8 @@ export class LargeImage {
     while (!isLast && (count === 0 || writer.length < maxBytes)) {
       const { done, value } = entries.next();
       const key = done === true ? undefined : this.#keyOf(value);
-      if (done === true || this.#inserted.has(key)) isLast = true;
+      if (done === true) isLast = true;
+      else if (this.#inserted.has(key)) isLast = !this.#isOutOfOrder;
       else {
         count++;
         this.#slot(images, key);

@@ -17,6 +17,8 @@ export interface PatchWatcher {
 export interface OpenSnapshot extends PatchWatcher {
   /** Call it when a turn that changed the object was undone. */
   seeUndone(object: object, before: object): void;
+  /** Call it when a savepoint that changed the object was rolled back. `isReordered`: keys were put back in order. */
+  seeRolledBack(object: object, isReordered: boolean): void;
   /** Call it when an untracked write has left something in the object that no patch can log. */
   seeUnstorable(object: object): void;
 }

@@ -109,7 +109,7 @@ export function restoreKeys(
 }
 
 /** From Node 22 on, the stack of an error, or the one that `Error.captureStackTrace` adds, is an accessor with this getter. */
-const stackGetter = Object.getOwnPropertyDescriptor(new Error(), "stack")?.get ?? null;
+export const stackGetter = Object.getOwnPropertyDescriptor(new Error(), "stack")?.get ?? null;
 
 /**
  * The attributes of the properties, one digit each; "" if all are as an assignment makes them, undefined if one is an

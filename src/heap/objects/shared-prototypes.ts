@@ -35,8 +35,16 @@ const written = new Map<object, Descriptors>();
 
 /** Called before a turn writes a property with a computed name to a shared prototype or to any function. */
 export function noteSharedWrite(object: object): void {
-  if (written.has(object) || (typeof object === "function" && !isOfEngine(object))) return;
-  written.set(object, descriptorsOf(object));
+  if (typeof object === "function" && !isOfEngine(object)) return;
+  writeCount++;
+  if (!written.has(object)) written.set(object, descriptorsOf(object));
+}
+
+let writeCount = 0;
+
+/** How many writes to shared objects were noted in this process. Only the end of a turn takes their data out again. */
+export function sharedWriteCount(): number {
+  return writeCount;
 }
 
 let engineFunctions: ReadonlySet<unknown> | undefined;

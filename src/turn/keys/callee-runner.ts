@@ -56,9 +56,11 @@ export class CalleeRunner {
     const { currentKey: caller, calleeName } = entered;
     entered.currentKey = undefined;
     entered.calleeName = call.request.service;
+    turn.savepoints.callers.push(caller ?? lastFacadeService);
     try {
       return this.#jobs.call(caller, () => this.#openAndRun(call));
     } finally {
+      turn.savepoints.callers.pop();
       entered.currentKey = caller;
       entered.calleeName = calleeName;
       turn.lastFacadeService = lastFacadeService;

@@ -101,6 +101,7 @@ export class KeyOpener {
       const key = adoptSleeper(turn, this.#ports, sleeper, false);
       if (key.mayHaveChanged) this.#ports.heap.requireStorable(key.copy!.group.roots);
       watchGroup(key.copy!.group);
+      if (key.mayHaveChanged) turn.savepoints.noteUpgraded(key.copy!.group.objects);
       if (key.mayHaveChanged) this.#ports.indexes().lists.stageUpgraded(turn, key);
       return key;
     };

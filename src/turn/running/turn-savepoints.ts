@@ -17,6 +17,8 @@ interface SavedTurn {
 export class TurnSavepoints {
   /** False once a rollback has failed. The whole turn must then be undone. */
   areExact = true;
+  /** The services whose direct calls have not returned yet. */
+  readonly callers: (object | undefined)[] = [];
   readonly #turn: SavedTurn;
   readonly #heap: Heap;
   #knownOfHeap: Savepoints | undefined;
@@ -53,8 +55,13 @@ export class TurnSavepoints {
       return result;
     } finally {
       if (isKept && this.areExact) ofHeap.release();
-      else this.areExact &&= ofHeap.rollBack();
+      else this.areExact &&= ofHeap.rollBack(this.callers.filter((service) => service !== undefined));
     }
+  }
+
+  /** Call it under the savepoint that has upgraded the loaded objects of a key. */
+  noteUpgraded(objects: readonly object[]): void {
+    this.#ofHeap.noteUpgraded(objects);
   }
 
   /** Whether the heap was written since the innermost savepoint began. */

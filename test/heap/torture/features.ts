@@ -28,6 +28,8 @@ export const features = {
   refusals: true,
   /** `with (object) { x = 1 }` in sloppy code. */
   withStatement: true,
+  /** A third of the programs have nested savepoints. The model leaves out those that are rolled back. */
+  savepoints: true,
   /** The heap's classes are compiled for a target without private fields. */
   olderTarget: false,
 };

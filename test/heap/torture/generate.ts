@@ -14,8 +14,9 @@ export function generate(seed: number, features: Features): Program {
   const random = new Random(seed);
   const turns: Turn[] = [{ ...between(random, 0), strict: true, statements: graph(random, features) }];
   const count = 2 + random.below(9);
+  const depth = features.savepoints && seed % 3 === 0 ? 3 : 0;
   for (let turn = 1; turn <= count; turn++)
-    turns.push({ ...between(random, turn), strict: random.chance(60), statements: change(random, features) });
+    turns.push({ ...between(random, turn), strict: random.chance(60), statements: change(random, features, depth) });
   const last = turns.at(-1)!;
   turns[turns.length - 1] = { ...last, crash: last.crash ?? { lost: 0, usesSnapshot: random.chance(60) } };
   return { name: `seed ${seed}`, turns };
@@ -63,17 +64,13 @@ function graph(random: Random, features: Features): string[] {
   return statements.map((text) => `try { ${text} } catch (error) { caught(error); }`);
 }
 
-function change(random: Random, features: Features): string[] {
+/** `depth`: how deep savepoints may nest. */
+function change(random: Random, features: Features, depth: number): string[] {
   const statements: string[] = [];
   const count = 1 + random.below(10);
   for (let i = 0; i < count; i++) {
     const expressions = new Expressions(random, features);
-    const text =
-      features.callersData && random.chance(15)
-        ? dataStatement(expressions)
-        : random.chance(55)
-          ? languageStatement(expressions)
-          : containerStatement(expressions);
+    const text = statement(expressions, depth);
     // An error of the language's own mostly stays inside, so that the turn goes on.
     statements.push(random.chance(94) ? `try { ${text} } catch (error) { caught(error); }` : text);
   }
@@ -81,4 +78,30 @@ function change(random: Random, features: Features): string[] {
   if (features.refusals && random.chance(4))
     statements.splice(random.below(statements.length + 1), 0, new Expressions(random, features).refusal());
   return statements;
+}
+
+function statement(e: Expressions, depth: number): string {
+  const { random, features } = e;
+  if (depth > 0 && random.chance(15 * depth)) return savepointStatement(e, depth);
+  if (features.callersData && random.chance(15)) return dataStatement(e);
+  return random.chance(55) ? languageStatement(e) : containerStatement(e);
+}
+
+/** Like a callee, the code under a savepoint has its own variables. It often runs between an announcement and its write. */
+function savepointStatement(e: Expressions, depth: number): string {
+  const { random } = e;
+  const body = Array.from(
+    { length: 1 + random.below(6) },
+    () => `try { ${statement(e, depth - 1)} } catch (error) { caught(error); }`,
+  );
+  const variables = `let v0 = ${e.pick("any")}, v1 = ${e.pick("o")}, v2 = ${e.pick("arr")}, v3 = 0, v4;`;
+  const call = `${random.from(["released", "rolledBack"])}(() => { ${variables} ${body.join(" ")} })`;
+  if (random.chance(50)) return `${call};`;
+  const value = `(${call}, ${e.value()})`;
+  return random.from([
+    `${e.target()} = ${value};`,
+    `${e.pick("arr")}.push(${value});`,
+    `${e.pick("arr")}[${random.below(4)}] = ${value};`,
+    `${e.pick("lit")}["ke" + ${random.below(60)}] = ${value};`,
+  ]);
 }

@@ -2,6 +2,7 @@
  * A program: text of turns that change one graph, and what happens to the log between them. Its text is a CommonJS module whose
  * `make(env)` answers one function for each turn. In `env`: `root`; `o(7)`, `arr(7)`, `map(7)` and so on, the seventh of its kind when the
  * turn began (graph-record.ts); `hold(object, closure)` keeps an alias over turns, outside of the heap, `held(0)` and `call(0, …)` use it.
+ * `released(run)` and `rolledBack(run)` run a function under a savepoint, in which the picks count from its beginning.
  */
 export interface Turn {
   readonly strict: boolean;
@@ -41,6 +42,8 @@ export const environment = [
   "log",
   "caught",
   "id",
+  "released",
+  "rolledBack",
   "K",
 ] as const;
 

@@ -90,7 +90,13 @@ class ProgramRun {
     const { heap } = this.#log;
     heap.begin();
     if (turn === 0) heap.plant(this.#heap.root);
-    const thrown = attempt(() => this.#heap.run(turn));
+    const thrown = attempt(() => this.#heap.run(turn, heap));
+    if (this.#heap.isInexact) {
+      // Nothing else that these programs do is beyond a rollback.
+      if (!/__proto__|constructor|PrototypeOf/.test(this.#text))
+        throw new Found("inexact without reason", "no prototype is written");
+      return this.#undo(before, held, "undo after an inexact rollback");
+    }
     const led = takeShared();
     const expected = attempt(() => this.#model.run(turn));
     const leadsOut = takeShared().length > 0;

@@ -3,6 +3,8 @@
  * text and classes are evaluated as they stand; the other side's went through the compiler, and its graph is a heap's.
  */
 import { compileModule } from "#maceken/compile/module/compile-module.js";
+import type { Heap } from "#maceken/heap/heap.js";
+import { Savepoints } from "#maceken/heap/savepoints.js";
 import { builds } from "../../lib/builds.ts";
 import { classesText } from "./classes.ts";
 import { addShared, watchingNames, withIntended } from "./prototypes.ts";
@@ -78,6 +80,10 @@ export class Side {
   held: Held[] = [];
   trace: unknown[] = [];
   record!: GraphRecord;
+  /** Whether a rollback of the last turn was reported as inexact. */
+  isInexact = false;
+  #heap: Heap | undefined;
+  #savepoints: Savepoints | undefined;
 
   private constructor(text: string, classes: LoadedClasses, isModel: boolean) {
     this.#isModel = isModel;
@@ -109,10 +115,33 @@ export class Side {
     return this.record;
   }
 
-  run(turn: number): void {
+  /** The model has no heap. */
+  run(turn: number, heap?: Heap): void {
+    this.#heap = heap;
+    this.#savepoints = undefined;
+    this.isInexact = false;
     this.trace = [];
     if (this.#isModel) watchingNames(this.#turns[turn]!);
     else this.#turns[turn]!();
+  }
+
+  #underSavepoint(run: () => void, isKept: boolean): void {
+    const { record, held } = this;
+    const traced = this.trace.length;
+    this.record = recordGraph([this.root], this.#classes);
+    this.held = [];
+    try {
+      if (this.#heap !== undefined) this.#savepoints ??= new Savepoints(this.#heap);
+      this.#savepoints?.begin(undefined);
+      if (isKept || !this.#isModel) run();
+      if (isKept) this.#savepoints?.release();
+      else if (this.#savepoints?.rollBack([]) === false) this.isInexact = true;
+    } catch (error) {
+      throw error instanceof Defect ? error : new Defect("a savepoint has failed", { cause: error });
+    }
+    if (!isKept) this.trace.length = traced;
+    this.record = record;
+    this.held = held;
   }
 
   #environment(): Record<string, unknown> {
@@ -157,6 +186,7 @@ export class Side {
       },
       // The engine words its messages after the text, so only the kind of error is compared.
       caught: (error: unknown) => {
+        if (error instanceof Defect) throw error;
         const { name, message, code } = error as { name?: string; message?: string; code?: string };
         if (name === "AssertionError" || code?.startsWith("MK_") === true)
           throw new Defect(`${code ?? name}: ${message}`, { cause: error });
@@ -165,6 +195,8 @@ export class Side {
         );
       },
       id: (value: unknown) => value,
+      released: (run: () => void) => this.#underSavepoint(run, true),
+      rolledBack: (run: () => void) => this.#underSavepoint(run, false),
       K: this.#classes.K,
     };
   }

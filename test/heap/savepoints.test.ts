@@ -1,0 +1,392 @@
+/**
+ * Goal: a rollback leaves no trace in the objects, the patch or an open snapshot, and says so if it cannot be exact.
+ * Method: the same turns run on two heaps, one with savepoints, and one that leaves out the parts that are rolled back.
+ */
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { inspect } from "node:util";
+import { persistent, volatile } from "maceken";
+import { whileReading } from "#maceken/heap/changes/barrier.js";
+import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
+import { Savepoints } from "#maceken/heap/savepoints.js";
+import { HeapHarness } from "../lib/heap-harness.ts";
+import { Random } from "../lib/random.ts";
+import { givenSeed } from "../lib/seed.ts";
+
+interface Calls {
+  released(run: () => void, reentered?: object): void;
+  rolledBack(run: () => void, reentered?: object): void;
+}
+type Turn = (root: any, calls: Calls) => void;
+
+const omitting: Calls = { released: (run) => run(), rolledBack: () => {} };
+
+function callsOn({ heap }: HeapHarness): Calls {
+  let savepoints: Savepoints | undefined;
+  const begin = (run: () => void, reentered: object | undefined): Savepoints => {
+    savepoints ??= new Savepoints(heap);
+    savepoints.begin(reentered);
+    run();
+    return savepoints;
+  };
+  return {
+    released: (run, reentered) => begin(run, reentered).release(),
+    rolledBack(run, reentered) {
+      const { dirtyCount } = heap;
+      assert.ok(begin(run, reentered).rollBack([]), "the rollback is exact");
+      assert.equal(heap.dirtyCount, dirtyCount);
+    },
+  };
+}
+
+/** Unlike `deepEqual`, the text shows the order of keys. */
+function show(value: unknown): string {
+  return inspect(value, { depth: null, maxArrayLength: null, breakLength: Infinity });
+}
+
+/** Each turn is undone once before it is committed. */
+function compare(make: () => Record<string, unknown>, ...turns: Turn[]): void {
+  const harness = HeapHarness.planted(make());
+  const model = HeapHarness.planted(make());
+  for (const turn of turns) {
+    harness.undone((root) => turn(root, callsOn(harness)));
+    assert.equal(show(harness.root), show(model.root));
+    harness.turn((root) => turn(root, callsOn(harness)));
+    model.turn((root) => turn(root, omitting));
+    assert.equal(show(harness.root), show(model.root));
+  }
+  assert.deepEqual(harness.patches, model.patches);
+}
+
+function range(length: number): number[] {
+  return Array.from({ length }, (_, i) => i);
+}
+
+function entries(length: number): [string, unknown][] {
+  return range(length).map((i) => [`k${i}`, i]);
+}
+
+class Colour {
+  static readonly red = new Colour();
+  uses = 0;
+}
+
+class Cached {
+  seen = volatile(() => ({ count: 0 }));
+  count = 0;
+}
+
+class Money {
+  cached = 0;
+}
+persistent(Money, { encode: () => 1, decode: () => new Money() });
+
+describe("random changes of one collection under nested savepoints", () => {
+  /** `value` may make savepoints, between the announcement of a write and the write. */
+  type Change = (target: any, n: number, value: () => unknown) => unknown;
+  const ofObjects: Change[] = [
+    (object, n, value) => (object[`k${n}`] = value()),
+    (object, n, value) => (object[`new${n % 3}`] = value()),
+    (object, n, value) => (n === 0 ? (object.named = value()) : (object[n] = value())),
+    (object, n) => delete object[`k${n}`],
+    (object, n) => delete object[`new${n % 3}`],
+  ];
+  const ofQueues: Change[] = [
+    (list, _, value) => list.push(value()),
+    (list, _, value) => list.push(value(), {}),
+    (list) => list.shift(),
+    (list) => list.pop(),
+    (list, n, value) => (n < 3 ? (list[n] = value()) : list.shift()),
+  ];
+  const kinds: Record<string, [make: (size: number) => object, changes: Change[]]> = {
+    queue: [range, ofQueues],
+    array: [
+      range,
+      [
+        ...ofQueues,
+        (list, n) => list.splice(n, 1),
+        (list) => list.splice(-2, 1),
+        (list, n, value) => (n < 4 ? list.unshift(value()) : list.reverse()),
+        (list, n) => (n < 4 ? delete list[n] : (list.length = n)),
+      ],
+    ],
+    dictionary: [(size) => Object.fromEntries(entries(size)), ofObjects],
+    Map: [
+      (size) => new Map(entries(size)),
+      [
+        (map, n, value) => map.set(`k${n}`, value()),
+        (map, n, value) => map.set(n, value()),
+        (map, n) => map.delete(`k${n}`),
+        (map, n) => (n === 0 ? map.clear() : map.delete(n)),
+      ],
+    ],
+    Set: [
+      (size) => new Set(range(size)),
+      [(set, n) => set.add(n), (set, _, value) => set.add(value()), (set, n) => set.delete(n)],
+    ],
+  };
+
+  function changeChildren(target: any): void {
+    for (const child of target.values?.() ?? Object.values(target))
+      if (typeof child === "object") child.n = (child.n ?? 0) + 1;
+  }
+
+  function run(seed: number, depth: number, target: object, changes: Change[], calls: Calls): void {
+    const random = new Random(seed);
+    const call = (): void => {
+      const inner = random.below(2 ** 30);
+      if (depth > 0)
+        calls[random.chance(50) ? "released" : "rolledBack"](() => run(inner, depth - 1, target, changes, calls));
+    };
+    const value = (): object => {
+      while (random.chance(25)) call();
+      return { n: random.below(100) };
+    };
+    for (let count = random.below(8); count > 0; count--) {
+      if (random.chance(30)) call();
+      else if (random.chance(20)) changeChildren(target);
+      else random.from(changes)(target, random.below(8), value);
+    }
+  }
+
+  for (const [name, [make, changes]] of Object.entries(kinds)) {
+    it(name, () => {
+      const random = new Random(givenSeed ?? 1);
+      for (let i = 0; i < 100; i++) {
+        const size = random.from([0, 5, 80]);
+        const turns = range(3).map((): Turn => {
+          const seed = random.below(2 ** 30);
+          return (root, calls) => {
+            if (seed % 5 === 0) root.target = make(size);
+            run(seed, 3, root.target, changes, calls);
+          };
+        });
+        compare(() => ({ target: make(size) }), ...turns);
+      }
+    });
+  }
+});
+
+describe("a rollback", () => {
+  it("makes a changed constant a constant again", () => {
+    const harness = HeapHarness.planted({ colour: Colour.red });
+    harness.turn(() => callsOn(harness).rolledBack(() => Colour.red.uses++));
+    assert.equal(Colour.red.uses, 0);
+    assert.equal(harness.recovered().root.colour, Colour.red);
+  });
+
+  it("leaves volatile fields, persistent values, and the objects that the failed code has made", () => {
+    const harness = HeapHarness.planted({});
+    harness.turn((root) => {
+      const calls = callsOn(harness);
+      const [cached, money, thrown] = [new Cached(), new Money(), { code: 0 }];
+      root.made = [cached, money];
+      calls.rolledBack(() => {
+        root.thrown = thrown;
+        calls.released(() => {});
+        cached.count = cached.seen.count = money.cached = thrown.code = 1;
+      });
+      assert.deepEqual([cached.count, cached.seen.count, money.cached, thrown.code], [0, 1, 1, 1]);
+    });
+  });
+
+  it("restores a service that is in no table yet", () => {
+    compare(
+      () => ({}),
+      (root, calls) => {
+        const service = { ids: new Set([1]) };
+        calls.rolledBack(() => calls.released(() => service.ids.add(2), service));
+        root.service = service;
+      },
+    );
+  });
+
+  it("does not undo a write that was refused because the code only reads", () => {
+    compare(
+      () => ({ list: [1, 2] }),
+      (root, calls) => {
+        whileReading("read", () =>
+          calls.rolledBack(() => assert.throws(() => root.list.shift(), { code: "MK_READ_ONLY" })),
+        );
+      },
+    );
+  });
+
+  it("restores the results that a caller with many changes has just stored", () => {
+    compare(
+      () => ({ items: [] }),
+      (root, calls) => {
+        const result = (): object => {
+          calls.released(() => {});
+          return new Set();
+        };
+        for (let i = 0; i < 500; i++) {
+          root.items.push({});
+          root.items[i].result = result();
+          calls.rolledBack(() => root.items[i].result.add(1), root);
+        }
+      },
+    );
+  });
+
+  it("runs the undos of released savepoints too, and takes back their changes for hasChanges", () => {
+    const harness = HeapHarness.planted({ count: 0 });
+    harness.turn((root) => {
+      root.count = 1;
+      const undone: string[] = [];
+      const savepoints = new Savepoints(harness.heap);
+      for (const name of ["outside", "outer", "middle"]) {
+        savepoints.onRollback(() => undone.push(name));
+        savepoints.begin(undefined);
+      }
+      savepoints.onRollback(() => undone.push("inner"));
+      assert.equal(savepoints.hasChanges, false);
+      root.count = 2;
+      savepoints.release();
+      assert.equal(savepoints.hasChanges, true);
+      savepoints.rollBack([]);
+      assert.equal(savepoints.hasChanges, false);
+      savepoints.rollBack([]);
+      assert.deepEqual(undone, ["inner", "middle", "outer"]);
+    });
+  });
+});
+
+describe("whether a rollback is exact", () => {
+  /** Also checks that the turn can be undone afterwards, with a savepoint left open. */
+  function isExact(change: (root: any) => unknown, reentered?: "caller" | "callee"): boolean {
+    const shared = new Set([1, 2]);
+    const table = new Map(entries(1));
+    const harness = HeapHarness.planted({
+      caller: { ids: new Set([1, 2]), shared },
+      callee: { ids: new Set([1, 2]), shared },
+      table,
+      queue: [1, 2, 3],
+    });
+    harness.heap.declareUnordered(table);
+    const before = show(harness.root);
+    let result = false;
+    harness.undone((root: any) => {
+      root.made = { plain: { a: 1 }, sealed: Object.seal({ a: 1 }), buffer: new ArrayBuffer(4) };
+      root.queue.shift();
+      const savepoints = new Savepoints(harness.heap);
+      savepoints.begin(undefined);
+      savepoints.begin(undefined);
+      savepoints.begin(reentered && root[reentered]);
+      root.queue.shift();
+      change(root);
+      savepoints.release();
+      result = savepoints.rollBack([root.caller]);
+    });
+    assert.equal(show(harness.root), before);
+    return result;
+  }
+
+  it("is not after an irreversible change of an object that the turn has made before", () => {
+    assert.equal(
+      isExact(({ made }) => Object.freeze(made.plain)),
+      false,
+    );
+    assert.equal(
+      isExact(({ made }) => Object.freeze(made.sealed)),
+      false,
+    );
+    assert.equal(
+      isExact(({ made }) => Object.defineProperty(made.plain, "fixed", { value: 1 })),
+      false,
+    );
+    assert.equal(
+      isExact(({ made }) => structuredClone(made.buffer, { transfer: [made.buffer] })),
+      false,
+    );
+    assert.equal(
+      isExact(({ made }) => Object.seal(made.sealed)),
+      true,
+    );
+    assert.equal(
+      isExact(({ made }) => (made.own = Object.freeze({}))),
+      true,
+    );
+  });
+
+  it("is not after a write to a shared prototype", () => {
+    const [outer, inner] = ["__proto__", "admin"];
+    assert.equal(
+      isExact((root) => (root[outer][inner] = true)),
+      false,
+    );
+    assert.equal(inner in {}, false);
+  });
+
+  it("is not if a key returns to a collection that running code can reach", () => {
+    assert.equal(
+      isExact(({ caller }) => caller.ids.delete(2), "caller"),
+      false,
+    );
+    assert.equal(
+      isExact(({ caller }) => caller.ids.clear(), "caller"),
+      false,
+    );
+    assert.equal(
+      isExact(({ callee }) => callee.shared.delete(1)),
+      false,
+    );
+    assert.equal(
+      isExact(({ caller }) => caller.ids.add(3).delete(3), "caller"),
+      true,
+    );
+    assert.equal(
+      isExact(({ table }) => table.delete("k0"), "caller"),
+      true,
+    );
+    assert.equal(
+      isExact(({ callee }) => callee.ids.delete(1), "callee"),
+      true,
+    );
+  });
+
+  it("is not if the search for new objects has missed a late write", () => {
+    const harness = HeapHarness.planted({ caller: {} });
+    harness.undone((root: any) => {
+      root.many = range(50_000);
+      const savepoints = new Savepoints(harness.heap);
+      root.caller.results = range(10).map(() => {
+        savepoints.begin(undefined);
+        savepoints.release();
+        return 0;
+      });
+      savepoints.begin(root.caller);
+      root.caller.results.push(1);
+      assert.equal(savepoints.rollBack([root.caller]), false);
+    });
+  });
+});
+
+describe("a snapshot that is writing a large Map loses no key", () => {
+  for (const isOrdered of [true, false]) {
+    for (const how of ["rolled back", "undone"]) {
+      it(`${isOrdered ? "ordered" : "unordered"}, when deletes are ${how}`, () => {
+        const map = new Map(entries(1_500));
+        const harness = HeapHarness.planted({ map });
+        if (!isOrdered) harness.heap.declareUnordered(map);
+        const snapshot = new HeapSnapshot(harness.heap);
+        const chunks = range(3).map(() => snapshot.slice(1, 300).slice());
+        harness.turn(() => {
+          // The key that was written last moves to the end.
+          for (const [key, value] of entries(500)) {
+            map.delete(key);
+            map.set(key, value);
+          }
+          if (how === "rolled back") callsOn(harness).rolledBack(() => map.delete("k1000"));
+        });
+        if (how === "undone") harness.undone(() => map.delete("k1000"));
+        while (!snapshot.done) chunks.push(snapshot.slice(2, 300).slice());
+        snapshot.end();
+        harness.snapshot = { chunks, from: 1 };
+        const recovered = harness.recoveredOver().root.map as typeof map;
+        assert.equal(recovered.size, map.size);
+        assert.deepEqual(isOrdered ? [...recovered] : recovered, isOrdered ? [...map] : map);
+      });
+    }
+  }
+});
