@@ -60,9 +60,6 @@ export class Box extends Service<typeof effects> {
   born() {
     hooks.born?.(this);
   }
-  restarted() {
-    hooks.restarted?.(this);
-  }
   /** `turn` is protected. */
   get now() {
     return this.turn;
@@ -103,6 +100,12 @@ export class Box extends Service<typeof effects> {
   alone() {}
   unlisted() {}
 }
+
+function restarted(this: Box) {
+  hooks.restarted!(this);
+}
+// A key with `restarted()` is never visited, so boxes have it only while a test needs it.
+Object.defineProperty(Box.prototype, "restarted", { get: () => hooks.restarted && restarted });
 
 export class Org extends Box {
   constructor(org: string) {

@@ -87,6 +87,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "install",
     "left-promises",
     "moved-frames",
+    "nested-work",
     "passages",
     "ready-jobs",
     "same-awaits",

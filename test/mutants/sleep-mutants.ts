@@ -44,10 +44,10 @@ export const ofSleepingCrashPoints: readonly Mutant[] = [
   },
   {
     name: "failed-direct-call-kept",
-    file: "turn/keys/direct-calls.js",
+    file: "turn/running/turn-savepoints.js",
     invariant: "K1",
-    find: "turn.runsAgain = turn.unacceptable === undefined;",
-    replace: "",
+    find: "let isKept = false;",
+    replace: "let isKept = true;",
     why: "the changes of a direct call that has failed stay if its caller catches the error",
   },
 ];

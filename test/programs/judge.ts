@@ -132,13 +132,14 @@ class Judge {
   #checkTurns(): void {
     for (const entries of this.#byAttempt.values()) {
       const sent = entries.filter(({ count }) => count !== undefined);
-      const lost = sent.find(({ commits }) => commits === 0);
+      const lost = sent.find(({ commits, inFailedCall }) => commits === 0 && inFailedCall === undefined);
       if (sent.some(({ commits }) => commits > 0))
         this.#expect(lost === undefined, "1: only some messages of a turn have arrived", lost ?? "");
     }
     for (const entry of this.#committed) {
       const { what, id, commits } = entry;
       this.#expect(commits === 1, "3: a message was handled twice", entry);
+      this.#expect(entry.inFailedCall !== "handler", "15: a failed direct call has left a trace", entry);
       this.#expect(what !== "doomed", "1: a turn that threw was committed", entry);
       if (what !== "tick" && what !== "cancelTimer")
         this.#expect(this.#commit(what, id) === entry, "3, 4, 5, 6: a step was committed twice", entry);
@@ -149,14 +150,17 @@ class Judge {
   #followKeys(): void {
     for (const entries of groupBy(this.#committed, ({ attempt }) => attempt).values()) {
       const shown = new Map<number, Shown>(Array.from(this.#lives, ([number, life]) => [number, { ...life }]));
+      const stored = [...shown.values()];
       for (const [index, entry] of entries.entries()) {
         this.#follow(entry);
         const before = entries.slice(0, index);
-        if (entry.what === "returned") this.#showCallee(entry, before, shown);
+        if (["returned", "peeked", "failed", "called"].includes(entry.what)) this.#showCallee(entry, before, shown);
         if (entry.what === "peeked") this.#checkPeek(entry, before);
         if (entry.what !== "read" || this.#hasRightRows(entry, shown.values())) continue;
-        // For `upgraded()`, the node computes an unfinished list from the keys as they are at that moment.
-        const isComputed = this.#turnHas(entry, "upgraded") && this.#hasRightRows(entry, this.#lives.values());
+        // For `upgraded()`, the node computes an unfinished list from the keys as they are at that moment, or reads the stored rows.
+        const isComputed =
+          this.#turnHas(entry, "upgraded") &&
+          [stored, this.#lives.values()].some((lives) => this.#hasRightRows(entry, lives));
         this.#expect(isComputed, "12: a handler has read rows that differ from the keys", entry);
       }
       for (const entry of entries) if (entry.what === "end" || entry.what === "erase") this.#remove(entry);
@@ -173,19 +177,19 @@ class Judge {
     );
   }
 
-  /** Lists show a callee when its outermost call has returned, unless the turn is its own. */
-  #showCallee({ id }: Entry, before: readonly Entry[], shown: Map<number, Shown>): void {
-    const number = this.#commit("called", id)?.life;
-    const life = this.#lives.get(number!);
+  /** Lists show a callee when a writing call of it has returned, and when a call has run its hooks. A key that is running has no hooks left. */
+  #showCallee(entry: Entry, before: readonly Entry[], shown: Map<number, Shown>): void {
+    const { what, id } = entry;
+    const life = this.#living().find(({ key }) => key === (what === "called" ? entry.key : entry.to));
+    if (life === undefined) return;
     const isOpen = (call: Entry) =>
-      call.what === "called" &&
-      call.id !== id &&
-      !before.some((each) => each.what === "returned" && each.id === call.id);
+      call.what === "called" && !before.some((each) => each.what === "returned" && each.id === call.id);
     const open = before.filter(isOpen);
-    const own = this.#commit("returned", open[0]?.id ?? id)?.life;
-    if (life === undefined || number === own || open.some((call) => call.life === number)) return;
+    const own = this.#commit("returned", open[0]?.id ?? id) ?? entry;
+    const isRunning = [own, ...open].some((each) => each.life === life.born.life);
+    if (what !== "returned" && (isRunning || !shown.has(life.born.life))) return;
     const gone = this.#removalOf(life, before);
-    shown.set(number!, gone === undefined ? { ...life } : { ...life, gone });
+    shown.set(life.born.life, gone === undefined ? { ...life } : { ...life, gone });
   }
 
   /** A join sees each key as all committed turns, and this one so far, have left it. */

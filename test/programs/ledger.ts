@@ -42,6 +42,8 @@ export interface Entry extends Facts {
   readonly attempt: number;
   /** How often the witness has got the entry. */
   commits: number;
+  /** Given if the entry is part of a direct call that has failed. The hooks that have opened the callee may stay, and its handler may not. */
+  inFailedCall?: "hook" | "handler";
 }
 
 export interface Answer {
@@ -129,6 +131,15 @@ export class Ledger {
   withdraw(at: number): void {
     const { count, ...unsent } = this.entries[at]!;
     this.entries[at] = unsent;
+  }
+
+  /** The direct call with this ID has failed. It began at the entry `from`. */
+  failCall(id: string, from: number): void {
+    let isOfHandler = false;
+    for (const entry of this.entries.slice(from)) {
+      isOfHandler ||= entry.what === "born" || (entry.what === "called" && entry.id === id);
+      entry.inFailedCall = isOfHandler ? "handler" : "hook";
+    }
   }
 
   commit(at: number): void {

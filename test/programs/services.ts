@@ -424,10 +424,12 @@ class Actor extends Service<typeof effects> {
   }
 
   callDirectly(id: string, to: string, { op, body }: Step): void {
+    const from = outside.ledger.entries.length;
     let value: unknown;
     try {
       value = directTo(to).now(id, body);
     } catch (error) {
+      outside.ledger.failCall(id, from);
       // A remembered error comes without the entries of its callee.
       this.trace(error instanceof Rejection ? "refusal" : "fault", id);
       if (op === "direct") throw error;
@@ -438,9 +440,11 @@ class Actor extends Service<typeof effects> {
 
   /** Undefined if the key does not exist. */
   peek(path: string): unknown {
+    const from = outside.ledger.entries.length;
     try {
       return directTo(path).show();
     } catch (error) {
+      outside.ledger.failCall("", from);
       if ((error as Rejection).code !== "MK_NO_SUCH_KEY") throw error;
       return undefined;
     }
@@ -667,6 +671,9 @@ export class Task extends Actor {
     super(`orgs/${org}/tasks/${id}`);
   }
 }
+
+// A key with `restarted()` is never visited, so tasks have none.
+Object.defineProperty(Task.prototype, "restarted", { value: undefined });
 
 export class Filler extends Service {
   static readonly messages = { create: { creates: true } } as const;

@@ -4,11 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, direct, list, type Messages, Rejection, Service, type Timer, volatile } from "#maceken/index.js";
+import { app, direct, list, type Messages, Rejection, Service, type Timer } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelOnFiles } from "./kernel-on-files.ts";
 
-const seen = { runs: 0, caches: 0, rings: 0 };
+const seen = { runs: 0, rings: 0 };
 let code: (note: Note) => unknown;
 
 class Line {
@@ -31,7 +31,6 @@ class Note extends Service {
   count = 0;
   value: unknown = [];
   timer: Timer | undefined;
-  cache = volatile(() => seen.caches++);
 
   constructor(id: string) {
     super();
@@ -68,7 +67,7 @@ function start(count: number, { hasTimers = false, limits = {} as Partial<Kernel
   node.call("notes.--0.make", [false]);
   control.sleeps = false;
   assert.equal(node.kernel.state.keyed!.size, 0);
-  Object.assign(seen, { runs: 0, caches: 0, rings: 0 });
+  Object.assign(seen, { runs: 0, rings: 0 });
   const caller = (method: string) => (id: number, given: typeof code) => {
     code = given;
     return node.call(`notes.--${id}.${method}`);
@@ -111,13 +110,15 @@ test("the idempotency key of a visit never stays in the heap, and works before a
 });
 
 test("a key that is used again wakes, also if it rejects everything", () => {
-  const { run, awake } = start(2);
+  const { node, run, awake } = start(2);
+  let decodings = 0;
+  node.kernel.executor.sleepers.onDecode = () => decodings++;
   const reject = () => {
     throw new Rejection("no");
   };
   for (let round = 1; round <= 20; round++) assert.deepEqual([run(0, add), run(1, reject)], [round, "no"]);
   assert.deepEqual([awake(), seen.runs], [2, 40]);
-  assert.ok(seen.caches <= 6);
+  assert.ok(decodings <= 6);
 });
 
 const wakingWrites: Record<string, typeof code> = {

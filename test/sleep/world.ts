@@ -55,6 +55,17 @@ class Tally extends Service {
   static readonly messages: Messages<Tally> = { add: { creates: true } };
   static readonly lists = { byCount: list((tally: Tally) => ({ group: [tally.count % 2], row: tally.count })) };
   count = 0;
+  constructor(_shop: string, _id: string) {
+    super();
+  }
+  add() {
+    return ++this.count;
+  }
+}
+
+/** It notices each loading, so a write wakes it. */
+class Audit extends Service {
+  static readonly messages: Messages<Audit> = { add: { creates: true } };
   restarts = 0;
   uses: number[] = volatile(() => []);
   constructor(_shop: string, _id: string) {
@@ -64,7 +75,6 @@ class Tally extends Service {
     this.restarts++;
   }
   add() {
-    this.count++;
     return [this.restarts, this.uses.push(0)];
   }
 }
@@ -96,10 +106,11 @@ class Order extends Service<typeof effects> {
     await this.turn.sleep(this.turn.choose([0, 5, 200]));
     this.steps.push("slept");
     direct(Tally, this.shop, this.id).add();
+    direct(Audit, this.shop, "all").add();
     this.steps.push(await peer<Bank>("bank").teller.charge(this.shop, this.id));
     await confirmed;
     this.steps.push("confirmed");
-    await ref(Tally, this.shop, this.id).add();
+    await Promise.all([ref(Tally, this.shop, this.id).add(), ref(Audit, this.shop, "all").add()]);
     await this.turn.outside("ship");
     ticking.cancel();
     this.status = "shipped";
@@ -155,6 +166,7 @@ const market = app({ version: 1 })
   .keyed("shops/:shop", Shop)
   .keyed("shops/:shop/orders/:id", Order)
   .keyed("shops/:shop/tallies/:id", Tally)
+  .keyed("shops/:shop/audits/:id", Audit)
   .outside(effects);
 const bank = app({ version: 1 })
   .service("teller", () => new Teller())

@@ -22,7 +22,7 @@ export function computedRows(compute: () => Iterable<StoredRows>): RowSource {
   return index;
 }
 
-class ScannedRows implements RowSource {
+export class ScannedRows implements RowSource {
   readonly #compute: () => Iterable<StoredRows>;
 
   constructor(compute: () => Iterable<StoredRows>) {

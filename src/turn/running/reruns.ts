@@ -14,7 +14,7 @@ import { Writer } from "../../codec/writer.ts";
 /** A failed call that comes with other arguments runs again, this often in a turn. There must be an end, because an argument may be a new UUID each time. */
 const maxRetries = 16;
 
-export interface CallTarget {
+export interface CalledMessage {
   readonly type: object;
   readonly name: string;
   readonly method: string;
@@ -29,7 +29,7 @@ interface Failure {
 }
 
 export interface LoggedCall {
-  target: CallTarget;
+  target: CalledMessage;
   readonly index: number;
   failure: Failure | undefined;
 }
@@ -62,7 +62,7 @@ export class Reruns {
    * The log's entry for the next call, if the last run has made the same call there. Otherwise the rest of the log is dropped. Keys that
    * did not exist before the turn (`isNew`) are told apart only by their order, so a new UUID as a name does no harm.
    */
-  match(target: CallTarget, args: readonly unknown[], isNew: (name: string) => boolean): LoggedCall | undefined {
+  match(target: CalledMessage, args: readonly unknown[], isNew: (name: string) => boolean): LoggedCall | undefined {
     const logged = this.#calls[this.#nextCall];
     if (logged === undefined) return undefined;
     const { type, name, method } = logged.target;
@@ -89,7 +89,7 @@ export class Reruns {
   }
 
   /** Logs a call for which `match` has found nothing. */
-  add(target: CallTarget): LoggedCall {
+  add(target: CalledMessage): LoggedCall {
     const logged = { target, index: this.#nextCall++, failure: undefined };
     this.#calls.push(logged);
     return logged;
@@ -104,7 +104,7 @@ export class Reruns {
 }
 
 /** Undefined if a call back to the caller has made the arguments unsendable. */
-function inputOf({ name }: CallTarget, args: readonly unknown[]): string | undefined {
+function inputOf({ name }: CalledMessage, args: readonly unknown[]): string | undefined {
   const writer = new Writer(256);
   try {
     writeArguments(writer, [name, ...args], "arguments");
