@@ -36,6 +36,16 @@ type RowsMessage = Extract<CopyMessage, { 0: "rows" }>;
 /** The messages that each turn sends when it commits. Only then is it known which rows are the last. */
 const unsent = new WeakMap<ActiveTurn, CopyMessage[]>();
 
+/**
+ * Ends the `source` of a copy while it has rows that are held back. Version 0.4.0 would never apply them. If it takes the node back at
+ * that moment, it finds a copy of another function, and asks for all rows again.
+ */
+const pendingMark = " pending";
+
+function sourceOf(copy: ListCopy | undefined): string | undefined {
+  return copy?.source.replace(pendingMark, "");
+}
+
 /** Whether this part sends the rows of the list to part 0. */
 export function isReplicated({ part }: NodeState, { isGlobal }: StoredList): boolean {
   return isGlobal && part !== undefined && part.index > 0;
@@ -102,7 +112,10 @@ function receiveRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, ro
   if (hasMore === true) {
     const copy = lists.get(id)?.copies?.get(part);
     if (copy === undefined) return;
-    if (copy.pending === undefined) touch(copy).pending = [];
+    if (copy.pending === undefined) {
+      touch(copy).pending = [];
+      touch(copy).source = sourceOf(copy) + pendingMark;
+    }
     touch(copy.pending!).push([name, rows]);
     return;
   }
@@ -111,6 +124,7 @@ function receiveRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, ro
     if (copy?.pending === undefined) continue;
     for (const held of copy.pending) applyRows(turn, store, ["rows", heldId, part, ...held]);
     delete touch(copy).pending;
+    touch(copy).source = sourceOf(copy)!;
   }
   applyRows(turn, store, ["rows", id, part, name, rows]);
 }
@@ -150,7 +164,7 @@ export function startWithEmptyCopies(state: NodeState, list: StoredList): void {
 
 /** In the first turn of a process: notes the parts whose copy is missing, or was made by another function. */
 export function planRequests(state: NodeState, list: StoredList): void {
-  const parts = otherParts(state, list).filter((part) => list.copies?.get(part)?.source !== list.source);
+  const parts = otherParts(state, list).filter((part) => sourceOf(list.copies?.get(part)) !== list.source);
   if (parts.length === 0) return;
   const written = touch(list);
   written.copies ??= new Map();
@@ -170,6 +184,6 @@ function requestRows(turn: ActiveTurn, id: string, part: number): void {
 export function incompleteParts(state: NodeState, list: StoredList): number[] {
   return otherParts(state, list).filter((part) => {
     const copy = list.copies?.get(part);
-    return copy?.isComplete !== true || copy.source !== list.source;
+    return copy?.isComplete !== true || sourceOf(copy) !== list.source;
   });
 }
