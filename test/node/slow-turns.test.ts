@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { test } from "node:test";
-import { app, durable, ref, Service, startNode, type Messages } from "#maceken/index.js";
+import { app, direct, durable, ref, Rejection, Service, startNode, type Messages } from "#maceken/index.js";
+import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratch } from "../parts/carts.ts";
 
 let timesBusy = 0;
 const busy = (): void => {
@@ -99,4 +101,46 @@ test("requests are answered while hundreds of other turns are ready that each ta
     await node.stop();
     removeDirectory(data);
   }
+});
+
+class Shelf extends Service {
+  static readonly messages: Messages<Shelf> = { fill: { creates: true }, store: { creates: true }, freeze: true };
+  box = {};
+  constructor(_id: string) {
+    super();
+  }
+  /** Freezing cannot be rolled back in place, so each failure repeats the turn. */
+  fill(): void {
+    busy();
+    for (const id of ["1", "2", "3"]) {
+      direct(Shelf, id).store();
+      assert.throws(() => direct(Shelf, id).freeze());
+    }
+  }
+  store(): void {
+    this.box = { isNew: true };
+  }
+  freeze(): void {
+    Object.freeze(this.box);
+    throw new Rejection("no");
+  }
+}
+
+test("the runs of a repeated turn count as one turn, which takes their sum", async (t) => {
+  const { data, keep } = scratch(t);
+  const notes: Note[] = [];
+  const shelves = app({ version: 1, parts: false }).keyed("shelves/:id", Shelf);
+  const node = keep(
+    await startNode({ app: shelves, name: "n", data, slowTurnMs: 15, onNote: (note) => void notes.push(note) }),
+  );
+  const before = timesBusy;
+  await node.client("shelves")("0").fill();
+  const runs = timesBusy - before;
+  assert.ok(runs > 1);
+  await new Promise(setImmediate);
+  const { message, fields } = notes.find(({ code }) => code === "MK_TURN_SLOW")!;
+  assert.match(message, new RegExp(`fill ran for \\d+ ms .* the sum of ${runs} runs$`));
+  const reported = fields as { runs: number; ms: number };
+  assert.equal(reported.runs, runs);
+  assert.ok(reported.ms >= 10 * runs);
 });
