@@ -9,6 +9,7 @@ import { isEncoded } from "../codec/value-codec.ts";
 import { isTurnOpen } from "../heap/changes/barrier.ts";
 import { classOf, registerClass } from "../heap/classes/class-registry.ts";
 import { successorOf } from "../heap/loading/retired-classes.ts";
+import { noteStart, throwIfInterrupted, unwindCaller } from "./aborted-calls.ts";
 import { CallFrame, run, suspend, type Step } from "./call-frame.ts";
 import { unusedValue } from "./unused-values.ts";
 import { closeIterator, iterate, iterateAsync } from "./durable-iterators.ts";
@@ -67,7 +68,9 @@ function start(
   const result = new DurablePromise(null);
   const frame = new frames(result, self, captured);
   result.source = frame;
+  noteStart(frame);
   run(frame, args, false);
+  unwindCaller(frame);
   return result;
 }
 
@@ -95,6 +98,7 @@ export const asyncRuntime = {
   c: closeIterator,
   e: enterCatch,
   l: leaveBlock,
+  b: throwIfInterrupted,
   u: (): UsingScope => new UsingScope(),
   x: refuse,
   v: isStorableClass,

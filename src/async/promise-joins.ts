@@ -5,6 +5,7 @@
  */
 import { touch, touchKey } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
+import { abortCount, throwIfAbortedSince } from "./aborted-turn.ts";
 import { DurablePromise, Forward, promiseOf, settle, subscribe } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
 
@@ -62,6 +63,7 @@ registerClass(JoinPart, "maceken#JoinPart");
 
 function join(kind: JoinKind, values: Iterable<unknown>): DurablePromise {
   const all = new Join(kind);
+  const aborts = abortCount();
   try {
     for (const value of values) {
       const index = all.parts.length;
@@ -75,6 +77,7 @@ function join(kind: JoinKind, values: Iterable<unknown>): DurablePromise {
     }
     all.finishPart();
   } catch (error) {
+    throwIfAbortedSince(aborts);
     settle(all.result, false, error);
   }
   return all.result;
@@ -96,6 +99,7 @@ export class PromiseInDurableCode extends DurablePromise {
 
   static race(values: Iterable<unknown>): DurablePromise {
     const race = new Race();
+    const aborts = abortCount();
     try {
       for (const value of values) {
         const promise = promiseOf(value) ?? null;
@@ -104,6 +108,7 @@ export class PromiseInDurableCode extends DurablePromise {
         else subscribe(promise, new Forward(race.result));
       }
     } catch (error) {
+      throwIfAbortedSince(aborts);
       settle(race.result, false, error);
     }
     return race.result;

@@ -1,4 +1,5 @@
 /** Runs a node in this process until it stops or fails: the whole node of `maceken run`, or one part in a child. */
+import { isRethrownAbort } from "../../async/aborted-turn.ts";
 import { MaceKenError, nameAndMessageOf, ownStackOf } from "../../base/error.ts";
 import { delay } from "../../base/timers-node.ts";
 import type { KeptSources } from "../../cluster/parts/kept-sources.ts";
@@ -113,6 +114,8 @@ async function drain(kernel: KernelView, caller: NodeCaller): Promise<void> {
  */
 function exitOnUncaughtErrors(json: boolean): void {
   process.on("uncaughtException", (error: unknown, origin) => {
+    // The program has caught this error, and its turn runs again.
+    if (origin === "unhandledRejection" && isRethrownAbort(error)) return;
     if (isBug(error)) printError(error, json);
     else {
       const what =

@@ -84,6 +84,9 @@ export interface AsyncRuntime {
   /** Called at the end of such a block, and of a `finally` block. */
   l(frame: object): void;
 
+  /** Called before a `break` or `continue` leaves one of these blocks. Throws if the turn was aborted during the call. */
+  b(frame: object): void;
+
   /** Returns the object that `using` needs in a block that waits. */
   u(): object;
 

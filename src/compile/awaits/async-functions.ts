@@ -26,7 +26,7 @@ import { type DecodedMappings, MappedText } from "../text/mapped-text.ts";
 import { type Spelling, structureOf } from "../text/structure.ts";
 import type { CodeWarning } from "../text/warnings.ts";
 import { asyncContinuation, findAsyncContinuations } from "./async-continuations.ts";
-import { AsyncNames, choosePrefix, runtime } from "./async-names.ts";
+import { AsyncNames, choosePrefix, runtime, stepErrorName } from "./async-names.ts";
 import { isDurable, Storage } from "./async-storage.ts";
 import { AwaitSites } from "./await-sites.ts";
 import { lowerFunction } from "./await-statements.ts";
@@ -58,6 +58,8 @@ export interface AsyncOutput {
   readonly code: string;
   readonly mappings: DecodedMappings;
   readonly warnings: readonly CodeWarning[];
+  /** The parameter by which later passes recognise the generated `catch` of a step. */
+  readonly stepError: string;
 }
 
 interface Edit extends TextRange {
@@ -70,7 +72,8 @@ interface Edit extends TextRange {
  */
 export function makeDurable(input: AsyncInput): AsyncOutput | undefined {
   findAsyncContinuations(input.code, input.program);
-  const module = new AsyncModule(input);
+  const prefix = choosePrefix(input.code);
+  const module = new AsyncModule(input, prefix);
   module.visit(input.program, undefined);
   if (module.edits.length === 0) return undefined;
   const text = new MappedText(input.code);
@@ -86,7 +89,12 @@ export function makeDurable(input: AsyncInput): AsyncOutput | undefined {
     from = end;
   }
   text.copy({ start: from, end: input.code.length });
-  return { code: text.toString(), mappings: text.mappings, warnings: module.warnings };
+  return {
+    code: text.toString(),
+    mappings: text.mappings,
+    warnings: module.warnings,
+    stepError: stepErrorName(prefix),
+  };
 }
 
 const statementLists: ReadonlySet<string> = new Set(["Program", "BlockStatement", "StaticBlock", "SwitchCase"]);
@@ -144,9 +152,9 @@ class AsyncModule {
   readonly warnings: CodeWarning[] = [];
   #frameClassCount = 0;
 
-  constructor(input: AsyncInput) {
+  constructor(input: AsyncInput, prefix: string) {
     this.#input = input;
-    this.#prefix = choosePrefix(input.code);
+    this.#prefix = prefix;
     this.#durable = importsOf(input.program, "durable");
     this.#services = new Set(importsOf(input.program, "Service").functions);
     this.#changing = changingNames(input.program);

@@ -33,6 +33,7 @@ export class AsyncNames {
   readonly loop: string;
   readonly handler: string;
   readonly caught: string;
+  readonly stepError: string;
   readonly result: string;
   readonly args: string;
   readonly #text: string;
@@ -50,6 +51,7 @@ export class AsyncNames {
     this.loop = `${prefix}l`;
     this.handler = `${prefix}h`;
     this.caught = `${prefix}c`;
+    this.stepError = stepErrorName(prefix);
     this.result = `${prefix}r`;
     this.args = `${prefix}a`;
     this.#text = text;
@@ -80,6 +82,11 @@ export class AsyncNames {
     }
     return name;
   }
+}
+
+/** The parameter of the `catch` that takes a step's errors to their handlers. */
+export function stepErrorName(prefix: string): string {
+  return `${prefix}c$`;
 }
 
 /** Returns a prefix with which no name in the text starts, except for a `$` alone. */

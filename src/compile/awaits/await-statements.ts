@@ -343,8 +343,11 @@ function tryCatch(writer: StepWriter, block: Node, clause: Node): void {
     openScope(writer, clause);
     if (param !== null) assignPattern(writer, param, [caught]);
     inBlock(writer, () => lowerStatement(writer, body));
-  } else if (param === null) lowerStatement(writer, body);
-  else writer.code(["{let ", ...render(writer, param), `=${caught};`, ...render(writer, body), "}"]);
+  } else if (param === null) inBlock(writer, () => lowerStatement(writer, body));
+  else
+    inBlock(writer, () =>
+      writer.code(["{let ", ...render(writer, param), `=${caught};`, ...render(writer, body), "}"]),
+    );
   writer.code([`${runtime}.l(${frame})`]);
   writer.markLabel(end);
 }

@@ -73,7 +73,7 @@ class StepPrinter {
     this.#numberSites();
     const body = this.#body();
     const head = `${this.#usesLoop || this.#usesHandlers ? `${names.loop}:for(;;)` : ""}${this.#usesHandlers ? "try{" : ""}switch(${names.next}){case 0:`;
-    const caught = `${names.caught}$`;
+    const caught = names.stepError;
     const tail = this.#usesHandlers
       ? `}}catch(${caught}){if(${names.handler}===0)throw ${caught};${names.caught}=${caught};${names.next}=${names.handler}}`
       : "}";

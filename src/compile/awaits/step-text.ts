@@ -35,6 +35,8 @@ export interface Slot {
 export interface Label {
   /** The handler that catches errors after this label. */
   readonly handler: Label | undefined;
+  /** How many `catch` and `finally` blocks are around it. */
+  readonly blocks: number;
 }
 
 export interface SlotUse {

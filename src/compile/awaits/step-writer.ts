@@ -7,7 +7,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Node } from "../text/ast.ts";
 import type { Scope, Variable } from "../text/scopes.ts";
-import type { AsyncNames } from "./async-names.ts";
+import { type AsyncNames, runtime } from "./async-names.ts";
 import type { Storage } from "./async-storage.ts";
 import type { AwaitSites } from "./await-sites.ts";
 import type { Instruction, Label, Piece, Slot } from "./step-text.ts";
@@ -208,7 +208,7 @@ export class StepWriter {
   }
 
   label(): Label {
-    return { handler: this.handler };
+    return { handler: this.handler, blocks: this.blocks };
   }
 
   markLabel(label: Label): void {
@@ -236,6 +236,11 @@ export class StepWriter {
 
   /** The text of a jump to `to` that passes through all `finally` blocks on the way. */
   leave(to: Label, depth: number): Piece[] {
+    const jump = this.#jumpThroughFinals(to, depth);
+    return to.blocks < this.blocks ? [`${runtime}.b(${this.unit.names.frame});`, ...jump] : jump;
+  }
+
+  #jumpThroughFinals(to: Label, depth: number): Piece[] {
     const inner = this.finals.at(-1);
     if (inner === undefined || this.finals.length <= depth) return this.#goTo(to);
     let index = inner.exits.findIndex((exit) => exit.to === to);

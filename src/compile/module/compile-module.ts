@@ -145,8 +145,9 @@ export function compileModule({
   const load =
     file !== undefined && (owner === "program" || isRestored) ? moduleLoad(text, format, isServed) : undefined;
   const announced = { load: load?.value, file: load && `{file:${file},load:${load.value}}` };
+  const stepError = durable?.stepError;
   const barrier = refusing("MK_COMPILE_FAILED", filename, text, offsetInScript, () =>
-    writeBarrier({ code: script, format, classPath, owner, ...announced, layerModule, ...parsed }, edits),
+    writeBarrier({ code: script, format, classPath, owner, ...announced, layerModule, stepError, ...parsed }, edits),
   );
   if (isSource && owner === "program") markOptionalParameters(text, filename, parsed.program, edits);
   const loadRuntime =

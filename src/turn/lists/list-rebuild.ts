@@ -191,10 +191,19 @@ function doneUpTo({ after, ahead }: Rebuild, prefix: string): string {
   return afterOfOwner > after ? afterOfOwner : after;
 }
 
-/** A hash of the text of a list's function. White space does not count, so that a formatter starts no rebuild. `unique` does. */
+// The texts of compile/module/catch-guard.ts without white space. A bundler may choose other names, quotes and semicolons.
+const catchGuardStart =
+  /\{(?:const|let|var)[\w$]+=typeof__macekenBarrier===?["'`]object["'`]&&__macekenBarrier\.g;try\{/g;
+const catchGuardEnd = /\}finally\{[\w$]+&&__macekenBarrier\.t\([\w$]+\);?\}\}/g;
+
+/**
+ * A hash of the text of a list's function, and of `unique`. White space and catch guards do not count, so that neither a formatter nor
+ * the compiler starts a rebuild.
+ */
 export function hashOfFunction({ entry, isUnique }: ListDefinition): string {
   const writer = new Writer();
-  writer.string(Function.prototype.toString.call(entry).replace(/\s+/g, ""));
+  const text = Function.prototype.toString.call(entry).replace(/\s+/g, "");
+  writer.string(text.replace(catchGuardStart, "").replace(catchGuardEnd, ""));
   if (isUnique) writer.string("unique");
   return hash53(writer.view()).toString(36);
 }
