@@ -252,6 +252,42 @@ describe("a rollback", () => {
   });
 });
 
+describe("the work of a savepoint does not grow with those before it", () => {
+  /** Counts the calls of the engine's function with which the heap begins to examine an object. */
+  function countWork(count: number, step: (root: any, calls: Calls, i: number) => void): number {
+    const harness = HeapHarness.planted({ list: [], map: new Map() });
+    const { getPrototypeOf } = Object;
+    let work = 0;
+    Object.getPrototypeOf = (object) => {
+      work++;
+      return getPrototypeOf(object);
+    };
+    try {
+      const calls = callsOn(harness);
+      harness.undone((root) => range(count).forEach((i) => step(root, calls, i)));
+    } finally {
+      Object.getPrototypeOf = getPrototypeOf;
+    }
+    return work;
+  }
+
+  for (const [how, isCallback] of [
+    ["released", true],
+    ["released", false],
+    ["rolledBack", false],
+  ] as const) {
+    it(`${isCallback ? "callbacks" : "calls"} are ${how}, while the caller stores new objects`, () => {
+      const [few, many] = [500, 2_000].map((count) =>
+        countWork(count, (root, calls, i) => {
+          root.list.push({ i });
+          calls[how](() => root.map.set(i, { i }), isCallback ? root : undefined);
+        }),
+      );
+      assert.ok(few! > 500 && many! < 5 * few!, `${few} and ${many}`);
+    });
+  }
+});
+
 describe("whether a rollback is exact", () => {
   /** Also checks that the turn can be undone afterwards, with a savepoint left open. */
   function isExact(change: (root: any) => unknown, reentered?: "caller" | "callee"): boolean {

@@ -9,6 +9,9 @@ import { isIndex, type Properties, setOwn } from "../objects/own-properties.ts";
 import { forgetOrder } from "./key-order.ts";
 import { KeyedChanges, puts } from "./keyed-changes.ts";
 
+/** Each savepoint that deletes asks for `followsOrder`. After more operations than this, it lists the keys once instead. */
+const maxCheckedKeys = 1_000;
+
 export class DictionaryChanges extends KeyedChanges {
   readonly collection: Properties;
   readonly hasValues = true;
@@ -49,7 +52,7 @@ export class DictionaryChanges extends KeyedChanges {
   }
 
   override get followsOrder(): boolean {
-    return this.explainsContent;
+    return this.keys.length <= maxCheckedKeys && this.explainsContent;
   }
 
   override mark(): () => void {

@@ -166,7 +166,7 @@ export abstract class KeyedChanges {
     return this.isIncomplete || this.lastOf(key) === operation.insert;
   }
 
-  /** Whether `order`, if there is one, has all keys in their present order. */
+  /** Whether `order`, if there is one, is known to have all keys in their present order. */
   get followsOrder(): boolean {
     return this.copy === undefined;
   }

@@ -1,7 +1,7 @@
 /**
  * Captures the order of a collection's keys before a savepoint deletes one, mostly without listing them. A KeyOrder
  * (changes/key-order.ts) only grows during a turn, so its length identifies a moment. A large stored collection has one
- * already. Any other Map or Set gets one here, which lasts for the turn.
+ * already. Any other collection gets one here, which lasts for the turn.
  */
 import { turnRecordOf } from "../changes/dirty-list.ts";
 import { KeyOrder, retainedOrder } from "../changes/key-order.ts";
@@ -12,20 +12,24 @@ import type { EarlierOrder } from "./saved-keys.ts";
 export class KeyOrders {
   readonly #orders = new Map<object, KeyOrder>();
 
-  /** For a Map or Set. */
-  ofEntries(access: KeyedAccess): EarlierOrder {
+  has(collection: object): boolean {
+    return this.#orders.has(collection);
+  }
+
+  capture(access: KeyedAccess): EarlierOrder {
     let order = this.#orders.get(access.collection) ?? storedOrderOf(access.collection);
     if (order === undefined) {
       order = new KeyOrder(access.orderedKeys());
       this.#orders.set(access.collection, order);
     }
-    return capture(order, access);
+    const { length } = order.keys;
+    return () => order.sequence(length, (key) => access.has(key));
   }
 
-  /** Call it before a key of a Map or Set is set. */
+  /** Call it before a key is set. */
   beforeSet(access: KeyedAccess, key: unknown): void {
     const order = this.#orders.get(access.collection);
-    if (order !== undefined && !access.has(key)) order.keys.push(key);
+    if (order !== undefined && !access.has(key) && access.isOrdered(key)) order.keys.push(key);
   }
 
   /** Call it when keys are inserted without `beforeSet`. */
@@ -34,19 +38,9 @@ export class KeyOrders {
   }
 }
 
-/** For a plain object. Its order is not followed here, because an announced property may be inserted later, or never. */
-export function orderOfProperties(access: KeyedAccess): EarlierOrder {
-  return capture(storedOrderOf(access.collection) ?? new KeyOrder(access.orderedKeys()), access);
-}
-
 function storedOrderOf(collection: object): KeyOrder | undefined {
   if (shapeIn(collection)?.isKeyed !== true) return undefined;
   const record = turnRecordOf(collection);
   if (!(record instanceof KeyedChanges)) return retainedOrder(collection);
   return record.followsOrder ? record.order : undefined;
-}
-
-function capture(order: KeyOrder, access: KeyedAccess): EarlierOrder {
-  const { length } = order.keys;
-  return () => order.sequence(length, (key) => access.has(key));
 }

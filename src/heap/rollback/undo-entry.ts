@@ -9,7 +9,6 @@ import { DictionaryChanges } from "../changes/dictionary-changes.ts";
 import { turnRecordOf } from "../changes/dirty-list.ts";
 import { KeyedChanges } from "../changes/keyed-changes.ts";
 import { OwnBefore } from "../objects/own-before.ts";
-import { orderOfProperties } from "./key-orders.ts";
 import { OwnImage } from "./own-image.ts";
 import { SavedElements } from "./saved-elements.ts";
 import { SavedKeys } from "./saved-keys.ts";
@@ -40,13 +39,11 @@ export class UndoEntry {
     this.#image ??= new OwnImage(this.object);
   }
 
-  beforeProperty(name: string, deletes: boolean): void {
-    if (this.#image !== undefined) return;
+  /** For a plain object. Undefined if it is kept whole already. */
+  properties(): SavedKeys | undefined {
+    if (this.#image !== undefined) return undefined;
     this.#properties ??= new SavedKeys(new DictionaryChanges(this.object, true));
-    const saved = this.#properties;
-    saved.beforeSet(name);
-    if (deletes && saved.access.has(name) && saved.access.isOrdered(name))
-      saved.order ??= orderOfProperties(saved.access);
+    return this.#properties;
   }
 
   /** For an array. Undefined if it is kept whole already. */

@@ -4,6 +4,7 @@
  */
 import { isReading, type WriteObserver } from "../changes/barrier.ts";
 import { MapChanges, SetChanges } from "../changes/collection-changes.ts";
+import { DictionaryChanges } from "../changes/dictionary-changes.ts";
 import type { KeyedAccess } from "../changes/keyed-changes.ts";
 import { isGenuine } from "../classes/genuine.ts";
 import { isRedefined } from "../classes/unusual-objects.ts";
@@ -23,7 +24,7 @@ const maxMovedElements = 64;
 type LoggedHeap = ShapeOwner & Pick<ImagedHeap, "constants">;
 
 /** What the log needs to know about the innermost savepoint. */
-interface Writer {
+interface OpenSavepoint {
   readonly reentered: object | undefined;
 }
 
@@ -43,7 +44,7 @@ export class UndoLog implements WriteObserver {
   #entries: UndoEntry[] = [];
   /** The entries that were made since the last savepoint began or ended. */
   #latest: Map<object, UndoEntry> | undefined;
-  #writer: Writer | undefined;
+  #savepoint: OpenSavepoint | undefined;
 
   constructor(heap: LoggedHeap, newObjects: NewObjects) {
     this.#heap = heap;
@@ -55,10 +56,10 @@ export class UndoLog implements WriteObserver {
   }
 
   /** Further writes belong to this savepoint, and get new entries. Without a savepoint, nothing is kept. */
-  continueWith(writer: Writer | undefined): void {
-    this.#writer = writer;
+  continueWith(savepoint: OpenSavepoint | undefined): void {
+    this.#savepoint = savepoint;
     this.#latest = undefined;
-    if (writer === undefined) this.#entries = [];
+    if (savepoint === undefined) this.#entries = [];
   }
 
   /** Undoes and removes the entries from this index on. */
@@ -68,7 +69,10 @@ export class UndoLog implements WriteObserver {
       .filter(({ object }) => shapeIn(object) !== undefined || this.#newObjects.has(object))
       .reverse();
     const failed = new Set<object>();
-    for (const entry of entries) if (!failed.has(entry.object) && !entry.undo()) failed.add(entry.object);
+    for (const entry of entries) {
+      if (!failed.has(entry.object) && !entry.undo()) failed.add(entry.object);
+      if (entry.entries === undefined) this.#orders.forget(entry.object);
+    }
     const reordered = entries.filter((entry) => entry.entries?.order !== undefined && entry.entries.hasReinserted);
     // Only the oldest order of each collection is restored, because each costs the collection's size.
     const oldest = new Map(reordered.map((entry) => [entry.object, entry.entries!]));
@@ -92,6 +96,7 @@ export class UndoLog implements WriteObserver {
     if (!this.observes(object)) return;
     this.#newObjects.slotsOf(object).isWhole = true;
     this.#entryOf(object)?.beforeAnything();
+    this.#orders.forget(object);
     if (Array.isArray(object)) this.#noteMoves(object, 0);
     else if (object instanceof ArrayBuffer && isGenuine(object, "arrayBuffer", undefined))
       this.beforeBytes(object, 0, Infinity);
@@ -101,9 +106,20 @@ export class UndoLog implements WriteObserver {
     const name = typeof key === "number" ? String(key) : key;
     if (typeof name !== "string" || name === "__proto__") return this.beforeAnything(object);
     if (isPlainArray(object) && isIndex(name)) this.#entryOf(object)?.elements()?.beforeElement(Number(name));
-    else if (isPlainObject(object)) this.#entryOf(object)?.beforeProperty(name, deletes);
+    else if (isPlainObject(object)) this.#beforeProperty(object, name, deletes);
     else return this.beforeAnything(object);
-    this.#newObjects.slotsOf(object).addKey(name);
+    if (!deletes) this.#newObjects.slotsOf(object).addKey(name);
+  }
+
+  #beforeProperty(object: object, name: string, deletes: boolean): void {
+    const saved = this.#entryOf(object)?.properties();
+    saved?.beforeSet(name);
+    if (deletes && saved?.access.has(name) === true && !isIndex(name))
+      saved.order ??= this.#orders.capture(saved.access);
+    if (!this.#orders.has(object)) return;
+    const deleted = deletes ? name : undefined;
+    if (this.#newObjects.allSlotsOf(object).some((slots) => slots.mayInsertLater(deleted))) this.#orders.forget(object);
+    else if (!deletes) this.#orders.beforeSet(saved?.access ?? new DictionaryChanges(object, true), name);
   }
 
   beforeCall(array: unknown[], name: string | undefined, first: unknown): void {
@@ -175,7 +191,7 @@ export class UndoLog implements WriteObserver {
   #savedKeysWithOrder(collection: object): SavedKeys | undefined {
     const saved = this.#savedKeysOf(collection);
     if (saved === undefined || saved.order !== undefined || this.#heap.isUnordered(collection)) return saved;
-    saved.order = this.#orders.ofEntries(saved.access);
+    saved.order = this.#orders.capture(saved.access);
     // A running call may still insert a key without announcing it.
     if (this.#newObjects.allSlotsOf(collection).some(({ hasEntries }) => hasEntries)) this.#orders.forget(collection);
     return saved;
@@ -189,11 +205,11 @@ export class UndoLog implements WriteObserver {
 
   /** Undefined if no savepoint is open. */
   #entryOf(object: object): UndoEntry | undefined {
-    if (this.#writer === undefined) return undefined;
+    if (this.#savepoint === undefined) return undefined;
     this.#latest ??= new Map();
     let entry = this.#latest.get(object);
     if (entry === undefined) {
-      entry = new UndoEntry(object, this.#writer.reentered);
+      entry = new UndoEntry(object, this.#savepoint.reentered);
       this.#latest.set(object, entry);
       this.#entries.push(entry);
     }

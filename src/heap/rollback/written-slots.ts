@@ -8,6 +8,9 @@ export type Visit = (value: unknown) => void;
 /** A longer end of an array may be mostly holes, so the array is visited by its keys. */
 const maxTailLength = 2 ** 24;
 
+/** With more keys than this, `mayInsertLater` assumes the worst. */
+const maxCheckedKeys = 16;
+
 export class WrittenSlots {
   readonly object: object;
   /** Whether any property, element or private field may have been written. */
@@ -24,7 +27,7 @@ export class WrittenSlots {
 
   addAll(): void {
     this.isWhole = true;
-    this.hasEntries = true;
+    this.hasEntries = this.object instanceof Map || this.object instanceof Set;
   }
 
   addKey(key: string | number): void {
@@ -41,6 +44,14 @@ export class WrittenSlots {
     this.hasEntries ||= hasEntries;
     this.addTail(tail);
     if (keys !== undefined) for (const key of keys) this.addKey(key);
+  }
+
+  /** Whether a write that is still to come may insert a key. `deleted`: a property that is about to be deleted. */
+  mayInsertLater(deleted: string | undefined): boolean {
+    const { object, keys } = this;
+    if (this.isWhole || this.hasEntries) return true;
+    if (keys === undefined) return false;
+    return keys.size > maxCheckedKeys || [...keys].some((key) => key === deleted || !Object.hasOwn(object, key));
   }
 
   visit(visit: Visit): void {

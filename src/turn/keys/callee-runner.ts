@@ -56,7 +56,7 @@ export class CalleeRunner {
     const { currentKey: caller, calleeName } = entered;
     entered.currentKey = undefined;
     entered.calleeName = call.request.service;
-    turn.savepoints.callers.push(caller ?? lastFacadeService);
+    turn.savepoints.callers.push(caller);
     try {
       return this.#jobs.call(caller, () => this.#openAndRun(call));
     } finally {

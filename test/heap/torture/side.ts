@@ -188,7 +188,7 @@ export class Side {
       caught: (error: unknown) => {
         if (error instanceof Defect) throw error;
         const { name, message, code } = error as { name?: string; message?: string; code?: string };
-        if (name === "AssertionError" || code?.startsWith("MK_") === true)
+        if (name === "AssertionError" || String(code).startsWith("MK_"))
           throw new Defect(`${code ?? name}: ${message}`, { cause: error });
         this.trace.push(
           `caught ${Object.prototype.toString.call(error)} ${error instanceof TypeError ? "TypeError" : String(name)}`,
