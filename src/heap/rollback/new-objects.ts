@@ -205,14 +205,14 @@ export class NewObjects {
     if (typeof value !== "object" || value === null || this.#watched.has(value)) return;
     const shape = shapeIn(value);
     if (shape !== undefined && shape !== constantShape) return;
-    if (isOpaque(value) || this.#constants.get(value) !== undefined) return;
+    if (isLeaf(value) || this.#constants.get(value) !== undefined) return;
     this.#watched.add(value);
     this.#found.push(value);
   };
 }
 
 /** Whether the heap never looks into the object: a proxy, a ref, or a value of a `persistent` class. */
-export function isOpaque(object: object): boolean {
+export function isLeaf(object: object): boolean {
   return isProxy(object) || refAddress(object) !== undefined || codecOf(object) !== undefined;
 }
 

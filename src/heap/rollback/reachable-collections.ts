@@ -7,7 +7,7 @@
 import { namedObjects } from "../classes/constants.ts";
 import { keyCountOf } from "../objects/key-counts.ts";
 import { isStored } from "../objects/mark.ts";
-import { isOpaque } from "./new-objects.ts";
+import { isLeaf } from "./new-objects.ts";
 import { visitOwnValues } from "./own-image.ts";
 import { visitEntries } from "./written-slots.ts";
 
@@ -32,7 +32,7 @@ function reachableFrom(root: object): ReadonlySet<object> | "all" {
   let count = 0;
   const visit = (value: unknown): void => {
     count++;
-    if (count <= maxValues && typeof value === "object" && value !== null && !isOpaque(value)) reached.add(value);
+    if (count <= maxValues && typeof value === "object" && value !== null && !isLeaf(value)) reached.add(value);
   };
   // The loop also visits the objects that it adds.
   for (const object of reached) {

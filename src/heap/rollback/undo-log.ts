@@ -8,10 +8,9 @@ import { DictionaryChanges } from "../changes/dictionary-changes.ts";
 import type { KeyedAccess } from "../changes/keyed-changes.ts";
 import { isGenuine } from "../classes/genuine.ts";
 import { isRedefined } from "../classes/unusual-objects.ts";
-import type { ImagedHeap } from "../images/image-writer.ts";
 import { shapeIn } from "../objects/mark.ts";
 import { isIndex } from "../objects/own-properties.ts";
-import { constantShape } from "../objects/referenced-constants.ts";
+import { constantShape, type ReferencedConstants } from "../objects/referenced-constants.ts";
 import type { ShapeOwner } from "../objects/shapes.ts";
 import { KeyOrders } from "./key-orders.ts";
 import type { NewObjects } from "./new-objects.ts";
@@ -21,7 +20,7 @@ import { UndoEntry } from "./undo-entry.ts";
 /** If a call moves more elements than this, the array is copied. */
 const maxMovedElements = 64;
 
-type LoggedHeap = ShapeOwner & Pick<ImagedHeap, "constants">;
+type LoggedHeap = ShapeOwner & { readonly constants: ReferencedConstants };
 
 /** What the log needs to know about the innermost savepoint. */
 interface OpenSavepoint {

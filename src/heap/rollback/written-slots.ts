@@ -3,7 +3,7 @@ import { isGenuine } from "../classes/genuine.ts";
 import { isRedefined } from "../classes/unusual-objects.ts";
 import { visitOwnValues } from "./own-image.ts";
 
-export type Visit = (value: unknown) => void;
+type Visit = (value: unknown) => void;
 
 /** A longer end of an array may be mostly holes, so the array is visited by its keys. */
 const maxTailLength = 2 ** 24;
