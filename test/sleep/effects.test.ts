@@ -197,7 +197,7 @@ test("an effect keeps its asynchronous context while it sleeps", () => {
     fail(60_000);
     assert.equal(asleep().length, 1);
     node.pass(60_000);
-    assert.equal(node.tries[0]!.context, context);
+    assert.equal(Reflect.get(node.tries[0]!, "context"), context);
   }
 });
 
