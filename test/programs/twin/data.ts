@@ -132,6 +132,8 @@ export const changes: Readonly<Record<Change, (data: Data, n: number, turn: stri
 /** What the upgrade of an owner or an item does. */
 export function convert(data: Data, from: number, to: number): void {
   data.value += 100 * (to - from);
+  data.box = { count: to };
+  data.map.set(3, data.box);
 }
 
 export const groupOf = (value: number): number => value % 2;

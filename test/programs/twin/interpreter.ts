@@ -186,8 +186,13 @@ class Interpreter {
     const { data } = this.#host;
     const old = data.box;
     const box = { count: 0, turn: this.#call.turn };
+    const runBody = (): object => {
+      this.run(body);
+      return { old };
+    };
     data.box = box;
-    this.run(body);
+    // The write barrier announces this write before the calls run.
+    data.rich = runBody();
     for (const each of [old, box]) if (!Object.isFrozen(each)) each.count++;
     this.#see("hold", show([old, box, data.box]));
   }
@@ -196,11 +201,13 @@ class Interpreter {
   #entries(n: number, body: Script): void {
     const { map, set, array } = this.#host.data;
     let count = 0;
-    for (const entry of [map, set, array][n % 3]!) {
+    const visit = (entry: unknown): void => {
       this.#see("entries", show(entry));
-      if (++count > maxEntries) return;
-      this.run(body);
-    }
+      if (++count <= maxEntries) this.run(body);
+    };
+    const collection = [map, set, array][n % 3]!;
+    if (n < 6) collection.forEach(visit);
+    else for (const entry of collection) visit(entry);
   }
 
   /** Moves keys to the other group until none is left. `body` calls no other key, so each round shortens the list. */

@@ -199,6 +199,11 @@ export class ModelTurn {
     };
   }
 
+  #endJob(key: Key, outcome: string): void {
+    if (key.job !== "effect") this.effects.push(`job of ${key.path} has ended`);
+    endJob(key, outcome);
+  }
+
   #work(key: Key, op: Work, n: number, body: Script, text: string): void {
     const { tick } = this.#world;
     switch (op) {
@@ -223,10 +228,10 @@ export class ModelTurn {
         return;
       case "release":
         this.released.push(...key.asked.splice(0));
-        if (key.job === "event") endJob(key, "done");
+        if (key.job === "event") this.#endJob(key, "done");
         return;
       case "cancel":
-        if (key.job !== undefined) endJob(key, "MK_CANCELLED");
+        if (key.job !== undefined) this.#endJob(key, "MK_CANCELLED");
         return;
       case "erase":
         return void this.erased.add(key.path);

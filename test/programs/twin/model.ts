@@ -49,6 +49,7 @@ export class Model {
     else if (via === "ask") key.asked.push(turn);
     else {
       const second = this.#run(`${turn} resumed`, to, "call", other);
+      this.keys.get(to)?.marks.push(`left ${turn}`);
       this.#answer(turn, second.ok ? [...lines, ...second.lines] : second.lines);
     }
   }

@@ -51,7 +51,8 @@ export class Referee implements Stage {
 
   /** `need`: what the input waits for, if it will be tried again. */
   endsTry(need: string | undefined): void {
-    const isAllowed = need === "list" || need === "erasure" || (need === "read" && !this.#hasEnteredVolatile);
+    const isForDisk = need === "read" || need === "room";
+    const isAllowed = need === "list" || need === "erasure" || (isForDisk && !this.#hasEnteredVolatile);
     if (this.#turn !== undefined && need !== undefined && !isAllowed)
       this.complain(`a handler runs again after a wait for "${need}"`);
     this.#turn = undefined;

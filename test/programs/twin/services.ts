@@ -82,7 +82,7 @@ function globalRows(): string[] {
 class Member extends Service<typeof effects> {
   readonly path: string;
   readonly data = new Data();
-  marks: string[] = [];
+  #marks: string[] = [];
   restarts = 0;
   version = outside.stage.version;
   asked: { resolve(result: Result): void }[] = [];
@@ -122,9 +122,13 @@ class Member extends Service<typeof effects> {
   async later(call: Call, body: Script): Promise<Result> {
     const first = this.call(call);
     if (this.data.isGone) return first;
-    await this.turn.sleep(this.msUntil(this.tick, moments.resume));
-    const { lines, value } = this.call({ ...call, turn: `${call.turn} resumed`, body });
-    return { lines: [...first.lines, ...lines], value };
+    try {
+      await this.turn.sleep(this.msUntil(this.tick, moments.resume));
+      const { lines, value } = this.call({ ...call, turn: `${call.turn} resumed`, body });
+      return { lines: [...first.lines, ...lines], value };
+    } finally {
+      this.mark(`left ${call.turn}`);
+    }
   }
 
   ask(call: Call): unknown {
@@ -136,13 +140,13 @@ class Member extends Service<typeof effects> {
   }
 
   dump() {
-    return { lines: [`fields ${show(this.data)}`, `marks ${this.marks.toSorted()}`], restarts: this.restarts };
+    return { lines: [`fields ${show(this.data)}`, `marks ${this.#marks.toSorted()}`], restarts: this.restarts };
   }
 
   // ---- later turns
 
   mark(text: string): void {
-    this.marks.push(text);
+    this.#marks.push(text);
   }
 
   fire(body: Script): void {
@@ -165,6 +169,7 @@ class Member extends Service<typeof effects> {
     } catch (error: any) {
       this.mark(`${kind} ${error.code}`);
     }
+    if (kind !== "effect") void this.turn.outside("report", [`job of ${this.path} has ended`]);
   }
 
   // ---- what a script can do
