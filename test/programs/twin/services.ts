@@ -71,7 +71,8 @@ export const argumentsOf = (turn: string, { to, body, other = [] }: Message): [C
 ];
 export const linesOf = (outcome: Outcome<any>): readonly string[] =>
   outcome.ok ? outcome.value.lines : linesOfError(outcome.error);
-const classOf = (kind: string): any => ({ orgs: Org, items: Item, tasks: Task })[kind];
+let itemClass: typeof Item;
+const classOf = (kind: string): any => ({ orgs: Org, items: itemClass, tasks: Task })[kind];
 
 /** The third list has only rows of the other two, unless they show half of a turn. */
 function globalRows(): string[] {
@@ -105,8 +106,9 @@ class Member extends Service<typeof effects> {
 
   call(call: Call): Result {
     if (call.nonce === undefined) outside.stage.begins(call.turn);
-    if (this instanceof Task) outside.stage.entersVolatile();
-    else if (this.version !== outside.stage.version)
+    // A key that this turn has made is gone when the turn is undone, with its volatile fields.
+    if (this instanceof Task && this.bornAt !== this.turn.now()) outside.stage.entersVolatile();
+    if (!(this instanceof Task) && this.version !== outside.stage.version)
       outside.stage.complain("a handler runs before its key is upgraded");
     return interpret(this.hostOf(call), call);
   }
@@ -277,7 +279,7 @@ class Org extends Member {
 }
 
 class Item extends Member {
-  static readonly persistentName = "TwinItem";
+  static readonly persistentName: string = "TwinItem";
   static readonly messages = messages;
   static readonly aspects = aspects;
   static lists: any;
@@ -285,12 +287,18 @@ class Item extends Member {
   constructor(org: string, id: string) {
     super(`${org}/items/${id}`);
   }
-  restarted(): void {
-    if (this.data.isRestless) this.restarts++;
-  }
   upgraded(from: number): void {
     this.convert(from);
     if (outside.stage.failsUpgrade(this.path)) throw new Error("a bug in the upgrade");
+  }
+}
+
+/** A class with `restarted()` takes other paths through the node, so only the programs that use the hook have it. */
+class RestlessItem extends Item {
+  static override readonly persistentName = "TwinRestlessItem";
+
+  restarted(): void {
+    if (this.data.isRestless) this.restarts++;
   }
 }
 
@@ -300,6 +308,7 @@ class Task extends Member {
   static readonly messages = messages;
   static readonly aspects = aspects;
   static lists: any;
+  readonly bornAt = this.turn.now();
   index: Set<number> | undefined = volatile(() => new Set(this.data.words));
 
   constructor(org: string, id: string) {
@@ -379,9 +388,9 @@ const tooLong = "x".repeat(5_000);
 const byLabel = ({ path, data }: Member) => (data.label === "" ? undefined : { group: [data.label], row: path });
 const byAlias = ({ path, data }: Member) => (data.alias === "" ? undefined : { group: [data.alias], row: path });
 
-function listsOf(version: number, global: boolean) {
+function listsOf(version: number, isGlobal: boolean) {
   return {
-    unique: list(version % 2 === 1 ? byLabel : byAlias, { unique: true, global }),
+    unique: list(version % 2 === 1 ? byLabel : byAlias, { unique: true, ...(isGlobal && { global: true }) }),
     byValue: list(({ path, data: { value } }: Member) => ({
       group: [groupOf(value)],
       order: orderOf(value),
@@ -398,7 +407,9 @@ function globalList(...groups: number[]) {
 }
 
 /** The classes get the lists of this version, so all processes must change their version together. */
-export function shopOf(version: number, { isUndivided, fair }: Program, sleep: boolean) {
+export function shopOf(version: number, program: Program, sleep: boolean) {
+  const { isUndivided, fair } = program;
+  itemClass = JSON.stringify(program).includes("restless") ? RestlessItem : Item;
   Item.lists = {
     ...listsOf(version, isUndivided === true),
     even: globalList(0),
@@ -409,7 +420,7 @@ export function shopOf(version: number, { isUndivided, fair }: Program, sleep: b
   return app({ version, fair, ...(isUndivided && { parts: false }) })
     .service("hub", () => new Hub())
     .keyed("orgs/:org", Org, { sleep })
-    .keyed("orgs/:org/items/:id", Item, { sleep })
+    .keyed("orgs/:org/items/:id", itemClass, { sleep })
     .keyed("orgs/:org/tasks/:id", Task, { sleep, needsOwner: true })
     .keyed("orgs/:org/agents/:id", Agent, { sleep })
     .outside(effects);

@@ -1,0 +1,36 @@
+/**
+ * Goal: sleep, crashes and parts are invisible to a program. Method: a fixed sample of generated programs runs on all twins.
+ * `npm run campaign -- programs:twin` tries new seeds.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { firstSeedOf } from "../../lib/seed.ts";
+import { drawProgram } from "./draw.ts";
+import { runTwins } from "./run.ts";
+
+const seeds = 2 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
+const first = firstSeedOf(seeds);
+const last = first + seeds - 1;
+
+test(`the twins of the seeds ${first} to ${last} agree with each other and with the model`, async () => {
+  for (let seed = first; seed <= last; seed++) {
+    const { violations } = await runTwins(drawProgram(seed));
+    assert.deepEqual(violations, [], `npm run campaign -- programs:twin --seed ${seed} --seeds 1`);
+  }
+});
+
+test("the twins differ in how often a key is restarted, so they do sleep and crash", async () => {
+  const kill = { atMs: 0, machine: 0, operations: 0, losesPower: false };
+  const request = { op: "request", to: "b/items/1", via: "make", body: [{ op: "restless" }] } as const;
+  const { violations, observations } = await runTwins({
+    seed: 1,
+    watched: [],
+    history: [request, { ...request, kill }],
+  });
+  const restarts = Array.from(observations.values(), (all) => all.find(({ what }) => what.includes("restarts"))!.lines);
+  assert.deepEqual(violations, []);
+  assert.deepEqual(
+    restarts.map(([count]) => count !== "0"),
+    [false, true, true, true],
+  );
+});
