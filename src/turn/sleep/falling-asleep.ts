@@ -215,11 +215,11 @@ export class FallingAsleep {
       keys.push({ name, bytes, isBusy });
     }
     this.keepsBusyKeys = busyBytes > 0 && this.#plan.keepsBusyKeys(busyBytes, this.awakeBytes - busyBytes);
-    return this.#leastRecentOf(keys, this.keepsBusyKeys ? busyBytes : 0);
+    return this.#candidatesAmong(keys, this.keepsBusyKeys ? busyBytes : 0);
   }
 
   /** `reservedBytes`: the memory of the busy keys that stay. Other keys make room for them, even recently used ones. */
-  #leastRecentOf(keys: readonly MeasuredKey[], reservedBytes: number): Candidate[] {
+  #candidatesAmong(keys: readonly MeasuredKey[], reservedBytes: number): Candidate[] {
     const { keepBytes, enoughBytes } = this.#plan;
     let recentBytes = 0;
     let stayingBytes = reservedBytes;
