@@ -30,8 +30,9 @@ for (const holder of [Object, Reflect]) {
   });
 }
 
+/** Such a write accepts the prototype that the object has, also where it only makes a property of that name. */
 const setsPrototype =
-  '(v) => "__proto__" in v && !Object.hasOwn(v, "__proto__") ? Object.setPrototypeOf(v, null) : (v.__proto__ = null)';
+  '(v) => "__proto__" in v && !Object.hasOwn(v, "__proto__") ? Object.setPrototypeOf(v, null) : (Object.setPrototypeOf(v, Object.getPrototypeOf(v)).__proto__ = null)';
 
 /** The model's text: what the program writes as `__proto__` itself must not look like a name in data. */
 export function withIntended(text: string): string {
