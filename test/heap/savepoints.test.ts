@@ -345,6 +345,28 @@ describe("whether a rollback is exact", () => {
     );
   });
 
+  it("does not depend on the names of an array's properties", () => {
+    compare(
+      () => ({ list: Object.assign([1, 2], { constructor: null, includes: 1 }) }),
+      (root, calls) => calls.rolledBack(() => root.list.reverse()),
+    );
+  });
+
+  it("may not be after names in data have changed a prototype twice, but the object is restored", () => {
+    const harness = HeapHarness.planted({ target: {} });
+    const name = "__proto__";
+    harness.undone((root: any) => {
+      const savepoints = new Savepoints(harness.heap);
+      for (let i = 0; i < 2; i++) {
+        savepoints.begin(undefined);
+        root.target[name] = {};
+      }
+      savepoints.release();
+      savepoints.rollBack([]);
+    });
+    assert.equal(Object.getPrototypeOf(harness.root.target), Object.prototype);
+  });
+
   it("is not after a write to a shared prototype", () => {
     const [outer, inner] = ["__proto__", "admin"];
     assert.equal(

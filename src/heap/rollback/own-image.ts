@@ -62,7 +62,12 @@ export class OwnImage {
     }
     this.#restoreInternals?.();
     for (const [privates, values] of this.#privates) privates.set(object, values);
-    return isDisguised(object) === this.#wasDisguised;
+    return true;
+  }
+
+  /** Whether the heap has forgotten since that it must refuse the object's prototype. */
+  get hasLostRefusal(): boolean {
+    return this.#wasDisguised && !isDisguised(this.#object);
   }
 
   #restoreProperties(): void {

@@ -36,7 +36,9 @@ export class SavedElements {
 
   /** Returns false if the array may have holes. It can then be far longer than its content, and is kept by its keys. */
   keepAll(): boolean {
-    if (this.#copy === undefined && !this.#array.includes(undefined)) this.#copy = this.#array.slice();
+    // The array may have a property called `includes`, or `constructor`, which `slice` would use.
+    if (this.#copy === undefined && !Array.prototype.includes.call(this.#array, undefined))
+      this.#copy = [...this.#array];
     return this.#copy !== undefined;
   }
 

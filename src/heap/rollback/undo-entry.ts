@@ -64,6 +64,10 @@ export class UndoEntry {
     this.#bytes.beforeBytes(start, end);
   }
 
+  get hasLostRefusal(): boolean {
+    return this.#image?.hasLostRefusal === true;
+  }
+
   /** Restores all but the order of a Map or Set. Returns false if that is impossible. */
   undo(): boolean {
     if (this.#image?.restore() === false) return false;

@@ -79,7 +79,8 @@ export class UndoLog implements WriteObserver {
       access.putInOrder(order!());
       this.#orders.forget(collection);
     }
-    return { isComplete: failed.size === 0, entries, reordered };
+    const isComplete = failed.size === 0 && !entries.some((entry) => entry.hasLostRefusal);
+    return { isComplete, entries, reordered };
   }
 
   observes(object: object): boolean {
