@@ -166,3 +166,34 @@ test("`check` without a world passes existing keys to a transfer", async () => {
   assert.equal(found.code, exitCode.violated, found.stdout + found.stderr);
   assert.match(found.stdout, /\.transfer\("(giro|savings)", "(giro|savings)", \d+\)/);
 });
+
+desk.write(
+  "orders.ts",
+  `import { app, direct, Service } from "maceken";
+class Shop extends Service {
+  static readonly messages = { note: true };
+  constructor(readonly id: string) { super(); }
+  note(text: string) { direct(Order, this.id, "1").note(text); }
+}
+class Order extends Service {
+  static readonly messages = { wait: { creates: true }, note: true };
+  text = "";
+  constructor(_shop: string, _id: string) { super(); }
+  async wait() { await Promise.all([this.turn.sleep("1 d"), this.turn.event()]); }
+  note(text: string) { this.text = text; }
+}
+export default app({ version: 1 }).keyed("shops/:shop", Shop).keyed("shops/:shop/orders/:id", Order);`,
+);
+
+test("the log shows the changes of a callee that wakes in the call, and not its earlier work", async () => {
+  desk.sleeps = true;
+  await desk.up("orders", "orders.ts");
+  desk.post("/shops/a/orders/1/wait", [], "earlier").catch(() => {});
+  await until("the order sleeps", async () => /1 asleep/.test((await desk.ask("status", "orders")).stdout));
+  await desk.post("/shops/a/note", ["urgent"]);
+  const turns = (await desk.text("log", "orders", "--json")).split("\n");
+  const turn = turns.find((line) => line.includes("urgent"))!;
+  assert.match(turn, /orders.*1\.text: .*wakes|wakes.*orders.*1\.text: /);
+  assert.doesNotMatch(turn, /earlier|waits for/);
+  await desk.down();
+});

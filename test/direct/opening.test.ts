@@ -15,7 +15,11 @@ const no = (): never => {
 };
 
 class Plain extends Service {
-  static readonly messages: Messages<Plain> = { make: { creates: true }, run: true, read: { readOnly: true } };
+  static readonly messages: Messages<Plain, Omit<Plain, "value">> = {
+    make: { creates: true },
+    run: true,
+    read: { readOnly: true },
+  };
   readonly id: string;
   value: any = 0;
   constructor(org = "", id = org) {

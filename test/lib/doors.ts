@@ -147,6 +147,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "list-group",
     "live-reads",
     "node-state",
+    "open-answers",
     "operator-turns",
     "outdated-frames",
     "parked-inputs",

@@ -8,6 +8,7 @@ import { formatValue } from "../format/print-view.ts";
 import { fieldsOf } from "../format/view.ts";
 import { type Change, contentOf, describeChanges, type EntryChange } from "../state/describe-patch.ts";
 import { stepText } from "../state/graph-paths.ts";
+import { DurablePromise } from "../../async/durable-promise.ts";
 
 type Collection = Map<unknown, unknown> | Set<unknown>;
 
@@ -29,6 +30,8 @@ class Comparison {
     const changes: Change[] = [];
     // The loop also visits the pairs that it adds.
     for (const [earlier, { later, path }] of this.#pairs) {
+      // As in a key that is awake, promises and the frames behind them are not described.
+      if (later instanceof DurablePromise) continue;
       const isCollection = later instanceof Map || later instanceof Set;
       const entries = isCollection ? this.#entryChanges(earlier as Collection, later, path) : undefined;
       const before = isCollection ? undefined : this.#contentBefore(earlier, later, path);

@@ -267,7 +267,7 @@ class SystemDescriber {
   /** The keys that wake in this turn. Their timers, calls, rows and idempotency keys only move into the heap. */
   readonly #woken: ReadonlySet<string>;
   readonly #takenKeys: ReadonlySet<string>;
-  readonly #earlierTimerIds: ReadonlySet<number>;
+  readonly #earlierWork: VisitedKeys["earlierWork"];
 
   /** `takenKeys` has the keys that this turn has removed from the sorted files. */
   constructor(
@@ -283,7 +283,7 @@ class SystemDescriber {
       if (state.sorted!.buffer?.entries.has(sleeperKey(name)) === true) continue;
       this.#keep(`service ${name} ${state.keyed!.has(name) ? "wakes" : "ended"}`, name);
     }
-    this.#earlierTimerIds = visited.timerIds;
+    this.#earlierWork = visited.earlierWork;
     this.#takenKeys = takenKeys;
     this.#erasing = [erasingBefore, state.erasing];
     this.#paths = paths;
@@ -333,7 +333,7 @@ class SystemDescriber {
     const hasServices = object === state.services || object === state.keyed;
     const moved = object === state.keys ? movedKeys(state.keys, entries) : undefined;
     for (const { kind, key, had, before: was } of entries!) {
-      if (moved?.has(key) === true) continue;
+      if (moved?.has(key) === true || this.#earlierWork.get(object)?.has(key) === true) continue;
       const value = kind === operation.set ? Map.prototype.get.call(object as Map<unknown, unknown>, key) : was;
       // An entry may come and go in one turn, as the timers and calls of a sleeping key do when it is erased.
       if (value === undefined && !hasServices) continue;
@@ -458,7 +458,6 @@ class SystemDescriber {
   }
 
   #timer(what: "new" | "gone", timer: TimerState): void {
-    if (this.#earlierTimerIds.has(timer.id)) return;
     const promise = promiseOfTimer(timer);
     if (promise !== undefined) {
       if (what === "new")

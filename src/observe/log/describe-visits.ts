@@ -1,14 +1,16 @@
 /** Finds what a turn has changed in the sleeping keys that it has visited. Their objects are not in its patch. It reads no sorted file. */
 import { Reader } from "../../codec/reader.ts";
 import { type HeapView, heapToMeasure } from "../../heap/heap.ts";
-import { GroupReader } from "../../heap/loading/group-reader.ts";
+import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.ts";
 import { decodeEarlierImage } from "../../turn/sleep/earlier-images.ts";
 import { decodeEntry, keyInRequestEntry } from "../../turn/sorted/idempotency-format.ts";
 import { decodeSleeper, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
 import { bytesOfText } from "../../turn/sorted/write-buffer.ts";
-import { KeyState, type NodeState, TimerState } from "../../turn/state/node-state.ts";
+import { DeadLetter, KeyState, type NodeState } from "../../turn/state/node-state.ts";
 import { changesBetween } from "./describe-copies.ts";
 import type { Change } from "../state/describe-patch.ts";
+import { workTablesOf } from "../../turn/sleep/sleeper-work.ts";
+import { waitingOriginOf } from "../../turn/work/open-answers.ts";
 
 /** The idempotency key of a visit's request goes straight into the write buffer. Undefined for any other entry of that. */
 export function bufferedRequest({ sorted }: NodeState, entryKey: string): { key: string; known: KeyState } | undefined {
@@ -20,25 +22,45 @@ export function bufferedRequest({ sorted }: NodeState, entryKey: string): { key:
 
 export interface VisitedKeys {
   readonly names: Set<string>;
-  /** The timers that these keys had before the turn. They come into the node's table if their key wakes. */
-  readonly timerIds: Set<number>;
+  /** For some tables of the node, the entries that these keys had before the turn. They only return to the table if their key wakes. */
+  readonly earlierWork: ReadonlyMap<object, Set<unknown>>;
   readonly changes: Change[];
 }
 
 /** `state`: after the turn. */
 export function describeVisits(heap: HeapView, state: NodeState, earlierImages: readonly Uint8Array[]): VisitedKeys {
-  const visited: VisitedKeys = { names: new Set(), timerIds: new Set(), changes: [] };
+  const tables = [state.timers, state.calls, state.effects, state.keys, state.dead];
+  const earlierWork = new Map<object, Set<unknown>>(tables.map((table) => [table, new Set()]));
+  const visited: VisitedKeys = { names: new Set(), earlierWork, changes: [] };
   for (const { name, restore } of earlierImages.map(decodeEarlierImage)) {
-    // A key that shares objects is never visited.
+    // A key that shares objects has no earlier image.
     const groups = new GroupReader(heapToMeasure(heap), () => undefined);
-    const rootsIn = (image: Uint8Array): readonly object[] => groups.read(new Reader(image), name).roots;
+    const groupIn = (image: Uint8Array): StoredGroup => groups.read(new Reader(image), name);
     const entry = state.sorted!.buffer!.entries.get(sleeperKey(name));
     const image = entry === undefined ? undefined : decodeSleeper(name, bytesOfText(entry)).image;
-    const roots = rootsIn(restore(image));
-    const service = image === undefined ? state.keyed!.get(name) : rootsIn(image)[0];
+    const earlier = groupIn(restore(image));
+    const service = image === undefined ? state.keyed!.get(name) : groupIn(image).roots[0];
     visited.names.add(name);
-    for (const root of roots) if (root instanceof TimerState) visited.timerIds.add(root.id);
-    if (service !== undefined) visited.changes.push(...changesBetween(name, roots[0]!, service));
+    for (const [table, key] of entriesOfWork(state, name, earlier)) earlierWork.get(table)!.add(key);
+    if (service !== undefined) visited.changes.push(...changesBetween(name, earlier.roots[0]!, service));
   }
   return visited;
+}
+
+function* entriesOfWork(
+  state: NodeState,
+  name: string,
+  { roots, objects }: StoredGroup,
+): Iterable<[table: object, key: unknown]> {
+  const work = workTablesOf(roots, objects);
+  for (const table of ["timers", "calls", "effects"] as const)
+    for (const key of work[table].keys()) yield [state[table], key];
+  for (const object of objects) {
+    const origin = waitingOriginOf(object);
+    if (origin?.kind === "external") yield [state.keys, origin.key];
+  }
+  // A letter does not have its number.
+  const times = roots.filter((root) => root instanceof DeadLetter).map(({ at }) => at);
+  if (times.length === 0) return;
+  for (const [id, { key, at }] of state.dead) if (key === name && times.includes(at)) yield [state.dead, id];
 }
