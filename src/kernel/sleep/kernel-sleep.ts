@@ -115,7 +115,7 @@ export class KernelSleep {
   }
 
   /** The turn that replaces the entry of a due timer or effect by a message that wakes its key. */
-  messageFor({ names: [name], entry }: DueKeyNeed): SystemInput {
+  messageFor({ name, entry }: DueKeyNeed): SystemInput {
     return {
       kind: "system",
       what: `the key ${formatName(name)} wakes by a message`,

@@ -78,7 +78,7 @@ export class KeyOpener {
       return known ?? entered.addCopy(copy, isOwn);
 
     // No code has run yet, so the turn's own key wakes in a turn of its own. It then stays awake and upgraded if its handler fails.
-    if (isOwn) throw waitForDisk(turn, { kind: "keys", names: [name] });
+    if (isOwn) throw waitForDisk(turn, { kind: "keys", name });
     if (copy === undefined) return this.#wakeCallee(turn, sleeper);
     const key = known ?? entered.addCopy(copy, isOwn);
     this.adopt(turn, key);

@@ -122,7 +122,7 @@ export class OwnKeys {
     const { isLive, kinds } = this.#indexes();
     const name = key.name!;
     if (!isLive || hasWork(key.copy!) || kinds.keyOf(name) === undefined)
-      throw waitForDisk(turn, { kind: "keys", names: [name] });
+      throw waitForDisk(turn, { kind: "keys", name });
     key.changedBy = "hooks";
     this.#opener.adopt(turn, key);
   }
