@@ -15,6 +15,7 @@ export const quick = {
       "direct/calls",
       "direct/kernel",
       "direct/lists",
+      "direct/rollbacks",
       "direct/work",
       "keys/birth",
       "keys/life",

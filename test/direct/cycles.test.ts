@@ -64,6 +64,17 @@ for (const sleep of [false, true])
       });
     }
 
+    test("an owner's lists are empty once the call that erases it has returned", async () => {
+      await using boxes = await startBoxes({ sleep });
+      const count = () => Item.lists.byCount().count();
+      const erase = () => owner().run((org) => (org.now.erase(), count()));
+      const seen = await boxes.items("1").run(() => {
+        codeOf(() => item("2").run(() => (erase(), no())));
+        return [count(), erase(), count(), Item.lists.byCount().page().rows];
+      });
+      assert.deepEqual(seen, [3, 3, 0, []]);
+    });
+
     test("a read whose `restarted()` would enter a taken group answers, and stores nothing", async () => {
       await using boxes = await startBoxes({ sleep });
       await boxes.org.run(() => [rename("1", "away"), rename("2", "home")]);

@@ -1,9 +1,10 @@
 /** Goal: a program cannot tell that a key was asleep, was due for an upgrade, or lay on a slow disk. Method: one kernel with real sorted files. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, direct, list, type Messages, ref, Rejection, Service, volatile } from "#maceken/index.js";
+import { app, direct, finalCall, list, type Messages, ref, Rejection, Service, volatile } from "#maceken/index.js";
 import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 import { codeOf } from "./boxes.ts";
+import { appOf as appOfText } from "../sleep/versions.ts";
 
 type Code = (key: any) => unknown;
 const codes: Code[] = [];
@@ -15,7 +16,7 @@ const no = (): never => {
 };
 
 class Plain extends Service {
-  static readonly messages: Messages<Plain, Omit<Plain, "value">> = {
+  static readonly messages: Messages<Plain, Pick<Plain, "make" | "run" | "read">> = {
     make: { creates: true },
     run: true,
     read: { readOnly: true },
@@ -31,6 +32,13 @@ class Plain extends Service {
   }
   run(code: number): any {
     return codes[code]!(this);
+  }
+  async failLater() {
+    await this.turn.sleep(1);
+    JSON.parse("{");
+  }
+  keep(value: unknown) {
+    this.value = value;
   }
   read(code: number): any {
     return codes[code]!(this);
@@ -293,4 +301,81 @@ test("opening a callee keeps no key that the request has made without changing i
     assert.equal(keys.call(`implicit.--1.${method}`, failAndRead), 0);
     assert.ok(!keys.node.kernel.state.keyed!.has("implicit.--1"));
   }
+});
+
+test("a callee's upgrade stays although the key of the read is not kept", () => {
+  const keys = withTickets(300);
+  let tokens = 0;
+  hooks.upgraded = (key) => (key.value = ++tokens);
+  const shown = keys.upgradeAndCall("implicit.--1.read", () => ticket("99").read(valueOf));
+  keys.node.restart();
+  assert.equal(
+    keys.call("desk.read", () => ticket("99").read(valueOf)),
+    shown,
+  );
+  assert.ok(!keys.node.kernel.state.keyed!.has("implicit.--1"));
+});
+
+test("a callee keeps its volatile fields, and nothing else, when its caller is refused or fails", () => {
+  const keys = start(() => callee(Cached, "1").make());
+  for (const [word, fail] of [no, () => JSON.parse("{"), no].entries())
+    keys.call("desk.run", () => (callee(Cached, "1").run((key) => [key.value++, key.cache.add(word).size]), fail()));
+  assert.deepEqual(
+    keys.call("desk.run", () => callee(Cached, "1").run((key) => [key.value, key.cache.size])),
+    [0, 3],
+  );
+});
+
+test("a final call stays without effect although its failed direct call has woken a key with a timer", () => {
+  const keys = start(() => callee(Cached, "1").make((key) => void key.turn.schedule(key.keep, 1e8, 1)));
+  const fails = numberOf((org) => (codeOf(() => callee(Cached, "1").run(no)), org.failLater()));
+  keys.call("desk.run", (desk) => desk.turn.when(finalCall((ref as any)(Org, "a").run(fails)), desk.keep));
+  keys.node.pass(100_000);
+  assert.equal(
+    keys.call("desk.read", (desk) => desk.value.error.certainlyDidNotRun),
+    true,
+  );
+});
+
+test("the timers of a callee follow a change of the clock that came after it was read", () => {
+  const hourMs = 3_600_000;
+  const { node, call } = start(() => ticket("1").make((key) => void key.turn.schedule(key.keep, 3 * hourMs, 1)));
+  node.restartWithSteadyClock();
+  call("desk.read", () => ticket("1").read());
+  node.setClockForward(2 * hourMs);
+  for (const _ of range(8)) [call("desk.run", (desk) => desk.value++), node.pass(5_000)];
+  assert.equal(node.kernel.state.sleep!.shifts.length, 1);
+  call("desk.run", () => ticket("1").run());
+  const [timer] = node.kernel.state.timers.values();
+  assert.ok(timer!.dueAt - node.kernel.clock.now > 2.9 * hourMs);
+});
+
+test("a failed call leaves nothing in the empty collections that a sleeper gets as new fields", () => {
+  const fields = `tags = []; seen = new Map(); ids = new Set(); meta = {};
+    use(next) {
+      if (next !== undefined) direct(Order, next).use();
+      this.tags.push(1); this.seen.set(1, 1); this.ids.add(1); this.meta.x = 1;
+      if (this.id === "1") throw new Error("no");
+    }
+    show() { return this.tags.length + this.seen.size + this.ids.size + Object.keys(this.meta).length; }`;
+  const before = `const { direct } = require("maceken");
+    class Desk extends Service {
+      static messages = { go: true };
+      go() {
+        direct(Order, "2").show();
+        for (const next of "23") try { direct(Order, "1").use(next); } catch {}
+        direct(Order, "3").use();
+      }
+    }`;
+  const declares = `.keyed("orders/:id", Order).service("desk", () => new Desk())`;
+  const shopOf = (version: number, order: string) =>
+    appOfText({ version, order, before, options: "parts: false", declares });
+  const node = new KernelOnFiles(shopOf(1, ""), { sleepsNow: () => true });
+  const callAll = (method: string) => [..."123"].map((id) => node.call(`orders.--${id}.${method}`));
+  callAll("make");
+  node.restart(shopOf(2, fields));
+  node.call("desk.go");
+  assert.deepEqual(callAll("show"), [0, 0, 4]);
+  node.restart();
+  assert.deepEqual(callAll("show"), [0, 0, 4]);
 });

@@ -68,7 +68,8 @@ class Org extends Service {
         if (!(error instanceof Rejection)) throw error;
         failures++;
       }
-      this.done.push({ id });
+      // Rolling back a call back costs as much as the objects that its caller has made (docs/internals/heap.md).
+      if (step !== "call back" || !fails) this.done.push({ id });
     }
     return failures;
   }

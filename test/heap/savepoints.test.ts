@@ -406,7 +406,7 @@ describe("whether a rollback is exact", () => {
   it("is not if the search for new objects has missed a late write", () => {
     const harness = HeapHarness.planted({ caller: {} });
     harness.undone((root: any) => {
-      root.many = range(50_000);
+      root.many = range(500_000);
       const savepoints = new Savepoints(harness.heap);
       root.caller.results = range(10).map(() => {
         savepoints.begin(undefined);

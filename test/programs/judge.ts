@@ -190,6 +190,8 @@ class Judge {
     if (what !== "returned" && (isRunning || !shown.has(life.born.life))) return;
     const gone = this.#removalOf(life, before);
     shown.set(life.born.life, gone === undefined ? { ...life } : { ...life, gone });
+    if (what !== "returned" || gone?.what !== "erase" || gone.key !== life.key) return;
+    for (const [number, each] of shown) if (isAtOrBelow(each.key, life.key)) shown.set(number, { ...each, gone });
   }
 
   /** A join sees each key as all committed turns, and this one so far, have left it. */

@@ -129,6 +129,16 @@ export class KernelOnFiles {
     assert.ok(this.#world.run(ms, 10 * maxSteps), "the kernel comes to rest");
   }
 
+  /** Restarts on a machine with a steady clock, by which the node notices that the time of day is set. */
+  restartWithSteadyClock(): void {
+    this.#node.boot = { name: "boot", at: 0 };
+    this.restart();
+  }
+
+  setClockForward(ms: number): void {
+    this.#node.wallOffsetMs += ms;
+  }
+
   /** Lets time pass at once, so that all timers of that time are due together. Runs nothing yet. */
   jump(ms: number): void {
     this.settle();

@@ -16,6 +16,7 @@ import { decodeLoaded, undecodable } from "./decode-loaded.ts";
 import { ImageReader, isProgramConstant } from "./image-reader.ts";
 import { forgetLast } from "../changes/barrier.ts";
 import { OutdatedObjects, type PastCode } from "./outdated-objects.ts";
+import { collectionKind } from "./uniform-fields.ts";
 
 /** The objects of an image as they were stored, without the program's constants and the shared objects. */
 export interface StoredGroup {
@@ -86,6 +87,13 @@ export class GroupReader {
         throw undecodable(`a value of ${formatName(decodes)}`, content as Content, failure, []);
     images.release();
     return group;
+  }
+
+  /** The group with the empty collections of its new fields, so that the barrier can watch those too. */
+  withGiven({ roots, objects, shapes }: StoredGroup, { givenCollections }: OutdatedObjects): StoredGroup {
+    const kinds = givenCollections.map((collection) => collectionKind(collection)!);
+    const added = kinds.map((kind) => this.#heap.shapes.fixed[kind === "object" ? "dictionary" : kind]!);
+    return { roots, objects: [...objects, ...givenCollections], shapes: [...shapes, ...added] };
   }
 
   /** The objects of the group whose classes have changed since it was stored. Undefined if there are none. */

@@ -82,6 +82,9 @@ export class OutdatedObjects {
   /** New fields that many objects have already, and that are not written object by object. */
   grown: readonly Growth[] = [];
 
+  /** The empty collections that `bringUpToDate` has made for the fields in `PastCode.missed`. */
+  readonly givenCollections: object[] = [];
+
   readonly #past: PastCode;
   /** For each shape, how many objects only miss fields that a constructor sets, and need no other change. */
   readonly #missingFields = new Map<Shape, number>();
@@ -208,8 +211,10 @@ export class OutdatedObjects {
     const { added } = this.#missingIn(shape);
     for (const [name, value] of this.#givenTo(shape)) {
       const field = added.find((each) => each.name === name);
-      if (field !== undefined && field.position >= 0) writeField(object, field, copyOfUniform(value));
-      else if (!name.startsWith("#") && !Object.hasOwn(object, name)) setOwn(object, name, copyOfUniform(value));
+      const copy = copyOfUniform(value);
+      if (typeof copy === "object" && copy !== null) this.givenCollections.push(copy);
+      if (field !== undefined && field.position >= 0) writeField(object, field, copy);
+      else if (!name.startsWith("#") && !Object.hasOwn(object, name)) setOwn(object, name, copy);
     }
   }
 

@@ -12,7 +12,7 @@ import { visitOwnValues } from "./own-image.ts";
 import { visitEntries } from "./written-slots.ts";
 
 /** A root that holds more values than this is assumed to reach every collection. */
-const maxValues = 50_000;
+const maxValues = 500_000;
 
 export class ReachableCollections {
   readonly #byRoot = new Map<object, ReadonlySet<object> | "all">();

@@ -108,6 +108,7 @@ export class CalleeRunner {
       this.#settle(key, earlier);
       this.#lists.stage(turn, key);
     }
+    key.isErasedByCall = key.fate === "erased";
     return result;
   }
 

@@ -41,7 +41,7 @@ export interface OpenerPorts extends WakingPorts {
 }
 
 export class KeyOpener {
-  copies = new ReadCopies();
+  readonly copies = new ReadCopies();
   readonly #ports: OpenerPorts;
   /** A turn has brought keys into a crowded heap, because it could not be repeated. The next inputs wait in its place. */
   #owesRoom = false;
@@ -63,6 +63,7 @@ export class KeyOpener {
     const known = entered.findOutsideTable(name);
     if (known?.mayHaveChanged === true || state.sleep === undefined) return known;
 
+    this.copies.followShifts(state.sleep.shifts.length);
     const kept = known?.copy ?? this.copies.take(name);
     const sleeper = kept?.sleeper ?? this.#ports.sleepers.find(name, turn);
     if (sleeper === undefined) return undefined;
@@ -73,13 +74,13 @@ export class KeyOpener {
     if (writes) this.requireRoom(turn);
     const { isLive, visits } = this.#ports.indexes();
     const maySleepOn = !writes || (isLive && visits.admits(turn, sleeper));
-    const copy = kept ?? (maySleepOn ? this.#copy(turn, sleeper, isOwn && !writes) : undefined);
+    const copy = kept ?? (maySleepOn || !isOwn ? this.#copy(turn, sleeper, isOwn && !writes) : undefined);
     if (maySleepOn && copy !== undefined && (writes ? !hasWork(copy) : servesRead(copy, method)))
       return known ?? entered.addCopy(copy, isOwn);
 
     // No code has run yet, so the turn's own key wakes in a turn of its own. It then stays awake and upgraded if its handler fails.
     if (isOwn) throw waitForDisk(turn, { kind: "keys", name });
-    if (copy === undefined) return this.#wakeCallee(turn, sleeper);
+    if (copy === undefined) return this.#upgradeCallee(turn, sleeper);
     const key = known ?? entered.addCopy(copy, isOwn);
     this.adopt(turn, key);
     return key;
@@ -96,13 +97,13 @@ export class KeyOpener {
   }
 
   /** The key stays upgraded if its call then fails, and sleeps on unchanged if its upgrade does. */
-  #wakeCallee(turn: ActiveTurn, sleeper: Sleeper): EnteredKey {
+  #upgradeCallee(turn: ActiveTurn, sleeper: Sleeper): EnteredKey {
     const wake = (): EnteredKey => {
       const key = adoptSleeper(turn, this.#ports, sleeper, false);
-      if (key.mayHaveChanged) this.#ports.heap.requireStorable(key.copy!.group.roots);
+      this.#ports.heap.requireStorable(key.copy!.group.roots);
       watchGroup(key.copy!.group);
-      if (key.mayHaveChanged) turn.savepoints.noteUpgraded(key.copy!.group.objects);
-      if (key.mayHaveChanged) this.#ports.indexes().lists.stageUpgraded(turn, key);
+      turn.savepoints.noteUpgraded(key.copy!.group.objects);
+      this.#ports.indexes().lists.stageUpgraded(turn, key);
       return key;
     };
     this.requireRoom(turn);

@@ -40,6 +40,7 @@ export function addKey(state: NodeState, name: string, service: object): void {
 /** A keyed service that the running turn has made for its own request. */
 export class Newborn implements NewKey {
   readonly key: EnteredKey;
+  readonly isSelfContained: boolean;
   readonly #turn: ActiveTurn;
   /** The service as `born()` has left it. Undefined if the key is kept in any case. */
   readonly #content: UnstoredImage | undefined;
@@ -59,6 +60,7 @@ export class Newborn implements NewKey {
       entry?.creates === true && !this.#isReadOnly ? undefined : new UnstoredImage(heap, key.service, firstDirty);
     this.key = key;
     this.#hasSent = turn.sends.length + turn.effects.length > 0;
+    this.isSelfContained = heap.dirty.count === firstDirty && turn.startedCount === 0 && turn.outputs.isEmpty;
     this.#changeCount = turn.countOwnChanges();
   }
 

@@ -9,7 +9,7 @@ import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { callHook } from "../running/call-handler.ts";
-import type { EnteredKey } from "../running/entered-keys.ts";
+import type { EnteredKey, NewKey } from "../running/entered-keys.ts";
 import { waitFor, waitForDisk } from "../running/needs.ts";
 import { hasWork } from "../sleep/visits.ts";
 import { erasureOf, formatErasure } from "../state/erasures.ts";
@@ -100,7 +100,7 @@ export class OwnKeys {
   keep(turn: ActiveTurn): boolean {
     const { newborn, restartedReader, all } = turn.entered;
     if (newborn !== undefined) {
-      if (!newborn.isKept()) return false;
+      if (!newborn.isKept()) return dropWithoutUndo(turn, newborn);
       addKey(turn.state, newborn.key.name!, newborn.key.service);
     }
     const [first] = all;
@@ -132,4 +132,11 @@ export class OwnKeys {
 function hasDoneMore(turn: ActiveTurn, { fate, state, copy }: EnteredKey): boolean {
   if (fate !== "kept" || state !== "asleep" || turn.givenOutcome === undefined) return true;
   return turn.hasWork && (turn.startedCount > 0 || copy!.group.objects.some((object) => stateOf(object) < 0));
+}
+
+/** An undo would also take back the upgrades of callees, which the answer may show. Returns false if the new key has left something that needs one. */
+function dropWithoutUndo({ entered, hasWork }: ActiveTurn, { key, isSelfContained }: NewKey): boolean {
+  if (entered.all.length === 1 || !isSelfContained || hasWork) return false;
+  key.changedBy = "nothing";
+  return true;
 }

@@ -101,7 +101,11 @@ export class CleanCalls {
       const lock = state.holds?.get(splitHandler(call.what).service);
       if (lock?.call === call) own.add(lock.timer?.service);
     }
-    if (outputs.timers.some(({ id, service }) => state.timers.has(id) && !own.has(service))) return false;
+    // The work of a callee that wakes only returns to the tables.
+    const woken = new Set(turn.entered.all.flatMap((key) => (key.state === "waking" ? key.copy!.group.roots : [])));
+    if (woken.size > 0) own.add(state.effects).add(state.keys);
+    const isOfOthers = (timer: TimerState): boolean => !own.has(timer.service) && !woken.has(timer);
+    if (outputs.timers.some((timer) => state.timers.has(timer.id) && isOfOthers(timer))) return false;
     const { count, objects, befores } = this.#heap.dirty;
     return objects
       .slice(0, count)

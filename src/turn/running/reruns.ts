@@ -15,7 +15,7 @@ import { Writer } from "../../codec/writer.ts";
 const maxRetries = 16;
 
 export interface CalledMessage {
-  readonly type: object;
+  readonly type: { readonly name: string };
   readonly name: string;
   readonly method: string;
 }

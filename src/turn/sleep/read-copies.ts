@@ -20,7 +20,8 @@ const maxImageBytes = 2 * 1024 * 1024;
 export function makeReadCopy(state: NodeState, ports: WakingPorts, sleeper: Sleeper): KeyCopy | undefined {
   if (awaitsUpgrade(state, sleeper)) return undefined;
   const group = ports.sleepers.load(sleeper, { decodes: true });
-  return upgradeCopy(state, ports, sleeper, group) ? completeCopy(sleeper, group) : undefined;
+  const upgraded = upgradeCopy(state, ports, sleeper, group);
+  return upgraded && completeCopy(sleeper, upgraded);
 }
 
 /** Also copies a key that an upgrade has yet to wake. It has its new fields, but `upgraded` has not run. */
@@ -45,6 +46,18 @@ export class ReadCopies {
   /** The least recently used first. */
   readonly #copies = new Map<string, KeyCopy>();
   #imageBytes = 0;
+  #shiftCount = 0;
+
+  clear(): void {
+    this.#copies.clear();
+    this.#imageBytes = 0;
+  }
+
+  /** The timers of a copy follow only the changes of the clock that came before it was loaded. `count`: how many there have been. */
+  followShifts(count: number): void {
+    if (count !== this.#shiftCount) this.clear();
+    this.#shiftCount = count;
+  }
 
   /** Removes and returns a copy. */
   take(name: string): KeyCopy | undefined {

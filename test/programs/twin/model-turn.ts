@@ -59,6 +59,8 @@ export class ModelTurn {
   readonly #stack: Key[] = [];
   /** The changes that are hard to undo, each with the depth at which its key has begun to run. */
   readonly #hazards: { readonly op: string; readonly depth: number }[] = [];
+  /** The owners whose erasing calls have returned. Their own lists are empty. */
+  readonly #unlisted = new Set<string | undefined>();
   #calls = 0;
 
   constructor(world: World, findings: Findings) {
@@ -129,6 +131,7 @@ export class ModelTurn {
       key.marks.push(`changed to ${data.value}`);
       key.watched = data.value;
     }
+    if (this.erased.has(path)) this.#unlisted.add(path);
     if (kindOf(path) === "orgs" || this.isGone(path)) {
       key.listed = undefined;
       return;
@@ -145,6 +148,7 @@ export class ModelTurn {
   // ---- lists
 
   #listed(kind: string, owner: string | undefined): Key[] {
+    if (this.#unlisted.has(owner)) return [];
     const prefix = `${owner}/${kind}/`;
     const isListed = ({ path, listed }: Key): boolean =>
       listed !== undefined && (owner === undefined ? kindOf(path) === kind : path.startsWith(prefix));
