@@ -276,6 +276,7 @@ export class ObjectForms {
 export function keysOfView(view: ArrayBufferView): (string | symbol)[] {
   const shape = shapeIn(view);
   if (shape !== undefined && isFixed(shape)) return [];
+  if (view instanceof DataView) return Reflect.ownKeys(view);
   return Reflect.ownKeys(view).filter((key) => typeof key !== "string" || !/^\d+$/.test(key));
 }
 
