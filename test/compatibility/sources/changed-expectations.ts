@@ -41,6 +41,16 @@ export const changedExpectations: readonly { reason: Reason; why: string; at: Pl
       ),
     },
   },
+  {
+    reason: "a wrong result was corrected",
+    why: "A handler ran again after a failed direct call. One that chose its callee by a variable got the result of another call, or was refused.",
+    at: { "0.5.0": inFile("direct/calls", 87, 100, 101) },
+  },
+  {
+    reason: "a wrong result was corrected",
+    why: "Lists did not show a direct call that had come back to the turn's own key, although it had returned.",
+    at: { "0.5.0": inFile("direct/work", 86) },
+  },
 ];
 
 /** The same for the exit codes of `maceken check`. */
@@ -146,5 +156,10 @@ export const unpromisedExpectations: readonly {
       "0.3.0": inFile("dashboard/page", 38),
       "0.4.0": inFile("dashboard/page", 38),
     },
+  },
+  {
+    about: "the absence of a later feature",
+    why: "Since 0.6.0, a turn may change more than 100 keys, and catch more than 100 failed calls.",
+    at: { "0.5.0": inFile("direct/calls", 284, 286, 289) },
   },
 ];
