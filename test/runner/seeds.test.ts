@@ -21,6 +21,8 @@ const rules: readonly { readonly pattern: RegExp; readonly except: readonly stri
       "test/lib/campaign-command.ts",
       // Ports must differ between processes.
       "test/lib/free-ports.ts",
+      // The simulator seeds it inside a turn.
+      "test/programs/twin/services.ts",
       // These are programs under test, which use chance as any program may.
       "test/browser/react.test.ts",
       "test/check/apps.test.ts",
