@@ -18,11 +18,11 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { GroupEditor } from "../../heap/loading/group-editor.ts";
 import { callingServiceOf, type ServiceOrigin } from "../work/open-answers.ts";
-import { encodeCount } from "../lists/row-counts.ts";
+import { encodeCount } from "../rows/row-counts.ts";
 import { WriteBuffer } from "../sorted/write-buffer.ts";
-import { countKeyOf, isRowKey, rowInEntry, tableInKey } from "../lists/row-entries.ts";
-import { groupOfRow, positionOfRow, splitPosition } from "../lists/row-format.ts";
-import { decodeSequence } from "../lists/sortable.ts";
+import { countKeyOf, isRowKey, rowInEntry, tableInKey } from "../rows/row-entries.ts";
+import { groupOfRow, positionOfRow, splitPosition } from "../rows/row-format.ts";
+import { decodeSequence } from "../rows/sortable.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { IdempotencyShare } from "../sorted/idempotency-counts.ts";
 import { homeOfEntry, isExpiredEntry } from "../sorted/idempotency-format.ts";
@@ -211,7 +211,7 @@ export class EntryDivider {
       e: followKey,
       i: divideRequest,
       k: (key, value) => this.#divideSleeper(key, value, routes),
-      // Part 0 asks the new parts for their rows (lists/global-rows.ts).
+      // Part 0 asks the new parts for their rows (rows/global-rows.ts).
       o: () => {},
       p: divideRequest,
       q: followKey,

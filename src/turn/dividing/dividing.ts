@@ -359,7 +359,7 @@ function keepOwn(turn: ActiveTurn, whole: NodeState, owners: WorkOwners, part: n
   for (const [id, letter] of whole.dead) if (owners.ofLetter(letter) !== part) removeLetter(state, id);
 }
 
-/** The rows of the part's own keys. Part 0 asks the other parts for theirs when it starts (lists/global-rows.ts). */
+/** The rows of the part's own keys. Part 0 asks the other parts for theirs when it starts (rows/global-rows.ts). */
 function listsOf(lists: ReadonlyMap<string, StoredList>, isOwn: (name: string) => boolean): Map<string, StoredList> {
   const own = new Map<string, StoredList>();
   for (const [id, { copies: _, partsToAsk: __, movedOwners: allMoved, ...list }] of lists) {

@@ -3,7 +3,7 @@ import type { Rejection } from "../../base/rejection.ts";
 import { appended } from "../../base/short-list.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { hasUnstoredObjects, UnstoredImage } from "../../heap/images/unstored-image.ts";
-import { listFailed } from "../lists/row-format.ts";
+import { listFailed } from "../rows/row-format.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { EnteredKey } from "../running/entered-keys.ts";
 import { nameOfService } from "../state/service-table.ts";

@@ -8,7 +8,7 @@
  */
 import { upkeepService } from "../../base/service-key.ts";
 import { failNextCalls, type PeerLoss } from "../work/lost-peer.ts";
-import { type CopyMessage, receiveCopy } from "../lists/global-rows.ts";
+import { type CopyMessage, receiveCopy } from "../rows/global-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { sendUpkeep } from "../running/upkeep-messages.ts";
 import { nextErasure } from "../state/erasures.ts";

@@ -6,8 +6,8 @@ import type { DeclaredList } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
-import { groupOfRow, rowsIn } from "./row-format.ts";
-import { storedList, type StoredLists, tryComputeRows } from "./stored-lists.ts";
+import { groupOfRow, rowsIn } from "../rows/row-format.ts";
+import { storedList, type StoredLists, tryComputeRows } from "../rows/stored-lists.ts";
 
 const scratch = new Writer();
 

@@ -7,10 +7,10 @@ import { decodeTexts } from "../sorted/sleeper-format.ts";
 import type { NumberedRows, RowTable, Sleeper, StoredList, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
-import { decodeCount, type RowCounts } from "./row-counts.ts";
-import { copiedRowsKey, countKeyOf, isRowKey, rowInEntry, rowKey, rowPrefix } from "./row-entries.ts";
-import { areSameRows, groupOfRow, rowsIn, storedRowsOf } from "./row-format.ts";
-import type { StoredLists } from "./stored-lists.ts";
+import { decodeCount, type RowCounts } from "../rows/row-counts.ts";
+import { copiedRowsKey, countKeyOf, isRowKey, rowInEntry, rowKey, rowPrefix } from "../rows/row-entries.ts";
+import { areSameRows, groupOfRow, rowsIn, storedRowsOf } from "../rows/row-format.ts";
+import type { StoredLists } from "../rows/stored-lists.ts";
 
 /** What the sorted files of a node hold, without the entries that its state has deleted. */
 export interface DiskContents {

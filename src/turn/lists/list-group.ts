@@ -13,7 +13,7 @@ import { activeTurn } from "../running/active-turn.ts";
 import { startSleep } from "../running/turn-facade.ts";
 import { listsOf, type RowSource } from "../running/turn-keys.ts";
 import type { NodeState } from "../state/node-state.ts";
-import { currentGeneration, hasMovedSince } from "./generations.ts";
+import { currentGeneration, hasMovedSince } from "../rows/generations.ts";
 import {
   countRows,
   cursorOf,
@@ -28,8 +28,8 @@ import {
   readPage,
   withinGroup,
 } from "./list-pages.ts";
-import { noteRowsRead } from "./live-rows.ts";
-import { storedList } from "./stored-lists.ts";
+import { noteRowsRead } from "../rows/live-rows.ts";
+import { storedList } from "../rows/stored-lists.ts";
 
 type Page = { rows: unknown[]; next?: string };
 

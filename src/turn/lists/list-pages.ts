@@ -9,8 +9,8 @@ import type { Bounds } from "../../service/list.ts";
 import type { RowSource } from "../running/turn-keys.ts";
 import type { RowRange } from "../state/live-reads.ts";
 import { afterAll } from "../state/sorted-texts.ts";
-import { encodeOrder, positionOfRow, valueOfRow } from "./row-format.ts";
-import { endOfSequence, terminator, typeOfSortable } from "./sortable.ts";
+import { encodeOrder, positionOfRow, valueOfRow } from "../rows/row-format.ts";
+import { endOfSequence, terminator, typeOfSortable } from "../rows/sortable.ts";
 
 const defaultLimit = 100;
 const maxLimit = 1_000;

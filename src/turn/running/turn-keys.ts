@@ -48,7 +48,7 @@ export interface TurnLists<Turn> {
   sources(turn: Turn, id: string, owner: string | undefined): readonly RowSource[];
 }
 
-/** Rows in order, as lists/row-format.ts writes them. */
+/** Rows in order, as rows/row-format.ts writes them. */
 export interface RowSource {
   count(group: string): number;
   first(limit: number, from: string, below: string): string[];

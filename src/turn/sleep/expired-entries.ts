@@ -1,5 +1,5 @@
 /** The entries of sorted files that no longer count although nothing has deleted them. Merges and backups leave them out. */
-import { findsDroppedRows } from "../lists/row-entries.ts";
+import { findsDroppedRows } from "../rows/row-entries.ts";
 import { isExpiredEntry } from "../sorted/idempotency-format.ts";
 import type { NodeState } from "../state/node-state.ts";
 

@@ -16,7 +16,7 @@ import {
   rowsFallAsleep,
   rowsOfKey,
   stillHasRows,
-} from "../lists/sleeper-rows.ts";
+} from "../rows/sleeper-rows.ts";
 import { type ActiveTurn, activeTurn } from "../running/active-turn.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
 import { codeTagsOf } from "../sorted/code-tags.ts";

@@ -3,8 +3,8 @@ import { isDamage, type SortedEntry, type SortedFileInfo } from "../../base/sort
 import { touch } from "../../heap/changes/barrier.ts";
 import { findsExpired } from "./expired-entries.ts";
 import { requireRestorable } from "./waking.ts";
-import { RowCounts } from "../lists/row-counts.ts";
-import { isRowKey, tableInKey, tablesOf } from "../lists/row-entries.ts";
+import { RowCounts } from "../rows/row-counts.ts";
+import { isRowKey, tableInKey, tablesOf } from "../rows/row-entries.ts";
 import { forgetExpired } from "../sorted/idempotency-counts.ts";
 import { sleeperKey } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";

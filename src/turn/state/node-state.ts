@@ -52,9 +52,9 @@ export class NodeState {
   declare erasing?: Set<string>;
   /** The lists of the app's kinds, by their IDs. Absent if it has none. */
   declare lists?: Map<string, StoredList>;
-  /** The highest number that a table of rows has had (lists/row-entries.ts). Absent until there is a list. */
+  /** The highest number that a table of rows has had (rows/row-entries.ts). Absent until there is a list. */
   declare lastRowTable?: number;
-  /** The highest generation that a rebuild of a list has had (lists/generations.ts). Absent for 0. */
+  /** The highest generation that a rebuild of a list has had (rows/generations.ts). Absent for 0. */
   declare listGeneration?: number;
   /** The sorted files that belong to the state (sorted/sorted-store.ts). Absent until there is one. */
   declare sorted?: SortedState;

@@ -3,7 +3,7 @@ import btree from "sorted-btree";
 
 /**
  * An upper bound for prefix searches: it sorts after every character of a name, and after every type tag of
- * lists/sortable.ts.
+ * rows/sortable.ts.
  */
 export const afterAll = "\uffff";
 

@@ -3,7 +3,7 @@ import type { MaceKenError } from "../../base/error.ts";
 import type { Scan } from "../../base/first-items.ts";
 import { type KeyRange, type LostRange, lostMarks, rangeInMarkKey } from "../../base/sorted-files.ts";
 import type { Kinds } from "../../service/kinds.ts";
-import { allRowEntries } from "../lists/row-entries.ts";
+import { allRowEntries } from "../rows/row-entries.ts";
 import { afterAllTimers, allCalls, decodeTexts } from "../sorted/sleeper-format.ts";
 import { isUnreadable } from "../sleep/stored-upkeep.ts";
 import type { KeySource } from "./key-source.ts";

@@ -11,12 +11,12 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { StoredList, StoredRows } from "../state/key-tables.ts";
-import { batchCost, costOfKey } from "./batches.ts";
-import { isMove, noteMove } from "./generations.ts";
-import { replicateRows } from "./global-rows.ts";
-import { areSameRows, type ListedKey, rowsIn } from "./row-format.ts";
-import { rowsOfSleeper, withdrawRows } from "./sleeper-rows.ts";
-import { noteLeftOut, storedList, type StoredLists, tryComputeRows } from "./stored-lists.ts";
+import { batchCost, costOfKey } from "../rows/batches.ts";
+import { isMove, noteMove } from "../rows/generations.ts";
+import { replicateRows } from "../rows/global-rows.ts";
+import { areSameRows, type ListedKey, rowsIn } from "../rows/row-format.ts";
+import { rowsOfSleeper, withdrawRows } from "../rows/sleeper-rows.ts";
+import { noteLeftOut, storedList, type StoredLists, tryComputeRows } from "../rows/stored-lists.ts";
 
 /** A batch also ends when the encoded objects of its sleepers have this size. */
 const maxImageBytes = 1024 * 1024;

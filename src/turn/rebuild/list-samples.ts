@@ -9,8 +9,8 @@ import { spacesOf } from "../sorted/all-key-names.ts";
 import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import { type Sleeper, sleeperRange, sleeperTag } from "../sorted/sleeper-format.ts";
 import type { StoredList, StoredRows } from "../state/key-tables.ts";
-import { areSameRows, computeRows, type ListedKey } from "./row-format.ts";
-import { awaitsRebuild, storedList, type StoredLists } from "./stored-lists.ts";
+import { areSameRows, computeRows, type ListedKey } from "../rows/row-format.ts";
+import { awaitsRebuild, storedList, type StoredLists } from "../rows/stored-lists.ts";
 
 /** The number of keys of each kind. Sleepers (keys on disk) fill what the awake keys leave of it. */
 const sampleSize = 1_000;

@@ -14,14 +14,20 @@ import { waitForDisk } from "../running/needs.ts";
 import type { Rebuild, StoredList } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
-import { isSearching, searchBatch, searchFrom } from "./duplicates.ts";
-import { nextGeneration, noteMoveOfAll } from "./generations.ts";
-import { isReplicated, planRequests, sendRequests, sendToFirstPart, startWithEmptyCopies } from "./global-rows.ts";
+import { isSearching, searchBatch, searchFrom } from "../rows/duplicates.ts";
+import { nextGeneration, noteMoveOfAll } from "../rows/generations.ts";
+import {
+  isReplicated,
+  planRequests,
+  sendRequests,
+  sendToFirstPart,
+  startWithEmptyCopies,
+} from "../rows/global-rows.ts";
 import { findChangedLists } from "./list-samples.ts";
-import { listTopic } from "./batches.ts";
+import { listTopic } from "../rows/batches.ts";
 import { RebuildBatch } from "./rebuild-batch.ts";
-import { newTable, tablesOf } from "./row-entries.ts";
-import { storedList, type StoredLists } from "./stored-lists.ts";
+import { newTable, tablesOf } from "../rows/row-entries.ts";
+import { storedList, type StoredLists } from "../rows/stored-lists.ts";
 
 export class ListRebuild {
   readonly #lists: StoredLists;

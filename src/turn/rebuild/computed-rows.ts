@@ -4,9 +4,9 @@
  */
 import type { RowSource } from "../running/turn-keys.ts";
 import type { StoredRows } from "../state/key-tables.ts";
-import { rowsIn } from "./row-format.ts";
-import { RowIndex } from "./row-index.ts";
-import { bytesOfRows } from "./sleeper-rows.ts";
+import { rowsIn } from "../rows/row-format.ts";
+import { RowIndex } from "../rows/row-index.ts";
+import { bytesOfRows } from "../rows/sleeper-rows.ts";
 
 const maxIndexBytes = 32 * 1024 * 1024;
 
