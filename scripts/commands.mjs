@@ -53,6 +53,11 @@ export const commands = {
         "whether simulate and crashpoints find bugs that were planted on purpose",
       ],
       ["heap:torture", "test/heap/torture/main.ts", "random programs and real libraries on the heap"],
+      [
+        "deployments:edits",
+        "test/deployments/edits/campaign.ts",
+        "drawn edits of async methods whose calls are suspended",
+      ],
       ["await:fuzz", "test/async/await-fuzz.ts", "random async handlers"],
       ["check:examples", "test/examples/campaign.ts", "every state of the worlds in examples/"],
       ["matrix", "test/builds/matrix.ts", "every usual compiler, bundler, test runner, runtime and web framework"],

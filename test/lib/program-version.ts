@@ -17,6 +17,19 @@ export interface Modules {
 const require = createRequire(import.meta.url);
 const common = { ...maceken, Counter, Idle, Scripted };
 
+/** Compiling again took a third of the time of tests that go back and forth between versions. */
+const recentlyCompiled = new Map<string, string>();
+
+function compiled(classPath: string, text: string): string {
+  const key = `${classPath}\n${text}`;
+  if (recentlyCompiled.size > 20) recentlyCompiled.clear();
+  const code =
+    recentlyCompiled.get(key) ??
+    compileModule({ code: text, filename: "version.cjs", format: "commonjs", classPath }).code;
+  recentlyCompiled.set(key, code);
+  return code;
+}
+
 /** Finds maceken, the helpers of a compiler, and what the program's own modules export. */
 function requireFor(exported: object): (name: string) => unknown {
   return (name) => (name === "maceken" ? maceken : name.startsWith(".") ? exported : require(name));
@@ -36,7 +49,7 @@ export function programExports(source: string | Modules, changed = (code: string
   const modules = typeof source === "string" ? { "shop/bank": source } : source;
   const exported: Record<string, unknown> = {};
   for (const [classPath, text] of Object.entries(modules)) {
-    const { code } = compileModule({ code: text, filename: "version.cjs", format: "commonjs", classPath });
+    const code = compiled(classPath, text);
     const module = { exports: exported };
     const scope = { ...common, ...exported, exports: exported, module, require: requireFor(exported) };
     new Function(...Object.keys(scope), `{ ${changed(code)}\n}`)(...Object.values(scope));
