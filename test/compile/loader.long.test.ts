@@ -21,7 +21,7 @@ import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { CompileCache } from "#maceken/compile/loader/cache.js";
-import { contentHash } from "#maceken/compile/text/content-hash.js";
+import { contentHash } from "#maceken/base/hash.js";
 
 const bootstrap = new URL("./fixtures/bootstrap.mjs", import.meta.url).href;
 const installed = join(dirname(createRequire(import.meta.url).resolve("zod/package.json")), "..");

@@ -268,7 +268,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "class-path",
     "code-cache",
     "code-cache-keeper",
-    "content-hash",
     "declarations",
     "example-arguments",
     "loader",

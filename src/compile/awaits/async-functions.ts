@@ -20,7 +20,7 @@ import {
   type TextRange,
 } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
-import { contentHash } from "../text/content-hash.ts";
+import { contentHash } from "../../base/hash.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
 import { type DecodedMappings, MappedText } from "../text/mapped-text.ts";
 import { type Spelling, structureOf } from "../text/structure.ts";

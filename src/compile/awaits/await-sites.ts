@@ -9,7 +9,7 @@
  */
 import type { AwaitCall, AwaitSite } from "../../base/frame-class.ts";
 import { bare, forEachChild, isFunction, isLoop, type Node, shortText, someChild } from "../text/ast.ts";
-import { contentHash } from "../text/content-hash.ts";
+import { contentHash } from "../../base/hash.ts";
 import { Scope, Variable } from "../text/scopes.ts";
 import { type Spelling, structureOf } from "../text/structure.ts";
 import { isDurable, type Storage } from "./async-storage.ts";

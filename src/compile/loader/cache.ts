@@ -22,7 +22,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { checksum } from "../text/content-hash.ts";
+import { checksum } from "../text/checksum.ts";
 
 export interface CacheEntry {
   readonly format: "module" | "commonjs";

@@ -2,7 +2,7 @@
  * The text with which a module describes one load of itself to the runtime, so that a node can tell an edit from a second
  * import of the same code (`ModuleLoad` in heap/classes/module-instances.ts).
  */
-import { contentHash } from "../text/content-hash.ts";
+import { contentHash } from "../../base/hash.ts";
 import type { ModuleFormat } from "../text/module-format.ts";
 
 export interface ModuleLoadText {

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { checksum } from "./content-hash.ts";
+import { checksum } from "./checksum.ts";
 
 export interface EarlierMap {
   /** The map as JSON. */

@@ -12,7 +12,7 @@ import { tmpdir } from "node:os";
 import { isAbsolute, join, resolve as absolute } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { setImmediate, delay } from "../../base/timers-node.ts";
-import { contentHash } from "../../compile/text/content-hash.ts";
+import { contentHash } from "../../base/hash.ts";
 import { lockOwner, nameOfOwner, ownerByFiles } from "../../log/disk/directory-lock-node.ts";
 import { notedControlPath } from "../../log/disk/owner-file-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
