@@ -102,11 +102,37 @@ export interface KindList<G extends readonly Sortable[], O, R> {
   anyOf(groups: readonly Readonly<G>[]): Pageable<O, R>;
 }
 
+/**
+ * The parts of a list's function. "order" and "row" are the code that computes only these values, and "group" is all the rest. A change of
+ * one slice also outdates the later ones.
+ */
+export const slices = ["group", "order", "row"] as const;
+
+export type Slice = (typeof slices)[number];
+
+export interface SliceStamp {
+  /** A hash of the syntax tree, in which variables and `fields` are numbers. */
+  readonly hash: string;
+  /** The members of the service that it reads and no earlier slice does, in the order of their numbers. */
+  readonly fields: readonly string[];
+  /** The properties that it reads of other objects. */
+  readonly properties: readonly string[];
+  /** It passes on the service or calls a method of the program, and so may read any field. */
+  readonly readsAll: boolean;
+}
+
+/** What the compiler says about the function of a list (compile/lists/list-stamps.ts). */
+export interface ListStamp extends Readonly<Record<Slice, SliceStamp>> {
+  /** The words of one or two characters in its source, apart from its own variables and names behind a dot. Any others come from a minifier. */
+  readonly shortWords: readonly string[];
+}
+
 /** A list as the node reads it. */
 export interface ListDefinition {
   readonly entry: (service: object) => unknown;
   readonly isGlobal: boolean;
   readonly isUnique: boolean;
+  readonly stamp: ListStamp | undefined;
 }
 
 const definitions = new WeakMap<object, ListDefinition>();
@@ -164,10 +190,13 @@ export function list<T, R, const G extends readonly Sortable[] = [], O extends O
       remedy: "Write list((ticket: Ticket) => ({ row: ticket.id }), { global: true }).",
     });
   }
+  // biome-ignore lint/complexity/noArguments: only the compiler passes a stamp, so it is not part of the signature
+  const stamp = arguments[2] as ListStamp | undefined;
   const definition: ListDefinition = {
     entry: entry as (service: object) => unknown,
     isGlobal: options.global === true,
     isUnique: options.unique === true,
+    stamp: stamp?.shortWords === undefined ? undefined : stamp,
   };
   const read = (...group: G): object => runningTurn("a list").openList(definition, group);
   read.anyOf = (groups: unknown): object => runningTurn("a list").openUnion(definition, groups);

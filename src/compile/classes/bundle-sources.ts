@@ -6,6 +6,7 @@ import { SourceMap, type SourceMapPayload } from "node:module";
 import { dirname, extname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseSync } from "oxc-parser";
+import { SourceStamps } from "../lists/source-stamps.ts";
 import { forEachChild, isFunction, type Node } from "../text/ast.ts";
 import { classPathOf, nearestPackage } from "../text/class-path.ts";
 import { earlierMapOf } from "../text/earlier-map.ts";
@@ -36,6 +37,7 @@ export class BundleSources {
   /** The texts that the map contains, by source. */
   readonly #contents = new Map<string, string>();
   readonly #classes = new Map<string, OriginalClasses>();
+  readonly #stamps = new Map<string, SourceStamps>();
 
   /**
    * Returns undefined if there is no valid map, or if the file was compiled from a single source and so has that
@@ -97,6 +99,16 @@ export class BundleSources {
       if (name !== undefined) return name;
     }
     return undefined;
+  }
+
+  /** The stamp that a call of `list` would get if its source were compiled. */
+  stampOf(call: Node): string | undefined {
+    const position = this.#positionOf(call.start) ?? this.#positionOf(call["arguments"][0].start);
+    if (position === undefined || !this.#contents.has(position.source)) return undefined;
+    const { source, line, column } = position;
+    if (!this.#stamps.has(source))
+      this.#stamps.set(source, new SourceStamps(this.#fileOf(source), this.#contents.get(source)!));
+    return this.#stamps.get(source)!.at(line, column);
   }
 
   #classesOf(source: string): OriginalClasses | undefined {

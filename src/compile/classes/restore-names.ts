@@ -2,9 +2,10 @@
  * Gives the classes and private members of a bundle the names that they have in its sources, with the help of its
  * source map. The classes' names are written into *notes*: JSON in a static block at the start of each class, which
  * class-registration.ts reads. If there is no map, the notes say which names a minifier has chosen, and the heap
- * refuses to store objects of these classes.
+ * refuses to store objects of these classes. Lists get the stamps that they have in the sources.
  */
 import MagicString from "magic-string";
+import { findListCalls, stampInsertion } from "../lists/list-stamps.ts";
 import { bare, constructorOf, forEachChild, isClass, type Node, type TextRange } from "../text/ast.ts";
 import type { StrippedModule } from "../text/strip-types.ts";
 import { BundleSources } from "./bundle-sources.ts";
@@ -79,6 +80,10 @@ export function restoreNames(input: BundleInput): StrippedModule | undefined {
   }
   if (sources !== undefined)
     renamePrivates(input.program, new Map(classes.map((each) => [each.definition, each.members])), output);
+  for (const { call } of sources === undefined ? [] : findListCalls(input.program)) {
+    const stamp = sources!.stampOf(call);
+    if (stamp !== undefined) output.appendRight(...stampInsertion(call, stamp));
+  }
   if (!output.hasChanged()) return undefined;
   const { names, mappings } = output.generateMap({ source: input.filename, hires: "boundary" });
   return { code: output.toString(), map: { version: 3, sources: [input.filename], names, mappings }, helper: "" };

@@ -23,6 +23,13 @@ type Initialiser = (this: object) => unknown;
 /** What the initialiser of a field makes. It is `InitialKind` in compile/writes/barrier-contract.ts. */
 export type ValueKind = "array" | "Map" | "Set" | "record" | "function";
 
+/** One thing that `upgraded(from)` may do. It is `UpgradedAccess` in compile/writes/barrier-contract.ts. */
+export interface HookAccess {
+  readonly kind: "read" | "write" | "nested" | "super" | "any";
+  readonly name?: string | undefined;
+  readonly upTo?: number | undefined;
+}
+
 /** What the compiler says about the members of a class. It is `ClassInfo` in compile/writes/barrier-contract.ts. */
 export interface ClassMembers {
   readonly privates?:
@@ -72,6 +79,8 @@ export interface ClassMembers {
   readonly calls?: readonly string[];
   /** Further fields that methods set, by the method's name. */
   readonly sets?: Readonly<Record<string, readonly string[]>>;
+  /** The class's own method `upgraded`, and what it does. */
+  readonly upgraded?: { readonly method: unknown; readonly accesses: readonly HookAccess[] };
   readonly tables?: () => readonly TableEntry[];
   /** Adds the private members that are in tables and hold no state (side-tables.ts). */
   readonly revive?: (object: object) => void;

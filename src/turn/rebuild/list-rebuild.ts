@@ -4,11 +4,9 @@
  * *owner* (the key above the listed keys, such as an organisation above its tickets) goes first if somebody wants to
  * read its list.
  */
-import { hash53 } from "../../base/hash.ts";
-import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import type { DeclaredList } from "../../service/kinds.ts";
-import type { ListDefinition } from "../../service/list.ts";
+import type { DeclaredList, KindDefinition } from "../../service/kinds.ts";
+import { type Slice, slices } from "../../service/list.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { waitForDisk } from "../running/needs.ts";
 import type { Rebuild, StoredList } from "../state/key-tables.ts";
@@ -17,12 +15,15 @@ import { afterAll } from "../state/sorted-texts.ts";
 import { isSearching, searchBatch, searchFrom } from "../rows/duplicates.ts";
 import { nextGeneration, noteMoveOfAll } from "../rows/generations.ts";
 import {
+  adoptSource,
   isReplicated,
   planRequests,
   sendRequests,
   sendToFirstPart,
   startWithEmptyCopies,
 } from "../rows/global-rows.ts";
+import { firstSliceReading, type KeyChanges } from "./changed-fields.ts";
+import { compareFunction, hashOfFunction, stampToStore } from "./list-identity.ts";
 import { findChangedLists } from "./list-samples.ts";
 import { listTopic } from "../rows/batches.ts";
 import { RebuildBatch } from "./rebuild-batch.ts";
@@ -35,6 +36,8 @@ export class ListRebuild {
   readonly #wanted = new Map<DeclaredList, Set<string>>();
   /** The lists whose function is new in this process. */
   readonly #edited = new Set<DeclaredList>();
+  /** The kinds whose awake keys run `upgraded` in the first turn. */
+  readonly #upgraded = new Set<KindDefinition>();
 
   constructor(lists: StoredLists) {
     this.#lists = lists;
@@ -42,8 +45,8 @@ export class ListRebuild {
 
   // ---- the first turn of a process
 
-  /** Before code of the program runs: gives the state the lists of the app. */
-  declare(turn: ActiveTurn, isBirth: boolean): void {
+  /** Before code of the program runs: gives the state the lists of the app. `changesOf` is undefined at birth. */
+  declare(turn: ActiveTurn, changesOf: ((kind: KindDefinition) => KeyChanges) | undefined): void {
     const { state } = turn;
     const declared = this.#lists.kinds.lists;
     if (declared.size === 0) {
@@ -56,18 +59,19 @@ export class ListRebuild {
     // The earliest data of record format 5 have tables of rows without a number.
     for (const rows of tablesOf(state)) if (rows.table === undefined) touch(rows).table = newTable(state).table;
     for (const list of declared.values()) {
-      const source = hashOfFunction(list.definition);
       const stored = lists.get(list.id);
       // The groups of a global list could be taken for those of an owner, so its rows never stay when that changes.
       if (stored?.isGlobal !== list.isGlobal) {
-        const made: StoredList = { source, isGlobal: list.isGlobal, ...newTable(state) };
+        const made: StoredList = {
+          source: hashOfFunction(list.definition),
+          isGlobal: list.isGlobal,
+          ...newTable(state),
+        };
         lists.set(list.id, made);
-        if (isBirth) startWithEmptyCopies(state, made);
+        if (changesOf === undefined) startWithEmptyCopies(state, made);
         else this.#beginNew(turn, list, made);
-      } else if (stored.source !== source) {
-        touch(stored).source = source;
-        this.#beginEdited(turn, list, "its function has changed");
-      } else if (stored.hasFailed === true) this.begin(turn, list, "its last rebuild failed for some keys");
+      } else this.#review(turn, list, stored, changesOf!(list.kind));
+      storeStamp(lists.get(list.id)!, stampToStore(list.definition));
       planRequests(state, lists.get(list.id)!);
       reviewDuplicates(list, lists.get(list.id)!);
     }
@@ -76,12 +80,37 @@ export class ListRebuild {
   /** A cursor or loop from before the list existed has its position from another list, even if that had the same name. */
   #beginNew(turn: ActiveTurn, list: DeclaredList, stored: StoredList): void {
     noteMoveOfAll(stored, nextGeneration(turn.state));
-    this.#beginEdited(turn, list, "it is new");
+    this.#edited.add(list);
+    this.begin(turn, list, "it is new");
   }
 
-  #beginEdited(turn: ActiveTurn, list: DeclaredList, reason: string): void {
-    this.#edited.add(list);
-    this.begin(turn, list, reason);
+  /** Starts a rebuild if the new program may outdate the rows of a stored list. */
+  #review(turn: ActiveTurn, list: DeclaredList, stored: StoredList, changes: KeyChanges): void {
+    const { byUpgraded, byClasses, renames, isNewVersion } = changes;
+    const { slice, isSameText, wasUnique, followed } = compareFunction(list.definition, stored, renames);
+    const isEdited = slice !== undefined && !isSameText;
+    const ofUpgraded = firstSliceReading(list, byUpgraded ?? []);
+    const otherFields = byClasses.filter((field) => !followed.includes(field));
+    const ofCode = firstOf([slice, firstSliceReading(list, otherFields)]);
+    const outdated = firstOf([ofUpgraded, ofCode]);
+    const pending = pendingSlice(stored);
+    const isUnderWay = !isNewVersion && firstOf([pending, ofUpgraded]) === pending;
+    if (isEdited) this.#edited.add(list);
+    if (byUpgraded !== undefined && isNewVersion) this.#upgraded.add(list.kind);
+
+    if (isEdited) this.begin(turn, list, "its function has changed", outdated);
+    else if (stored.hasFailed === true) this.begin(turn, list, "its last rebuild failed for some keys");
+    else if (ofUpgraded !== undefined && !isUnderWay)
+      this.begin(turn, list, "its class has `upgraded`", outdated, slice === undefined);
+    // Outside of upgrades and rebuilds, it is left to the sample whether new fields and changed helpers matter.
+    else if (ofCode !== undefined && (byUpgraded !== undefined || pending !== undefined))
+      this.begin(turn, list, "a field or helper that it uses has changed", outdated);
+
+    const source = hashOfFunction(list.definition);
+    if (isEdited) touch(stored).source = source;
+    else if (source !== stored.source) adoptSource(turn, list.id, stored, source);
+    // A rebuild starts the search when it ends.
+    if (list.definition.isUnique && !wasUnique && stored.rebuild === undefined) searchFrom(stored, "");
   }
 
   /** Whether the list's function is new in this process. */
@@ -91,22 +120,27 @@ export class ListRebuild {
 
   /** At the end of that turn. Errors: MK_LIST_FAILED if a function that is new in this process throws. */
   checkSamples(turn: ActiveTurn): void {
-    for (const kind of this.#lists.kinds.all.values())
-      for (const list of kind.lists.length === 0 ? [] : findChangedLists(turn, this.#lists, kind, this.#edited))
+    for (const kind of this.#lists.kinds.all.values()) {
+      if (kind.lists.length === 0) continue;
+      for (const list of findChangedLists(turn, this.#lists, kind, this.#edited, this.#upgraded.has(kind)))
         this.begin(turn, list, "its function returns other rows than are stored");
+    }
   }
 
-  /** Starts the rebuild of a list, or starts it again. The caller makes sure that `step` is called. */
-  begin(turn: ActiveTurn, list: DeclaredList, reason: string, isForUpgrade = false): void {
+  /** Starts the rebuild of a list, or starts it again. `slice`: the first that may have changed. The caller makes sure that `step` is called. */
+  begin(turn: ActiveTurn, list: DeclaredList, reason: string, slice: Slice = "group", isForUpgrade = false): void {
     const stored = storedList(turn.state, list.id);
     const keys = this.#lists.names.count(list.kind);
     const hasRightRows = isForUpgrade && (stored.rebuild === undefined || stored.rebuild.isForUpgrade === true);
+    const outdated = firstOf([slice, pendingSlice(stored)])!;
     if (stored.hasFailed === true) delete touch(stored).hasFailed;
     if (keys === 0 && !isReplicated(turn.state, stored)) return;
     touch(stored).rebuild = {
       reason,
       after: "",
-      ahead: new Map(),
+      // For an upgrade, 0.5.0 keeps a rebuild that has made no progress. This entry makes it start a new one, without `outdated`.
+      ahead: new Map(outdated === "group" ? [] : [["", ""]]),
+      ...(outdated !== "group" && { outdated }),
       generation: nextGeneration(turn.state),
       ...(hasRightRows && { isForUpgrade: true }),
       ...(stored.rebuild?.hasMoved === true && { hasMoved: true }),
@@ -180,7 +214,7 @@ export class ListRebuild {
     delete touch(stored).rebuild;
     if (list.definition.isUnique) searchFrom(stored, "");
     turn.outputs.signal("list", listTopic(list.id));
-    if (part !== undefined) sendToFirstPart(turn, ["end", list.id, part, rebuild.hasMoved === true]);
+    if (part !== undefined) sendToFirstPart(turn, ["end", list.id, part, rebuild.hasMoved === true, stored.source]);
   }
 }
 
@@ -197,19 +231,17 @@ function doneUpTo({ after, ahead }: Rebuild, prefix: string): string {
   return afterOfOwner > after ? afterOfOwner : after;
 }
 
-// The texts of compile/module/catch-guard.ts without white space. A bundler may choose other names, quotes and semicolons.
-const catchGuardStart =
-  /\{(?:const|let|var)[\w$]+=typeof__macekenBarrier===?["'`]object["'`]&&__macekenBarrier\.g;try\{/g;
-const catchGuardEnd = /\}finally\{[\w$]+&&__macekenBarrier\.t\([\w$]+\);?\}\}/g;
+function firstOf(candidates: readonly (Slice | undefined)[]): Slice | undefined {
+  return slices.find((slice) => candidates.includes(slice));
+}
 
-/**
- * A hash of the text of a list's function, and of `unique`. White space and catch guards do not count, so that neither a formatter nor
- * the compiler starts a rebuild.
- */
-export function hashOfFunction({ entry, isUnique }: ListDefinition): string {
-  const writer = new Writer();
-  const text = Function.prototype.toString.call(entry).replace(/\s+/g, "");
-  writer.string(text.replace(catchGuardStart, "").replace(catchGuardEnd, ""));
-  if (isUnique) writer.string("unique");
-  return hash53(writer.view()).toString(36);
+/** The first slice that an unfinished rebuild has yet to correct. */
+function pendingSlice({ rebuild, hasFailed }: StoredList): Slice | undefined {
+  return hasFailed === true ? "group" : rebuild && (rebuild.outdated ?? "group");
+}
+
+function storeStamp(stored: StoredList, stamp: string | undefined): void {
+  if (stamp === stored.stamp) return;
+  if (stamp === undefined) delete touch(stored).stamp;
+  else touch(stored).stamp = stamp;
 }

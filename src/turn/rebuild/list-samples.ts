@@ -1,15 +1,17 @@
 /**
  * At each start, compares the rows of some keys with the functions of their lists, whose helpers may have changed. The sample has a fixed
- * size, so the start takes no longer with more keys.
+ * size, so the start takes no longer with more keys. Only awake keys that have just run `upgraded` are all compared, because the compiler
+ * cannot see every way in which that method may change them.
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { DeclaredList, KindDefinition } from "../../service/kinds.ts";
+import type { Slice } from "../../service/list.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { spacesOf } from "../sorted/all-key-names.ts";
 import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import { type Sleeper, sleeperRange, sleeperTag } from "../sorted/sleeper-format.ts";
 import type { StoredList, StoredRows } from "../state/key-tables.ts";
-import { areSameRows, computeRows, type ListedKey } from "../rows/row-format.ts";
+import { areSameRows, computeRows, groupOfRow, type ListedKey, positionOfRow, rowsIn } from "../rows/row-format.ts";
 import { awaitsRebuild, storedList, type StoredLists } from "../rows/stored-lists.ts";
 
 /** The number of keys of each kind. Sleepers (keys on disk) fill what the awake keys leave of it. */
@@ -19,7 +21,9 @@ const maxImageBytes = 2 * 1024 * 1024;
 
 interface SampledKey {
   readonly key: ListedKey;
-  rowsIn(list: StoredList): StoredRows | undefined;
+  /** An "upgraded" key is compared beyond the sample, and a "due" one before its upgrade. Neither keeps the node from starting. */
+  readonly role: "sample" | "upgraded" | "due";
+  storedIn(list: StoredList): StoredRows | undefined;
 }
 
 /**
@@ -31,37 +35,64 @@ export function findChangedLists(
   lists: StoredLists,
   kind: KindDefinition,
   edited: ReadonlySet<DeclaredList>,
+  isUpgraded: boolean,
 ): DeclaredList[] {
   const changed = new Set<DeclaredList>();
-  for (const { key, rowsIn } of sampleOf(turn, lists, kind))
+  for (const { key, role, storedIn } of sampleOf(turn, lists, kind, isUpgraded))
     for (const list of kind.lists) {
       const stored = storedList(turn.state, list.id);
+      // A rebuild does not come back to the keys that it has done. For the others, readers rely on what is not outdated.
+      const outdated = awaitsRebuild(list, stored, key) ? (stored.rebuild!.outdated ?? "group") : undefined;
+      if (outdated === "group" && role !== "sample") continue;
       try {
-        if (areSameRows(computeRows(turn, list, key), rowsIn(stored))) continue;
+        if (agreeBefore(outdated, computeRows(turn, list, key), storedIn(stored))) continue;
       } catch (error) {
         // The rebuild reports the key. A function that has been running before must not keep the node from starting.
-        if (!(error instanceof MaceKenError) || edited.has(list)) throw error;
+        if (!(error instanceof MaceKenError) || (edited.has(list) && role === "sample")) throw error;
+        if (outdated === "group" || role === "due") continue;
       }
-      // During a rebuild only the keys count that it has already done, because it will not come back to them.
-      if (!awaitsRebuild(list, stored, key)) changed.add(list);
+      changed.add(list);
     }
   return kind.lists.filter((list) => changed.has(list));
 }
 
-function* sampleOf(turn: ActiveTurn, lists: StoredLists, kind: KindDefinition): Iterable<SampledKey> {
+/** Whether the rows are equal in the slices before the outdated one. */
+function agreeBefore(outdated: Slice | undefined, a: StoredRows | undefined, b: StoredRows | undefined): boolean {
+  if (outdated === undefined) return areSameRows(a, b);
+  if (outdated === "group") return true;
+  const placeOf = (row: string): string => {
+    const group = groupOfRow(row);
+    return outdated === "order" ? group : group + positionOfRow(row, group);
+  };
+  return rowsIn(a).map(placeOf).sort().join("") === rowsIn(b).map(placeOf).sort().join("");
+}
+
+function* sampleOf(
+  turn: ActiveTurn,
+  lists: StoredLists,
+  kind: KindDefinition,
+  isUpgraded: boolean,
+): Iterable<SampledKey> {
   const { awake } = lists.names;
   const stride = Math.ceil(awake.count(kind) / sampleSize);
   let at = 0;
   for (const name of awake.all(kind)) {
-    const key = at++ % stride === 0 ? lists.keyOf(turn.state, name) : undefined;
-    if (key !== undefined) yield { key, rowsIn: ({ rows }) => rows.get(name) };
+    const role = at++ % stride === 0 ? "sample" : "upgraded";
+    const key = role === "sample" || isUpgraded ? lists.keyOf(turn.state, name) : undefined;
+    if (key !== undefined) yield { key, role, storedIn: ({ rows }) => rows.get(name) };
   }
   if (!lists.sleepers.store.isAvailable) return;
+  const isAllOutdated = kind.lists.every(({ id }) => {
+    const { rebuild } = storedList(turn.state, id);
+    return rebuild !== undefined && rebuild.outdated === undefined;
+  });
   for (const space of spacesOf(kind))
     for (const sleeper of readSleepers(lists, space, sampleSize - awake.count(kind))) {
-      if (lists.isBeingErased(turn.state, sleeper.name) || awaitsUpgrade(turn.state, sleeper)) continue;
+      if (lists.isBeingErased(turn.state, sleeper.name)) continue;
+      const role = awaitsUpgrade(turn.state, sleeper) ? "due" : "sample";
+      if (role === "due" && isAllOutdated) continue;
       const key = lists.copyOf(turn, sleeper);
-      if (!(key instanceof MaceKenError)) yield { key, rowsIn: ({ table }) => sleeper.rows.get(table) };
+      if (!(key instanceof MaceKenError)) yield { key, role, storedIn: ({ table }) => sleeper.rows.get(table) };
     }
 }
 

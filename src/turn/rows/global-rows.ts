@@ -28,8 +28,8 @@ import { listTopic } from "./batches.ts";
 export type CopyMessage =
   | readonly [method: "begin", id: string, part: number, source: string]
   | readonly [method: "rows", id: string, part: number, name: string, rows: StoredRows | undefined, hasMore?: true]
-  // A part that runs 0.4.0 does not say whether its rebuild has moved a row.
-  | readonly [method: "end", id: string, part: number, hasMoved?: boolean];
+  // A part that runs 0.4.0 does not say whether its rebuild has moved a row. Before 0.6.0, no part repeats its source.
+  | readonly [method: "end", id: string, part: number, hasMoved?: boolean, source?: string];
 
 type RowsMessage = Extract<CopyMessage, { 0: "rows" }>;
 
@@ -103,6 +103,7 @@ export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyM
   const copy = copies?.get(part);
   if (copy === undefined) return;
   touch(copy).isComplete = true;
+  if (message[4] === list!.source) touch(copy).source = list!.source;
   outputs.signal("list", listTopic(id));
   turn.liveReads.publish(topics.lists);
 }
@@ -160,6 +161,16 @@ export function startWithEmptyCopies(state: NodeState, list: StoredList): void {
   const parts = otherParts(state, list);
   const emptyCopy = (): ListCopy => ({ source: list.source, isComplete: true, ...newTable(state) });
   if (parts.length > 0) list.copies = new Map(parts.map((part) => [part, emptyCopy()]));
+}
+
+/** In the first turn of a process: the list's function has another text, but returns the same rows. So its copies stay valid. */
+export function adoptSource(turn: ActiveTurn, id: string, list: StoredList, source: string): void {
+  for (const copy of list.copies?.values() ?? [])
+    if (sourceOf(copy) === list.source) touch(copy).source = copy.source.replace(list.source, source);
+  touch(list).source = source;
+  // Part 0 may have got a `begin` with the former source after its own start. A rebuild that goes on sends the new one at its end.
+  if (isReplicated(turn.state, list) && list.rebuild === undefined)
+    sendToFirstPart(turn, ["end", id, turn.state.part!.index, false, source]);
 }
 
 /** In the first turn of a process: notes the parts whose copy is missing, or was made by another function. */

@@ -7,6 +7,8 @@ import { touch } from "../../heap/changes/barrier.ts";
 import { AssertionFailure } from "../../base/assert.ts";
 import { constructedFields, type ConstructedFields } from "../../heap/classes/constructed-fields.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import type { KindDefinition } from "../../service/kinds.ts";
+import { type KeyChanges, noKeyChanges } from "../rebuild/changed-fields.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";
 import { callHook } from "../running/call-handler.ts";
@@ -24,7 +26,7 @@ import { readPayload } from "../state/payload.ts";
 import { allServices, namedServices } from "../state/service-table.ts";
 import { validateService } from "../keys/service-check.ts";
 import type { KeyedServices } from "../keys/keyed-services.ts";
-import { beginKeys, isBelowErased, rebuildAfterChanges, runAsKey } from "./keys-at-start.ts";
+import { beginKeys, enterAtStart, isBelowErased, runAsKey } from "./keys-at-start.ts";
 import { isBeingErased } from "../state/erasures.ts";
 import { formatName } from "../../base/service-key.ts";
 import { serviceOfFrame } from "../work/key-of-work.ts";
@@ -36,7 +38,7 @@ export function runBirth(turn: ActiveTurn, app: AppDefinition, keys: KeyedServic
   if (part !== undefined) touch(turn.state).part = { index: part.index, count: part.count };
   if (keys !== undefined) {
     touch(turn.state).keyed = new Map();
-    beginKeys(turn, keys, true);
+    beginKeys(turn, keys);
   }
   for (const name of namedServices(turn.state, app))
     runStartStep("MK_START_FAILED", `the constructor of ${name}`, () => construct(turn, app, name));
@@ -62,6 +64,8 @@ export interface RestartWork {
   readonly left?: ConstructedFields;
   /** An object of each class that the services of sleeping keys have. */
   readonly sleepingServices?: readonly object[];
+  /** What the new code does to the keys of a kind. Absent if the code is the same. */
+  readonly changesOf?: (kind: KindDefinition) => KeyChanges;
   /** Runs last, when the program has had its chance to repair the data. Throws if the new code would harm them. */
   checkHarm?(): void;
   /** If the node was restored from a backup: gives it a new incarnation. */
@@ -84,8 +88,7 @@ export function runRestart(
   const types = new Set(Array.from(allServices(state), ([, service]) => classOfService(service)));
   for (const service of work.sleepingServices ?? []) types.add(classOfService(service));
   for (const type of types) checkExclusive(type as unknown as ServiceClass, app.failure);
-  if (keys !== undefined) beginKeys(turn, keys, false);
-  if (keys !== undefined && work.lost.length + work.resumed.length > 0) rebuildAfterChanges(turn, keys, "calls");
+  if (keys !== undefined) beginKeys(turn, keys, work.changesOf ?? (() => noKeyChanges));
   work.bringUpToDate();
   // Data without `constructed` come from a release that kept no history. Its operators rely on a snapshot to erase deleted data.
   if (state.constructed === undefined) touch(state).keepsNoHistory = true;
@@ -98,7 +101,13 @@ export function runRestart(
   repairHeldKeys(turn);
   // No code may run in a key that is being erased, and its work goes with it anyway.
   const isErased = (owner: object | undefined): boolean => isBeingErased(state, app.kinds, owner);
-  for (const { park, owner } of work.lost) if (!isErased(owner)) park(turn);
+  // A frame shows its key only until the promise that it waits for is settled.
+  const resumed = work.resumed.map((each) => ({ ...each, owner: serviceOfFrame(state, each.frame) }));
+  for (const { park, owner } of work.lost) {
+    if (isErased(owner)) continue;
+    enterAtStart(turn, owner);
+    park(turn);
+  }
   if (state.returned !== undefined) delete touch(state).returned;
   let stayed = [...state.services.keys()];
   if (from !== app.version) {
@@ -119,10 +128,16 @@ export function runRestart(
     if (isRollback) touch(state).takenBack = Math.max(from, state.takenBack ?? 0);
     else if (state.takenBack !== undefined && state.takenBack <= app.version) delete touch(state).takenBack;
   }
-  for (const { frame, method } of work.resumed.filter(({ frame }) => !isErased(serviceOfFrame(state, frame))))
-    runStartStep("MK_UPGRADE_FAILED", `${method}, which goes on for a suspended call,`, () =>
-      resumeElsewhere(frame, method),
-    );
+  for (const { frame, method, owner } of resumed) {
+    if (isErased(owner)) continue;
+    const resume = (): void =>
+      runStartStep("MK_UPGRADE_FAILED", `${method}, which goes on for a suspended call,`, () =>
+        resumeElsewhere(frame, method),
+      );
+    enterAtStart(turn, owner);
+    if (owner === undefined) resume();
+    else runAsKey(turn, owner, resume);
+  }
   // Releases before 0.5.0 have not detected deadlocks.
   if (state.deferred.size > 0)
     endDeadlocks(
@@ -155,7 +170,6 @@ function callUpgraded(turn: ActiveTurn, keys: KeyedServices | undefined, from: n
     runStartStep("MK_UPGRADE_FAILED", `upgraded(${from}) of ${formatName(name)}`, () =>
       callHook(service, "upgraded", from),
     );
-  if (keys !== undefined) rebuildAfterChanges(turn, keys, "upgraded");
   for (const [name, service] of turn.state.services) {
     turn.runsFor = name;
     upgrade(name, service);

@@ -2,8 +2,8 @@
 import { hasAsyncWork } from "../../async/ready-jobs.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
-import { type Kinds, storedPathOf } from "../../service/kinds.ts";
-import { methodOf } from "../../service/service-class.ts";
+import { type KindDefinition, type Kinds, storedPathOf } from "../../service/kinds.ts";
+import type { KeyChanges } from "../rebuild/changed-fields.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { StoredKind } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
@@ -14,16 +14,20 @@ import { adoptLastEffects } from "../keys/last-effects.ts";
 import { scheduleErasure, scheduleRebuild, scheduleUpgrade } from "../keys/upkeep.ts";
 import { adoptPromises } from "../work/key-of-work.ts";
 
-/** Before any code of the program runs. */
-export function beginKeys(turn: ActiveTurn, keys: KeyedServices, isBirth: boolean): void {
+/** Before any code of the program runs. `changesOf` is absent at birth. */
+export function beginKeys(
+  turn: ActiveTurn,
+  keys: KeyedServices,
+  changesOf?: (kind: KindDefinition) => KeyChanges,
+): void {
   const { state } = turn;
   storeKinds(state, keys.kinds);
   if (keys.isUndivided && state.isUndivided !== true) touch(state).isUndivided = true;
   else if (!keys.isUndivided && state.isUndivided === true) delete touch(state).isUndivided;
   // An older release would change keys without their rows.
   if (keys.kinds.lists.size > 0 && state.minFormat === undefined) touch(state).minFormat = "kinds";
-  keys.lists.rebuild.declare(turn, isBirth);
-  if (isBirth) return;
+  keys.lists.rebuild.declare(turn, changesOf);
+  if (changesOf === undefined) return;
   // The damaged file may have been replaced.
   if (state.sorted?.stalledErasures !== undefined) delete touch(state.sorted).stalledErasures;
   if (state.sorted?.erasedUpTo !== undefined) delete touch(state.sorted).erasedUpTo;
@@ -45,15 +49,10 @@ function storeKinds(state: NodeState, { all }: Kinds): void {
   else touch(state).kinds = now;
 }
 
-/** The first turn is about to change keys outside of turns of their own, so their rows are computed again. */
-export function rebuildAfterChanges(turn: ActiveTurn, keys: KeyedServices, why: "upgraded" | "calls"): void {
-  for (const list of keys.kinds.lists.values()) {
-    if (why === "upgraded" && methodOf(list.kind.type.prototype, "upgraded") === undefined) continue;
-    const reason = why === "upgraded" ? "its class has `upgraded`" : "the upgrade has continued suspended calls";
-    const { rebuild } = turn.state.lists!.get(list.id)!;
-    const hasJustBegun = rebuild?.after === "" && rebuild.ahead.size === 0;
-    if (!hasJustBegun) keys.lists.rebuild.begin(turn, list, reason, why === "upgraded");
-  }
+/** Call it before the first turn continues stored work of a key, so that the turn's end writes the key's rows. */
+export function enterAtStart({ entered, state }: ActiveTurn, service: object | undefined): void {
+  if (service === undefined || state.lists === undefined) return;
+  if (entered.find(service) === undefined) entered.getOrAdd(service).changedBy = "hooks";
 }
 
 /** Runs a hook of one key, with the functions that it makes ready, so that the work which they start belongs to that key. */

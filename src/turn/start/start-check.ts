@@ -17,6 +17,7 @@ import {
   problemOfEffects,
 } from "../work/outdated-arguments.ts";
 import { applyFates } from "../work/outdated-frames.ts";
+import { ChangesOfStart } from "./key-changes.ts";
 import { liveRoots } from "./live-roots.ts";
 import type { TurnClock } from "../contract/turn-ports.ts";
 import { countDueKeys } from "../sorted/code-tags.ts";
@@ -148,6 +149,8 @@ export class StartCheck {
     if (takesBack === true && state.version <= app.version) this.#note(idleTakeBackNote);
     this.findings.upgrade = { ...this.findings.upgrade!, ...describeFit(fit) };
     for (const note of upgradeNotes(this.findings.upgrade, app)) this.#note(note);
+    const ofStart = new ChangesOfStart(this.findings.upgrade, sleepers, app.version);
+    for (const note of ofStart.lateReadNotes()) this.#note(note);
     const isSameOutline = hasSameOutline(state, app);
     const work = isSameOutline ? [] : findOutdatedArguments(state, app, this.#outline!, sleepers.code.services);
     for (const call of isSameOutline ? [] : sleepers.code.calls) {
@@ -160,6 +163,7 @@ export class StartCheck {
     }
     this.#mayChangeSleepers = sleepers.isNew || (!isSameOutline && state.outline !== undefined);
     return {
+      changesOf: (kind) => ofStart.ofKind(kind),
       lost: fit.lost,
       resumed: fit.resumed,
       unset: unsetFields([...changes, ...sleepers.changes]),

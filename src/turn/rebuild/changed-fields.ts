@@ -1,0 +1,72 @@
+/**
+ * Finds out whether a start changes what a list reads. Properties are told apart by their names alone, at any depth, so it does not matter
+ * by which path the code reaches an object.
+ */
+import type { HookAccess } from "../../heap/classes/class-record.ts";
+import { classOf } from "../../heap/classes/class-registry.ts";
+import { findField } from "../../heap/loading/field-moves.ts";
+import type { DeclaredList } from "../../service/kinds.ts";
+import { type Slice, slices } from "../../service/list.ts";
+
+export type ChangedNames = readonly string[] | "all";
+
+/** What a start does to the keys of one kind, at once or when they wake. */
+export interface KeyChanges {
+  /** The fields that are added, renamed or deleted. */
+  readonly byClasses: readonly string[];
+  /** The new names of the fields that all keys have renamed. */
+  readonly renames: ReadonlyMap<string, string>;
+  /** What `upgraded` may change. Undefined if no key has to run it. */
+  readonly byUpgraded: ChangedNames | undefined;
+  /** Otherwise only those keys run `upgraded` that have slept through an earlier start. */
+  readonly isNewVersion: boolean;
+}
+
+export const noKeyChanges: KeyChanges = {
+  byClasses: [],
+  renames: new Map(),
+  byUpgraded: undefined,
+  isNewVersion: false,
+};
+
+interface WithPrototype {
+  readonly prototype: object;
+}
+
+/** What `upgraded(from)` does in objects with this prototype, including the methods that it calls with `super`. */
+export function accessesOfUpgraded(prototype: object | null, from: number): HookAccess[] {
+  if (prototype === null) return [];
+  const inherited = (): HookAccess[] => accessesOfUpgraded(Object.getPrototypeOf(prototype) as object | null, from);
+  if (!Object.hasOwn(prototype, "upgraded")) return inherited();
+  const compiled = classOf({ prototype })?.info?.upgraded;
+  // A decorator or a mixin may have replaced the method.
+  if (compiled === undefined || compiled.method !== Reflect.get(prototype, "upgraded")) return [{ kind: "any" }];
+  const accesses = compiled.accesses.filter(({ upTo = Infinity }) => from <= upTo);
+  return accesses.flatMap((access) => (access.kind === "super" ? inherited() : access));
+}
+
+export function changedByUpgraded(type: WithPrototype, from: number): ChangedNames {
+  const accesses = accessesOfUpgraded(type.prototype, from);
+  if (accesses.some(({ kind, name }) => kind === "any" || (kind !== "nested" && isComputed(type, name!)))) return "all";
+  return accesses.flatMap(({ kind, name }) => (kind === "read" ? [] : name!));
+}
+
+/** The first slice of the list's function that may read one of these. */
+export function firstSliceReading({ definition, kind }: DeclaredList, changed: ChangedNames): Slice | undefined {
+  if (changed !== "all" && changed.length === 0) return undefined;
+  const { stamp } = definition;
+  // Unknown code may also end the key, which takes it out of a list that reads no field.
+  if (stamp === undefined || changed === "all") return "group";
+  return slices.find((slice) => {
+    const { fields, properties, readsAll } = stamp[slice];
+    if (readsAll || fields.some((field) => isComputed(kind.type, field))) return true;
+    return changed.some((name) => fields.includes(name) || properties.includes(name));
+  });
+}
+
+/** Whether the member is a method, an accessor or a volatile field, whose code may use any other. */
+function isComputed(type: WithPrototype, name: string): boolean {
+  const record = classOf(type);
+  if (record === undefined || record.volatiles.has(name)) return true;
+  return name.startsWith("#") ? findField(record, name) === undefined : name in type.prototype;
+}
