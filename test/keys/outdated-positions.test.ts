@@ -7,7 +7,7 @@ import { describe, test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, type List, list, type Messages, partOf, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { hasMovedSince, noteMove } from "#maceken/turn/rows/generations.js";
+import { isOutdated, noteMove } from "#maceken/turn/rows/generations.js";
 import type { StoredList } from "#maceken/turn/state/key-tables.js";
 import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 
@@ -177,15 +177,19 @@ test("a cursor of 0.4.0, which has no generation, goes on from its position", ()
   assert.equal(secondPage("a", cursors.get("a")!.replace(/^\d+/, "")), "2,3");
 });
 
-test("a list that forgets an owner keeps that owner's positions outdated", () => {
-  const stored = { rebuild: { generation: 1 } } as StoredList;
-  const move = (owner: string): void =>
-    noteMove({} as never, { isGlobal: false } as never, stored, { name: "", params: [owner], service: {} });
+test("a list that forgets an owner or a group keeps their positions outdated", () => {
+  const stored = { rebuild: { groupGeneration: 1 } } as StoredList;
+  const move = (owner: string): void => noteMove({} as never, stored, owner, [`${owner} from`, `${owner} to`]);
+  const ends = (owner: string, group: string, generation: number): boolean =>
+    isOutdated(stored, owner, [`${owner} ${group}`], { generation });
   move("first");
-  stored.rebuild!.generation = 2;
+  stored.rebuild!.groupGeneration = 2;
   for (let owner = 0; owner < 10_000; owner++) move(`${owner}`);
   assert.equal(stored.movedOwners!.size, 10_000);
-  assert.deepEqual([hasMovedSince(stored, "first", 0), hasMovedSince(stored, "other", 1)], [true, false]);
+  assert.deepEqual([ends("first", "from", 0), ends("other", "from", 1), ends("0", "else", 1)], [true, false, false]);
+  for (const owner of ["x", "y", "z"]) move(owner);
+  assert.deepEqual([ends("0", "from", 1), ends("z", "to", 1), ends("z", "to", 2)], [true, true, false]);
+  assert.equal(stored.movedGroups!.generations.size, 0);
 });
 
 test("a global list notices the rows that another part has moved, and only those", async () => {

@@ -369,8 +369,8 @@ class SystemDescriber {
             this.#keep(`list ${id}: rows of ${key} ${kind === operation.delete ? "removed" : "written"}`, String(key));
         return true;
       }
-      if ([list.rebuild, list.rebuild?.ahead, list.movedOwners, list.copies, ...copies].includes(object as never))
-        return true;
+      const moves = [list.movedOwners, list.movedGroups, list.movedGroups?.generations, list.lastSort];
+      if ([list.rebuild, list.rebuild?.ahead, ...moves, list.copies, ...copies].includes(object as never)) return true;
     }
     return false;
   }

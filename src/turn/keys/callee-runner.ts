@@ -16,6 +16,7 @@ import { callHook } from "../running/call-handler.ts";
 import { dispatch, guarded } from "../running/dispatch.ts";
 import type { EnteredKey } from "../running/entered-keys.ts";
 import { hasWork } from "../sleep/visits.ts";
+import type { Sleeper } from "../state/key-tables.ts";
 import type { RequestMessage } from "../state/node-state.ts";
 import type { Callees } from "./callees.ts";
 import { asRejection, copyResult } from "./direct-rules.ts";
@@ -49,16 +50,24 @@ export class CalleeRunner {
     this.#heap = heap;
   }
 
-  /** The callee is the current key while its call runs. */
   run(call: CalleeCall): unknown {
+    return this.#asCallee(call.request.service, () => this.#openAndRun(call));
+  }
+
+  upgrade(sleeper: Sleeper): void {
+    this.#asCallee(sleeper.name, () => this.#opener.upgradeCallee(this.#turn, sleeper));
+  }
+
+  /** The callee is the current key while its code runs. */
+  #asCallee(name: string, run: () => unknown): unknown {
     const turn = this.#turn;
     const { entered, lastFacadeService } = turn;
     const { currentKey: caller, calleeName } = entered;
     entered.currentKey = undefined;
-    entered.calleeName = call.request.service;
+    entered.calleeName = name;
     turn.savepoints.callers.push(caller);
     try {
-      return this.#jobs.call(caller, () => this.#openAndRun(call));
+      return this.#jobs.call(caller, run);
     } finally {
       turn.savepoints.callers.pop();
       entered.currentKey = caller;

@@ -74,20 +74,20 @@ export class KeyOpener {
     if (writes) this.requireRoom(turn);
     const { isLive, visits } = this.#ports.indexes();
     const maySleepOn = !writes || (isLive && visits.admits(turn, sleeper));
-    const copy = kept ?? (maySleepOn || !isOwn ? this.#copy(turn, sleeper, isOwn && !writes) : undefined);
+    const copy = kept ?? (maySleepOn || !isOwn ? this.copy(turn, sleeper, isOwn && !writes) : undefined);
     if (maySleepOn && copy !== undefined && (writes ? !hasWork(copy) : servesRead(copy, method)))
       return known ?? entered.addCopy(copy, isOwn);
 
     // No code has run yet, so the turn's own key wakes in a turn of its own. It then stays awake and upgraded if its handler fails.
     if (isOwn) throw waitForDisk(turn, { kind: "keys", name });
-    if (copy === undefined) return this.#upgradeCallee(turn, sleeper);
+    if (copy === undefined) return this.upgradeCallee(turn, sleeper);
     const key = known ?? entered.addCopy(copy, isOwn);
     this.adopt(turn, key);
     return key;
   }
 
   /** Undefined if the key has to wake. Unless `throws`, that is also tried after an error, and succeeds or reports the true cause. */
-  #copy({ state }: ActiveTurn, sleeper: Sleeper, throws: boolean): KeyCopy | undefined {
+  copy({ state }: ActiveTurn, sleeper: Sleeper, throws: boolean): KeyCopy | undefined {
     try {
       return makeReadCopy(state, this.#ports, sleeper);
     } catch (error) {
@@ -97,7 +97,7 @@ export class KeyOpener {
   }
 
   /** The key stays upgraded if its call then fails, and sleeps on unchanged if its upgrade does. */
-  #upgradeCallee(turn: ActiveTurn, sleeper: Sleeper): EnteredKey {
+  upgradeCallee(turn: ActiveTurn, sleeper: Sleeper): EnteredKey {
     const wake = (): EnteredKey => {
       const key = adoptSleeper(turn, this.#ports, sleeper, false);
       this.#ports.heap.requireStorable(key.copy!.group.roots);

@@ -12,14 +12,21 @@ import type { Bounds, Group, Pageable } from "../../service/list.ts";
 import { activeTurn } from "../running/active-turn.ts";
 import { startSleep } from "../running/turn-facade.ts";
 import { listsOf, type RowSource } from "../running/turn-keys.ts";
-import type { NodeState } from "../state/node-state.ts";
-import { currentGeneration, hasMovedSince } from "../rows/generations.ts";
+import {
+  currentGeneration,
+  generationOf,
+  generationOfPosition,
+  isOutdated,
+  type PositionAge,
+  provisionalAge,
+} from "../rows/generations.ts";
 import {
   countRows,
   cursorOf,
   invalidCursor,
   type PageBounds,
   type PageOfRows,
+  positionsOfPage,
   type Range,
   rangeAfter,
   rangeOf,
@@ -29,7 +36,6 @@ import {
   withinGroup,
 } from "./list-pages.ts";
 import { noteRowsRead } from "../rows/live-rows.ts";
-import { storedList } from "../rows/stored-lists.ts";
 
 type Page = { rows: unknown[]; next?: string };
 
@@ -47,14 +53,15 @@ export class ListGroup implements Group<unknown, unknown> {
   }
 
   count(): number {
-    const count = countRows(sourcesOf(this), this.group);
-    noteRowsRead(activeTurn("a list"), this.list, this.group);
+    const turn = activeTurn("a list");
+    const count = listsOf(turn).count(turn, this.list, this.owner ?? undefined, this.group);
+    noteRowsRead(turn, this.list, this.group);
     return count;
   }
 
   page(bounds?: PageBounds): Page {
     const range = rangeOfPage(this.list, bounds);
-    const page = readSinglePage(this, sourcesOf(this), range);
+    const page = readSinglePage(this, [this.group], range);
     noteRowsRead(activeTurn("a list"), this.list, this.group, page.read);
     return withCursor(page);
   }
@@ -80,8 +87,7 @@ export class ListUnion implements Pageable<unknown, unknown> {
   page(bounds?: PageBounds): Page {
     const { merged, groups } = this;
     const range = rangeOfPage(merged.list, bounds);
-    const sources = sourcesOf(merged).flatMap((source) => groups.map((group) => withinGroup(source, group)));
-    const page = readSinglePage(merged, sources, range);
+    const page = readSinglePage(merged, groups, range);
     const { first, last } = page.read;
     for (const group of groups)
       noteRowsRead(activeTurn("a list"), merged.list, group, { first: group + first, last: group + last });
@@ -89,30 +95,44 @@ export class ListUnion implements Pageable<unknown, unknown> {
   }
 }
 
-function readSinglePage(group: ListGroup, sources: readonly RowSource[], range: Range): PageOfRows {
-  if (isOutdated(activeTurn("a list").state, group, range)) throw outdatedCursor(group);
-  return readAndWarn(group, sources, range);
+interface ReadPage extends PageOfRows {
+  readonly sources: readonly RowSource[];
+  /** That of the position `last`. */
+  readonly age: PositionAge;
 }
 
-function withCursor({ rows, last }: PageOfRows): Page {
-  return last === undefined ? { rows } : { rows, next: cursorOf(last, currentGeneration(activeTurn("a list").state)) };
-}
-
-function sourcesOf({ list, owner }: ListGroup): readonly RowSource[] {
-  const turn = activeTurn("a list");
-  return listsOf(turn).sources(turn, list, owner ?? undefined);
-}
-
-function readAndWarn({ list, group }: ListGroup, sources: readonly RowSource[], range: Range): PageOfRows {
-  const turn = activeTurn("a list");
-  const page = readPage(sources, group, range);
-  if (page.mismatch !== undefined) listsOf(turn).rangeWarnings.warn(turn, list, page.mismatch);
+function readSinglePage(group: ListGroup, groups: readonly string[], range: Range): ReadPage {
+  const page = readUnlessOutdated(group, groups, range);
+  if (page === undefined) throw outdatedCursor(group);
   return page;
 }
 
-/** Call it after `sourcesOf`, which waits for the rebuild that may move the rows. */
-function isOutdated(state: NodeState, { list, owner }: ListGroup, { generation }: Range): boolean {
-  return generation !== undefined && hasMovedSince(storedList(state, list), owner, generation);
+function withCursor({ rows, last, age }: ReadPage): Page {
+  return last === undefined ? { rows } : { rows, next: cursorOf(last, age) };
+}
+
+/** Undefined if a rebuild has moved rows since the range got its position, or is about to. `groups`: those for which `group` stands. */
+function readUnlessOutdated(
+  { list, owner, group }: ListGroup,
+  groups: readonly string[],
+  range: Range,
+): ReadPage | undefined {
+  const turn = activeTurn("a list");
+  const lists = listsOf(turn);
+  const merge = (all: readonly RowSource[]): readonly RowSource[] =>
+    group === "" ? all.flatMap((source) => groups.map((each) => withinGroup(source, each))) : all;
+  const positionsIn = (all: readonly RowSource[]): string[] => positionsOfPage(merge(all), group, range);
+  const stored = turn.state.lists?.get(list);
+  const hasMoved = stored !== undefined && isOutdated(stored, owner, groups, range);
+  // No row is computed for a position that is known to be outdated.
+  if (hasMoved && stored.rebuild?.outdated !== undefined) return undefined;
+  const { sources, computedIn } = lists.sources(turn, list, { owner: owner ?? undefined, groups, positionsIn });
+  const willMove = computedIn !== undefined && generationOfPosition(stored!, range) < generationOf(stored!.rebuild)!;
+  if (hasMoved || willMove) return undefined;
+  const { rows, last, read, mismatch } = readPage(merge(sources), group, range);
+  if (mismatch !== undefined) lists.rangeWarnings.warn(turn, list, mismatch);
+  const age = computedIn === undefined ? { generation: currentGeneration(turn.state) } : provisionalAge(computedIn);
+  return { rows, last, read, mismatch, sources, age };
 }
 
 function outdatedCursor({ list }: ListGroup): Error {
@@ -170,10 +190,11 @@ function progressAfter(
   return null;
 }
 
-/** The range for the next page. `last` is the position of the last row in this page. */
-function restOfLoop(group: ListGroup, sources: readonly RowSource[], range: LoopRange, last: string): LoopRange {
-  const generation = currentGeneration(activeTurn("a list").state);
-  const rest = { ...rangeAfter(range, last), generation, hasBegun: true } as const;
+/** The range for the next page; null if there is none. */
+function restOfLoop(group: ListGroup, range: LoopRange, { sources, last, age }: ReadPage): LoopRange | null {
+  if (last === undefined) return null;
+  const { computedIn: _, ...bounds } = rangeAfter(range, last);
+  const rest = { ...bounds, ...age, hasBegun: true } as const;
   if (range.fixedEnd !== true) return { ...rest, progress: progressAfter(group, sources, range) };
   return range.hasBegun === true ? rest : rangeToLastRow(sources, group.group, rest);
 }
@@ -223,12 +244,11 @@ class PageRead implements Waiter {
     if (!ok) return settle(this.result, false, error);
     const { group, range } = this.pages;
     if (range === null) return settle(this.result, true, { done: true, value: undefined });
-    const { state } = activeTurn("a list");
-    const sources = sourcesOf(group);
-    if (isOutdated(state, group, range))
+    const page = readUnlessOutdated(group, [group.group], range);
+    if (page === undefined)
       return settle(this.result, false, range.hasBegun === true ? outdatedLoop(group) : outdatedCursor(group));
-    const { rows, last } = readAndWarn(group, sources, range);
-    touch(this.pages).range = last === undefined ? null : restOfLoop(group, sources, range, last);
+    const { rows } = page;
+    touch(this.pages).range = restOfLoop(group, range, page);
     settle(this.result, true, rows.length === 0 ? { done: true, value: undefined } : { done: false, value: rows });
   }
 }

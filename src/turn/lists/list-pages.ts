@@ -1,6 +1,6 @@
 /**
- * Reads a page of a group from ordered rows, with keyset pagination. A cursor is a generation (generations.ts) in digits, followed by the
- * escaped position of the last row that was read.
+ * Reads a page of a group from ordered rows, with keyset pagination. A cursor is a generation (rows/generations.ts) in digits, followed by the
+ * escaped position of the last row that was read. A provisional position ends with a terminator, for which earlier releases refuse it.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
@@ -9,6 +9,7 @@ import type { Bounds } from "../../service/list.ts";
 import type { RowSource } from "../running/turn-keys.ts";
 import type { RowRange } from "../state/live-reads.ts";
 import { afterAll } from "../state/sorted-texts.ts";
+import { olderAge, type PositionAge, provisionalAge } from "../rows/generations.ts";
 import { encodeOrder, positionOfRow, valueOfRow } from "../rows/row-format.ts";
 import { endOfSequence, terminator, typeOfSortable } from "../rows/sortable.ts";
 
@@ -17,15 +18,13 @@ const maxLimit = 1_000;
 const maxOffset = 10_000;
 
 /** Checked bounds. The texts are relative to the group, so no value of them reaches another group. */
-export interface Range {
+export interface Range extends PositionAge {
   readonly from: string;
   readonly below: string;
   readonly reverse: boolean;
   readonly limit: number;
   /** How many rows are skipped. Only a single page has it. */
   readonly offset?: number;
-  /** The generation of the position from which the range goes on. Absent without such a position, and if 0.4.0 has made it. */
-  readonly generation?: number;
   /** The types of the program's bounds, which positions may have replaced. Absent if 0.4.0 has made the range. */
   readonly types?: BoundTypes;
 }
@@ -45,6 +44,10 @@ export interface PageOfRows {
   readonly read: RowRange;
   /** For people: the page has a row whose order is of another type than a bound. */
   readonly mismatch: string | undefined;
+}
+
+interface EncodedPage extends Pick<PageOfRows, "last" | "read"> {
+  readonly rows: readonly string[];
 }
 
 /** `id`: of the list. Errors: MK_USAGE, and a Rejection for a cursor that no page has returned. */
@@ -112,19 +115,24 @@ export function rangeToLastRow(sources: readonly RowSource[], group: string, ran
   return rangeUntil(range, position);
 }
 
-export function cursorOf(position: string, generation: number): string {
-  return `${generation}${escapeText(position)}`;
+export function cursorOf(position: string, { generation, computedIn }: PositionAge): string {
+  if (computedIn === undefined) return `${generation}${escapeText(position)}`;
+  return `${computedIn}${escapeText(position + terminator)}`;
 }
 
 function rangeAtCursor(id: string, range: Range, bound: "after" | "until", cursor: unknown): Range {
   const text = typeof cursor === "string" ? cursor : "";
   // An escaped position never begins with a digit.
   const [digits] = /^\d{0,15}/.exec(text)!;
-  const position = unescapeText(text.slice(digits.length));
+  const unescaped = unescapeText(text.slice(digits.length));
+  const isProvisional = digits !== "" && endOfSequence(unescaped, 0) === unescaped.length;
+  const position = isProvisional ? unescaped.slice(0, -1) : unescaped;
   if (position === "" || endOfSequence(position + terminator, 0) !== position.length + 1)
     throw invalidCursor(`is not a cursor of the list ${id}`, bound);
   const rest = bound === "after" ? rangeAfter(range, position) : rangeUntil(range, position);
-  return digits === "" ? rest : { ...rest, generation: Math.min(Number(digits), range.generation ?? Infinity) };
+  if (digits === "") return rest;
+  const generation = Number(digits);
+  return { ...rest, ...olderAge(range, isProvisional ? provisionalAge(generation) : { generation }) };
 }
 
 /** A cursor comes from callers, so a wrong one is no fault of the handler. `why` continues the sentence "`after` …". */
@@ -133,6 +141,15 @@ export function invalidCursor(why: string, bound = "after"): Rejection {
 }
 
 export function readPage(sources: readonly RowSource[], group: string, range: Range): PageOfRows {
+  const { rows, last, read } = findPage(sources, group, range);
+  return { rows: rows.map((row) => valueOfRow(row, group)), last, read, mismatch: findMismatch(rows, group, range) };
+}
+
+export function positionsOfPage(sources: readonly RowSource[], group: string, range: Range): string[] {
+  return findPage(sources, group, range).rows.map((row) => positionOfRow(row, group));
+}
+
+function findPage(sources: readonly RowSource[], group: string, range: Range): EncodedPage {
   const { from, below, reverse, offset = 0 } = range;
   const limit = offset + range.limit;
   let start = group + from;
@@ -147,10 +164,8 @@ export function readPage(sources: readonly RowSource[], group: string, range: Ra
     if (found.length > limit && reverse) start = found[limit]!;
     else if (found.length > limit) end = found[limit]!;
   }
-  const inPage = found.slice(offset, limit);
-  const rows = inPage.map((row) => valueOfRow(row, group));
   const last = found.length > limit ? positionOfRow(found[limit - 1]!, group) : undefined;
-  return { rows, last, read: { first: start, last: end }, mismatch: findMismatch(inPage, group, range) };
+  return { rows: found.slice(offset, limit), last, read: { first: start, last: end } };
 }
 
 function findMismatch(rows: readonly string[], group: string, range: Range): string | undefined {

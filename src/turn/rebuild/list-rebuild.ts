@@ -13,7 +13,7 @@ import type { Rebuild, StoredList } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import { isSearching, searchBatch, searchFrom } from "../rows/duplicates.ts";
-import { nextGeneration, noteMoveOfAll } from "../rows/generations.ts";
+import { generationOf, nextGeneration, noteMoveOfAll, orderOf, takeMovedGroups } from "../rows/generations.ts";
 import {
   adoptSource,
   isReplicated,
@@ -141,7 +141,8 @@ export class ListRebuild {
       // For an upgrade, 0.5.0 keeps a rebuild that has made no progress. This entry makes it start a new one, without `outdated`.
       ahead: new Map(outdated === "group" ? [] : [["", ""]]),
       ...(outdated !== "group" && { outdated }),
-      generation: nextGeneration(turn.state),
+      groupGeneration: nextGeneration(turn.state),
+      ...(slice === "row" && outdated === "order" && { continuesOrder: orderOf(stored.rebuild)! }),
       ...(hasRightRows && { isForUpgrade: true }),
       ...(stored.rebuild?.hasMoved === true && { hasMoved: true }),
     };
@@ -212,9 +213,12 @@ export class ListRebuild {
       return;
     }
     delete touch(stored).rebuild;
+    if (rebuild.outdated === "order")
+      touch(stored).lastSort = { order: orderOf(rebuild)!, generation: generationOf(rebuild)! };
     if (list.definition.isUnique) searchFrom(stored, "");
     turn.outputs.signal("list", listTopic(list.id));
-    if (part !== undefined) sendToFirstPart(turn, ["end", list.id, part, rebuild.hasMoved === true, stored.source]);
+    if (part !== undefined)
+      sendToFirstPart(turn, ["end", list.id, part, rebuild.hasMoved === true, stored.source, takeMovedGroups(stored)]);
   }
 }
 

@@ -12,7 +12,7 @@ import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { StoredList, StoredRows } from "../state/key-tables.ts";
 import { batchCost, costOfKey } from "../rows/batches.ts";
-import { isMove, noteMove } from "../rows/generations.ts";
+import { noteRebuilt } from "./moved-rows.ts";
 import { replicateRows } from "../rows/global-rows.ts";
 import { areSameRows, type ListedKey, rowsIn } from "../rows/row-format.ts";
 import { rowsOfSleeper, withdrawRows } from "../rows/sleeper-rows.ts";
@@ -98,7 +98,8 @@ export class RebuildBatch {
   #rebuildAwake(name: string): StoredRows | undefined {
     const key = this.#lists.keyOf(this.#turn.state, name);
     const rows = key && this.#compute(key);
-    if (isMove(this.#stored.rows.get(name), rows)) noteMove(this.#turn.state, this.#list, this.#stored, key!);
+    if (key !== undefined && !this.#failures.has(name))
+      noteRebuilt(this.#turn.state, this.#stored, key, { before: this.#stored.rows.get(name), after: rows });
     this.#lists.write(this.#turn, this.#list, name, rows, true);
     return rows;
   }

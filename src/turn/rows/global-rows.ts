@@ -19,7 +19,7 @@ import type { ListCopy, StoredList, StoredRows } from "../state/key-tables.ts";
 import { topics } from "../state/live-reads.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { takeCopiedRows } from "./copies-on-disk.ts";
-import { nextGeneration, noteMoveOfAll } from "./generations.ts";
+import { noteMovesOfPart } from "./generations.ts";
 import { publishRows } from "./live-rows.ts";
 import { newTable } from "./row-entries.ts";
 import { listTopic } from "./batches.ts";
@@ -28,8 +28,15 @@ import { listTopic } from "./batches.ts";
 export type CopyMessage =
   | readonly [method: "begin", id: string, part: number, source: string]
   | readonly [method: "rows", id: string, part: number, name: string, rows: StoredRows | undefined, hasMore?: true]
-  // A part that runs 0.4.0 does not say whether its rebuild has moved a row. Before 0.6.0, no part repeats its source.
-  | readonly [method: "end", id: string, part: number, hasMoved?: boolean, source?: string];
+  // A part that runs 0.4.0 does not say whether its rebuild has moved a row. Before 0.6.0, no part repeats its source or names the groups.
+  | readonly [
+      method: "end",
+      id: string,
+      part: number,
+      hasMoved?: boolean,
+      source?: string,
+      groups?: readonly number[] | undefined,
+    ];
 
 type RowsMessage = Extract<CopyMessage, { 0: "rows" }>;
 
@@ -95,7 +102,7 @@ export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyM
   const [method, id, part] = message;
   const list = state.lists?.get(id);
   const copies = list?.copies;
-  if (method === "end" && message[3] === true && copies !== undefined) noteMoveOfAll(list!, nextGeneration(state));
+  if (method === "end" && message[3] === true && copies !== undefined) noteMovesOfPart(state, list!, message[5]);
   if (method === "begin") {
     copies?.set(part, { source: message[3], isComplete: false, ...newTable(state) });
     return;

@@ -8,6 +8,7 @@
  */
 import { AssertionFailure } from "../../base/assert.ts";
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
+import { hash53 } from "../../base/hash.ts";
 import { formatName } from "../../base/service-key.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
@@ -174,6 +175,17 @@ export function groupOfRow(row: string): string {
 /** The position of a row of this group, without its terminator. */
 export function positionOfRow(row: string, group: string): string {
   return row.slice(group.length, endOfSequence(row, group.length) - 1);
+}
+
+/** The group and the position of a row. The sorted files have only this part of it in their keys. */
+export function withoutValue(row: string): string {
+  return row.slice(0, endOfSequence(row, endOfSequence(row, 0)));
+}
+
+export function hashOfText(text: string): number {
+  scratch.reset();
+  scratch.string(text);
+  return hash53(scratch.view());
 }
 
 /** The values of a position. `paramCount`: how many parameters of its key it has, which are all but the owner's in an owner's list. */

@@ -164,7 +164,11 @@ export function storedList({ lists }: NodeState, id: string): StoredList {
  * Whether a rebuild has yet to reach this key. It reaches keys in the order of their names, or earlier, because a reader
  * has asked for their owner's list.
  */
-export function awaitsRebuild({ kind, isGlobal }: DeclaredList, { rebuild }: StoredList, key: ListedKey): boolean {
+export function awaitsRebuild(
+  { kind, isGlobal }: DeclaredList,
+  { rebuild }: StoredList,
+  key: Pick<ListedKey, "name" | "params">,
+): boolean {
   if (rebuild === undefined || key.name <= rebuild.after) return false;
   return isGlobal || key.name > (rebuild.ahead.get(prefixBelow(kind, key.params[0]!)) ?? "");
 }

@@ -17,7 +17,7 @@ export interface TurnKeys<Turn> {
   readonly isUndivided: boolean;
   isKeyed(name: string): boolean;
   /** Makes what runs the direct calls of this turn. */
-  directCallsOf(turn: Turn): { call(call: DirectCall): unknown };
+  directCallsOf(turn: Turn): TurnCalls;
   /** The committed timers of a key, or those with a name of a named service. Undefined on a standby, which has no index of them. */
   timersOf(name: string): readonly TimerState[] | undefined;
   /** Has the turn undone and run again with this key awake, if the key sleeps. */
@@ -32,10 +32,18 @@ export interface TurnKeys<Turn> {
   upgradeLater(turn: Turn, name: string): boolean;
   /** A new copy of a sleeper's service, which may only be read. It has the new fields of its classes, but `upgraded` has not run. */
   copyOf(sleeper: Sleeper): object;
+  /** Like `copyOf`, but undefined if the key would be different after waking, or cannot be read. */
+  upToDateCopyOf(turn: Turn, sleeper: Sleeper): object | undefined;
   /** What a message of the node to itself must say about the key that sends it. */
   describeSender(turn: Turn, send: PendingSend): { sentBy?: string; target?: object } | undefined;
   /** Call it before an operator's turn lets this call run. Returns false if its key is being erased. */
   resumeCall(turn: Turn, call: DurablePromise): boolean;
+}
+
+export interface TurnCalls {
+  call(call: DirectCall): unknown;
+  /** Wakes and upgrades a sleeper like a callee, without calling it. If that returns false, the turn must be undone. */
+  tryUpgrade(sleeper: Sleeper): boolean;
 }
 
 export interface TurnLists<Turn> {
@@ -44,8 +52,23 @@ export interface TurnLists<Turn> {
   open(turn: Turn, list: ListDefinition, group: readonly unknown[]): object;
   /** Like `open`, for `anyOf`. */
   openUnion(turn: Turn, list: ListDefinition, groups: unknown): object;
-  /** The rows from which a group is read: those of this part, and in part 0 those of the others. Postpones the turn during a rebuild. */
-  sources(turn: Turn, id: string, owner: string | undefined): readonly RowSource[];
+  /** The number of rows in a group, in part 0 with those of the other parts. Postpones the turn if a rebuild may change it. */
+  count(turn: Turn, id: string, owner: string | undefined, group: string): number;
+  /** The rows from which a page is read. During a rebuild it computes them, or else postpones the turn. */
+  sources(turn: Turn, id: string, query: PageQuery): PageSources;
+}
+
+export interface PageQuery {
+  readonly owner: string | undefined;
+  readonly groups: readonly string[];
+  /** The positions of the rows that the page would take from these sources. */
+  positionsIn(sources: readonly RowSource[]): string[];
+}
+
+export interface PageSources {
+  readonly sources: readonly RowSource[];
+  /** Names the order of the rows, if a rebuild has yet to store it (rows/generations.ts). */
+  readonly computedIn?: number | undefined;
 }
 
 /** Rows in order, as rows/row-format.ts writes them. */
