@@ -59,7 +59,7 @@ export interface Kernel {
   /** Continues after `end`, when a hand-over has failed and no other process has taken the node. */
   continueAfterEnd(time: TimeOfStep): KernelEffect[];
 
-  /** For the trial of an upgrade: the groups that the awake keys have in unique lists. Undefined if the app has no such list. */
+  /** For the trial of an upgrade: the groups that the awake keys have in lists. Undefined if the app has no list. */
   countGroups(): GroupCensus | undefined;
   /** Hands the state over to a tool that runs turns itself. The kernel must take no step afterwards. */
   releaseHeap(): Heap;

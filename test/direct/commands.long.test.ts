@@ -62,6 +62,7 @@ for (const sleeps of [false, true])
     const trial = await desk.run("upgrade", "--dry-run", data, "unique.ts");
     assert.equal(trial.code, exitCode.appFailed, trial.stderr);
     assert.match(trial.stdout, /members\.byName is unique, but has duplicates: 2 keys too many/);
+    assert.match(trial.stdout, /clubs\/a\/members\/\d and clubs\/a\/members\/\d are in the group \["ann"\]/);
     await desk.down();
 
     await desk.up(data, "unique.ts");

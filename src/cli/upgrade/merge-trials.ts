@@ -1,5 +1,6 @@
 /** Merges the results of trying an upgrade on each part of a node into one result for the node. */
 import { firstValue, joinedBy, type MergeRules, minOf, merged } from "../../observe/state/merged.ts";
+import { maxDuplicateExamples } from "../../turn/lists/group-census.ts";
 import { maxNamedFailures } from "./try-sleepers.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 import { maxExamples } from "./upgrade-changes.ts";
@@ -21,7 +22,11 @@ export function mergeTrialFindings(findings: readonly [UpgradeTrial, ...Partial<
     suspended: joinedBy(({ count: _, ...fate }) => JSON.stringify(fate), { await: firstValue, number: firstValue }),
     resume: joinedBy((each) => `${each.class} ${each.entry}`, { others: (lists) => [...new Set(lists.flat())] }),
     rebuiltLists: joinedBy(({ name }) => name),
-    duplicates: joinedBy(({ list }) => list),
+    listWaits: joinedBy(({ list }) => list, {
+      cause: (causes) => (causes.includes("groups") ? "groups" : causes[0]!),
+      keysOfOwner: (counts) => Math.max(...counts),
+    }),
+    duplicates: joinedBy(({ list }) => list, { examples: (lists) => lists.flat().slice(0, maxDuplicateExamples) }),
     heldLists: joinedBy((held) => `${held.function} ${held.list}`),
     messages: joinedBy(({ to }) => to),
     refused: joinedBy(({ what }) => what),

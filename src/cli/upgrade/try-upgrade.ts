@@ -16,6 +16,7 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import { keyFigures } from "../../observe/state/key-figures.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 import { StoredReader } from "../../observe/log/stored-reader.ts";
+import type { ListDuplicates, ListWait } from "../../turn/lists/group-census.ts";
 import type { SleeperTrials } from "../../turn/start/sleeper-trials.ts";
 import type { UpgradeFacts, UpgradeWarning } from "../../turn/start/upgrade-facts.ts";
 import { namedServices } from "../../turn/state/service-table.ts";
@@ -63,8 +64,10 @@ export interface UpgradeTrial {
   readonly classes: UpgradeFacts["changes"];
   /** The lists that would be rebuilt after the start, with the number of their keys. */
   readonly rebuiltLists: readonly { readonly name: string; readonly keys: number; readonly reason: string }[];
-  /** The unique lists that would have duplicates, with the number of keys that are too many. Empty in a quick trial. */
-  readonly duplicates: readonly { readonly list: string; readonly keys: number }[];
+  /** Those among them for which somebody would wait. Empty in a quick trial. */
+  readonly listWaits: readonly ListWait[];
+  /** The unique lists that would have duplicates. Empty in a quick trial. */
+  readonly duplicates: readonly ListDuplicates[];
   /** The suspended functions that hold a list; empty in a quick trial. The command reports only those whose list is removed, or rebuilt in any part. */
   readonly heldLists: readonly HeldList[];
   readonly deadLetters: readonly string[];
@@ -220,6 +223,7 @@ function tryWith(
     },
     classes: facts.changes,
     rebuiltLists: error === null ? rebuiltLists(kernel.view) : [],
+    listWaits: [],
     duplicates: [],
     heldLists: heldLists.all,
     deadLetters: facts.lost,
@@ -243,15 +247,15 @@ function tryWith(
   };
   const trials = loader.findings.sleeperTrials;
   const census = error === null && onProgress !== undefined ? kernel.countGroups() : undefined;
-  const onWoken = (name: string): void => census?.addWoken(kernel.view.state, name);
+  const onWoken = (name: string): void => census?.add(name);
   // Without a trial, each key counts as one object.
   const asleep =
     trials === undefined || onProgress === undefined
       ? { classes: facts.changesAsleep }
       : trySleepers(new SleeperFindings(kernel.view.state, app, trials, onWoken), trials, onProgress);
-  const duplicates = Array.from(census?.duplicates ?? [], ([list, keys]) => ({ list, keys }));
+  const ofLists = census && { duplicates: census.duplicates(), listWaits: census.waits() };
   const isComplete = !("sleeping" in asleep) && facts.changesAsleep.length === 0;
-  return { ...(isComplete ? ofHeap : mergeTrialFindings([ofHeap, asleep])), duplicates };
+  return { ...(isComplete ? ofHeap : mergeTrialFindings([ofHeap, asleep])), ...ofLists };
 }
 
 function trySleepers(

@@ -20,6 +20,7 @@ import { formatSuspendedFate } from "../../turn/start/suspended-fates.ts";
 import type { ClassOfChanged, ServiceChanges } from "./upgrade-changes.ts";
 import { mapParts } from "../data/map-parts.ts";
 import { formatHeldList, type HeldList } from "./held-lists.ts";
+import { duplicateRows, listWaitRows } from "./list-report.ts";
 import { mergeTrials } from "./merge-trials.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
@@ -36,6 +37,7 @@ export const command: CommandSpec = {
     "`changes` counts, by class, the objects that this turn would change, for instance in `upgraded`, and shows the first few values.",
     "`lists` names the lists that would be rebuilt in the background after the start, and why,",
     `and the suspended calls that hold a rebuilt or removed list. If a unique list would have duplicates, the exit code is ${exitCode.appFailed}.`,
+    "`who waits` says for each rebuilt list whose requests would wait, for how many keys, and how to avoid that.",
     "`classes` also counts objects that were removed from the state after the last snapshot.",
     "`warnings` names likely problems that do not prevent the start, such as a field that seems to be renamed. Use --strict in scripts.",
     "Every sleeping key is woken on the copy, one at a time. `sleeping` names the keys that could not wake; if there are any,",
@@ -124,11 +126,10 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
     ...trial.rebuiltLists.map(
       ({ name, keys, reason }) => `${name}  rebuilt from ${countOf(keys, "key")}, because ${reason}`,
     ),
-    ...trial.duplicates.map(
-      ({ list, keys }) => `! ${list} is unique, but has duplicates: ${countOf(keys, "key")} too many`,
-    ),
+    ...trial.duplicates.flatMap(duplicateRows),
     ...trial.heldLists.map(formatHeldList),
   ]);
+  section("who waits", listWaitRows(trial));
   if (isRollback)
     section(
       "stays as is",

@@ -1,49 +1,157 @@
-/** For the trial of an upgrade, which runs no rebuild: finds the unique lists that would have duplicates. It keeps a hash of each group. */
+/**
+ * For the trial of an upgrade, which runs no rebuild: counts the keys in the groups of lists. That shows which unique lists would have
+ * duplicates, and who would wait for a rebuild. It keeps only hashes of groups and names.
+ */
 import { MaceKenError } from "../../base/error.ts";
-import { hash53 } from "../../base/hash.ts";
-import { Writer } from "../../codec/writer.ts";
+import { formatName } from "../../base/service-key.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
-import type { ActiveTurn } from "../running/active-turn.ts";
-import type { StoredRows } from "../state/key-tables.ts";
-import type { NodeState } from "../state/node-state.ts";
-import { groupOfRow, rowsIn } from "../rows/row-format.ts";
+import type { Sortable } from "../../service/list.ts";
+import { maxSorted } from "../rebuild/computed-pages.ts";
+import { groupOfRow, hashOfText, rowsIn } from "../rows/row-format.ts";
+import { decodeSequence } from "../rows/sortable.ts";
 import { storedList, type StoredLists, tryComputeRows } from "../rows/stored-lists.ts";
+import { activeTurn } from "../running/active-turn.ts";
+import type { NodeState } from "../state/node-state.ts";
 
-const scratch = new Writer();
+export const maxDuplicateExamples = 3;
+
+export interface ListDuplicates {
+  readonly list: string;
+  /** How many keys are too many. */
+  readonly keys: number;
+  /** The first such groups, each with two of its keys. */
+  readonly examples: readonly { readonly group: readonly Sortable[]; readonly keys: readonly string[] }[];
+}
+
+export interface ListWait {
+  readonly list: string;
+  /** The groups may change, or the list is global in a node in parts, or some groups are too large to be sorted for each reader. */
+  readonly cause: "groups" | "parts" | "largeGroups";
+  /** Whether turns that enter a group wait too, because the list is unique. */
+  readonly includesWriters: boolean;
+  /** The keys of the largest owner whose readers wait. Absent for a global list, whose readers wait for all keys. */
+  readonly keysOfOwner?: number;
+}
+
+interface UniqueGroups {
+  /** The first key of each group. */
+  readonly holders: Map<number, number>;
+  /** The name of the second key, by the group. */
+  readonly examples: Map<string, string>;
+  duplicates: number;
+}
+
+interface GroupSizes {
+  readonly sizes: Map<number, { keys: number; rows: number }>;
+  /** The first parameters of keys in groups that are too large. */
+  readonly largeOwners: Set<string>;
+}
 
 export class GroupCensus {
-  /** By the ID of a list: how many keys are in a group that another key has too. */
-  readonly duplicates = new Map<string, number>();
-  readonly #groups = new Map<DeclaredList, Set<number>>();
+  readonly #state: NodeState;
+  readonly #lists: StoredLists;
+  readonly #unique = new Map<DeclaredList, UniqueGroups>();
+  readonly #reordered = new Map<DeclaredList, GroupSizes>();
 
-  /** Counts the keys that are awake, with the rows that a rebuild would give them. */
-  constructor(turn: ActiveTurn, lists: StoredLists) {
+  /** Counts the keys that are awake. Call it in a turn. */
+  constructor(state: NodeState, lists: StoredLists) {
+    this.#state = state;
+    this.#lists = lists;
     for (const list of lists.kinds.lists.values()) {
-      if (!list.definition.isUnique) continue;
-      this.#groups.set(list, new Set());
-      for (const name of lists.names.awake.all(list.kind)) {
-        const key = lists.keyOf(turn.state, name);
-        const rows = key && tryComputeRows(turn, list, key);
-        if (!(rows instanceof MaceKenError)) this.#add(list, rows);
-      }
+      if (list.definition.isUnique) this.#unique.set(list, { holders: new Map(), examples: new Map(), duplicates: 0 });
+      else if (storedList(state, list.id).rebuild?.outdated === "order")
+        this.#reordered.set(list, { sizes: new Map(), largeOwners: new Set() });
+    }
+    for (const name of state.keyed!.keys()) this.add(name);
+  }
+
+  /** Counts a key that is awake in the open turn, with the rows that a rebuild would give it. */
+  add(name: string): void {
+    for (const list of this.#lists.kinds.keyOf(name)?.kind.lists ?? []) {
+      if (!this.#unique.has(list) && !this.#reordered.has(list)) continue;
+      const key = this.#lists.keyOf(this.#state, name);
+      const rows = key && tryComputeRows(activeTurn("counting groups"), list, key);
+      if (rows === undefined || rows instanceof MaceKenError) continue;
+      const groups = rowsIn(rows).map(groupOfRow);
+      if (this.#unique.has(list)) addHolder(this.#unique.get(list)!, name, groups);
+      else addToSizes(this.#reordered.get(list)!, list.isGlobal ? "" : key!.params[0]!, groups);
     }
   }
 
-  /** Counts a key that has woken in the open turn. */
-  addWoken(state: NodeState, name: string): void {
-    for (const list of this.#groups.keys()) this.#add(list, storedList(state, list.id).rows.get(name));
+  duplicates(): ListDuplicates[] {
+    return [...this.#unique].flatMap(([list, found]) =>
+      found.duplicates === 0
+        ? []
+        : [{ list: list.id, keys: found.duplicates, examples: this.#examplesOf(list, found) }],
+    );
   }
 
-  #add(list: DeclaredList, rows: StoredRows | undefined): void {
-    const seen = this.#groups.get(list)!;
-    const hashes = rowsIn(rows).map((row) => hashOf(groupOfRow(row)));
-    if (hashes.some((hash) => seen.has(hash))) this.duplicates.set(list.id, (this.duplicates.get(list.id) ?? 0) + 1);
-    for (const hash of hashes) seen.add(hash);
+  #examplesOf(list: DeclaredList, { holders, examples }: UniqueGroups): ListDuplicates["examples"] {
+    const holderOf = (group: string): number => holders.get(hashOfText(group))!;
+    const names = new Map(Array.from(examples.keys(), (group): [number, string[]] => [holderOf(group), []]));
+    for (const name of this.#namesOf(list)) names.get(hashOfText(name))?.push(name);
+    return Array.from(examples, ([group, second]) => ({
+      group: decodeSequence(group).slice(list.isGlobal ? 0 : 1),
+      keys: [...names.get(holderOf(group))!, second].sort().map((name) => formatName(name)),
+    }));
+  }
+
+  waits(): ListWait[] {
+    return [...this.#lists.kinds.lists.values()].flatMap((list) => {
+      const cause = this.#causeOfWait(list);
+      if (cause === undefined || this.#lists.names.count(list.kind) === 0) return [];
+      const wait = { list: list.id, cause, includesWriters: list.definition.isUnique };
+      return [list.isGlobal ? wait : { ...wait, keysOfOwner: this.#keysOfLargestOwner(list) }];
+    });
+  }
+
+  #causeOfWait(list: DeclaredList): ListWait["cause"] | undefined {
+    const { rebuild } = storedList(this.#state, list.id);
+    if (rebuild === undefined) return undefined;
+    if (rebuild.outdated === undefined) return "groups";
+    if (list.isGlobal && (this.#state.part?.count ?? 1) > 1) return "parts";
+    return (this.#reordered.get(list)?.largeOwners.size ?? 0) > 0 ? "largeGroups" : undefined;
+  }
+
+  /** The names are in order, so the keys of one owner follow each other. */
+  #keysOfLargestOwner(list: DeclaredList): number {
+    const waiting = this.#reordered.get(list)?.largeOwners;
+    let lastOwner: string | undefined;
+    let count = 0;
+    let maxCount = 0;
+    for (const name of this.#namesOf(list)) {
+      const owner = this.#lists.kinds.keyOf(name)!.params[0]!;
+      count = owner === lastOwner ? count + 1 : 1;
+      lastOwner = owner;
+      if (waiting?.has(owner) !== false) maxCount = Math.max(maxCount, count);
+    }
+    return maxCount;
+  }
+
+  /** The trial of the sleepers reports damage. */
+  #namesOf({ kind }: DeclaredList): Iterable<string> {
+    return this.#lists.names.withPrefix(kind, "", "", () => {});
   }
 }
 
-function hashOf(group: string): number {
-  scratch.reset();
-  scratch.string(group);
-  return hash53(scratch.view());
+function addHolder(found: UniqueGroups, name: string, groups: readonly string[]): void {
+  const { holders, examples } = found;
+  const taken = groups.find((group) => holders.has(hashOfText(group)));
+  for (const hash of groups.map(hashOfText)) if (!holders.has(hash)) holders.set(hash, hashOfText(name));
+  if (taken === undefined) return;
+  found.duplicates++;
+  if (examples.size < maxDuplicateExamples && !examples.has(taken)) examples.set(taken, name);
+}
+
+/** `groups` has an entry for each row of one key. */
+function addToSizes({ sizes, largeOwners }: GroupSizes, owner: string, groups: readonly string[]): void {
+  const counted = new Set<number>();
+  for (const hash of groups.map(hashOfText)) {
+    const size = sizes.get(hash) ?? { keys: 0, rows: 0 };
+    sizes.set(hash, size);
+    size.rows++;
+    if (!counted.has(hash)) size.keys++;
+    counted.add(hash);
+    if (size.keys > maxSorted.keys || size.rows > maxSorted.rows) largeOwners.add(owner);
+  }
 }

@@ -1,0 +1,53 @@
+/** The lines of a dry run about duplicates in unique lists, and about those who would wait for a rebuild. */
+import type { ListDuplicates, ListWait } from "../../turn/lists/group-census.ts";
+import type { UpgradeTrial } from "./try-upgrade.ts";
+
+const maxGroupLength = 100;
+
+const readersByCause: Readonly<Record<ListWait["cause"], string>> = {
+  groups: "its readers",
+  parts: "its readers, because it is global in a node in parts,",
+  largeGroups: "the readers of pages in groups of more than 1,000 keys",
+};
+
+export function duplicateRows({ list, keys, examples }: ListDuplicates): string[] {
+  return [
+    `! ${list} is unique, but has duplicates: ${formatKeys(keys)} too many`,
+    ...examples.map((example) => `  ${example.keys.join(" and ")} are in the group ${formatGroup(example.group)}`),
+  ];
+}
+
+export function listWaitRows({ rebuiltLists, listWaits }: UpgradeTrial): string[] {
+  const rows = rebuiltLists.map(({ name, keys }) => {
+    const wait = listWaits.find(({ list }) => list === name);
+    return `${name}  ${wait === undefined ? "nobody: its pages are computed from their keys" : formatWait(wait, keys)}`;
+  });
+  if (listWaits.length === 0) return rows;
+  rows.push(
+    "A request that has waited for 10 seconds gets 503.",
+    "To avoid the wait, add the list under a new name first, and switch its readers in the next deployment.",
+  );
+  const reasons = rebuiltLists.flatMap(({ name, reason }) =>
+    listWaits.some(({ list }) => list === name) ? reason : [],
+  );
+  if (reasons.some((reason) => reason.includes("`upgraded`")))
+    rows.push("Let `upgraded` set new fields for that list, and call no method of its key.");
+  if (listWaits.some(({ includesWriters }) => includesWriters))
+    rows.push("Add `unique: true` only in the next deployment too. That rebuilds nothing.");
+  return rows;
+}
+
+function formatWait({ cause, includesWriters, keysOfOwner }: ListWait, keys: number): string {
+  const who = `${readersByCause[cause]}${includesWriters ? ", and writers that enter a group," : ""}`;
+  if (keysOfOwner === undefined) return `${who} wait for the rebuild of ${formatKeys(keys)}`;
+  return `${who} wait for the rebuild of their owner, which has up to ${formatKeys(keysOfOwner)}`;
+}
+
+function formatGroup(group: readonly unknown[]): string {
+  const text = JSON.stringify(group);
+  return text.length > maxGroupLength ? `${text.slice(0, maxGroupLength)}…` : text;
+}
+
+function formatKeys(count: number): string {
+  return count === 1 ? "1 key" : `${count.toLocaleString("en")} keys`;
+}
