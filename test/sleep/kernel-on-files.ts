@@ -17,7 +17,7 @@ import { sortedFileNumbers, sortedPath } from "../lib/kernel-world/sorted-storag
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 
 export type KernelSetting = Partial<Pick<KernelOptions, "limits" | "sleepsNow" | "audit" | "random">>;
-export type RequestOptions = Partial<Pick<ExternalRequest, "key" | "caller" | "session" | "repetition">>;
+export type RequestOptions = Partial<Pick<ExternalRequest, "key" | "caller" | "session" | "repetition" | "mustRead">>;
 
 const maxSteps = 100_000;
 const success = { ok: true, value: null } as const;
