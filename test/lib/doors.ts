@@ -121,6 +121,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   turn: [
     "active-turn",
     "birth-and-restart",
+    "churn-map",
     "code-tags",
     "copies-on-disk",
     "dead-letters",

@@ -9,6 +9,7 @@ import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import { rotateToChosen } from "./rotation.ts";
+import { ChurnMap } from "../../turn/state/churn-map.ts";
 
 /** Who has sent a message, and the service that it is for, if that is known. */
 export interface MessageRoute {
@@ -40,7 +41,7 @@ export class MessageQueue {
   readonly #rotation = new Queue<SendingOwner>();
   /** The owners whose next message was not admitted. */
   #held: SendingOwner[] = [];
-  readonly #newestFor = new Map<string, Entry>();
+  readonly #newestFor = new ChurnMap<string, Entry>();
   /** The entry that `peek` has chosen. */
   #chosen: Entry | undefined;
   readonly #admits: (id: number) => boolean;

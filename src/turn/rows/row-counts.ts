@@ -12,6 +12,7 @@ import type { SortedBatch } from "../sorted/write-buffer.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { TableIndex } from "../state/table-watcher.ts";
 import { countKeyOf, findsDroppedRows, isRowKey } from "./row-entries.ts";
+import { ChurnMap } from "../state/churn-map.ts";
 
 /**
  * A *sweep* writes a new file in slices between turns. One slice reads this many counts, or passes this many entries.
@@ -39,7 +40,7 @@ export function decodeCount(bytes: Uint8Array): number | undefined {
 
 /** An index of the write buffer's entries or of its tombstones, in memory. */
 class RowsByGroup implements TableIndex<string, string> {
-  readonly #byCountKey = new Map<string, Set<string>>();
+  readonly #byCountKey = new ChurnMap<string, Set<string>>();
 
   add(key: string): void {
     if (!isRowKey(key)) return;

@@ -4,10 +4,11 @@ import type { StoredRows } from "../state/key-tables.ts";
 import { SortedTexts } from "../state/sorted-texts.ts";
 import type { TableIndex } from "../state/table-watcher.ts";
 import { groupOfRow, rowsIn } from "./row-format.ts";
+import { ChurnMap } from "../state/churn-map.ts";
 
 export class RowIndex implements TableIndex<string, StoredRows>, RowSource {
   readonly #rows = new SortedTexts();
-  readonly #counts = new Map<string, number>();
+  readonly #counts = new ChurnMap<string, number>();
 
   get size(): number {
     return this.#rows.size;

@@ -2,10 +2,11 @@
 import { isPathName } from "../../base/service-key.ts";
 import { SortedTexts } from "../state/sorted-texts.ts";
 import type { TableIndex, TableWatcher, WatchedTable } from "../state/table-watcher.ts";
+import { ChurnMap } from "../state/churn-map.ts";
 
 export class WorkTable<K, V> implements TableIndex<K, V> {
   /** The committed entries. Most keys have one, which needs no Set. No table has Sets as its keys. */
-  readonly #byName = new Map<string, K | Set<K>>();
+  readonly #byName = new ChurnMap<string, K | Set<K>>();
   /** The entries of the open turn. They are kept apart, so that an undone turn leaves nothing in the index. */
   readonly #uncommitted = new Map<string, Set<K>>();
   readonly #paths: SortedTexts | undefined;

@@ -1,0 +1,103 @@
+/**
+ * Goal: a busy key does not get slower with use. V8 keeps the deleted entries of a Map or Set in their bucket, so no large index may delete
+ * the same key again and again. Method: count such deletions while one key of many is busy.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { app, direct, list, type Messages, Service } from "#maceken/index.js";
+import { RecentKeys } from "#maceken/turn/sleep/recent-keys.js";
+import { ChurnMap } from "#maceken/turn/state/churn-map.js";
+import { Random } from "../lib/random.ts";
+import { seed } from "../lib/seed.ts";
+import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+
+class Device extends Service {
+  static readonly messages: Messages<Device> = { beat: { creates: true }, expire: true };
+  static readonly lists = { byId: list(({ id, beats }: Device) => ({ group: [id], row: beats })) };
+  readonly id: string;
+  beats = 0;
+  timer: { cancel(): void } | undefined;
+  constructor(_org: string, id: string) {
+    super();
+    this.id = id;
+  }
+  beat() {
+    this.beats++;
+    this.timer?.cancel();
+    this.timer = this.turn.schedule(this.expire, "1 d");
+  }
+  expire() {}
+}
+
+class Org extends Service {
+  static readonly messages: Messages<Org> = { beat: { creates: true } };
+  constructor(_org: string) {
+    super();
+  }
+  beat(count: number) {
+    for (let id = 0; id < count; id++) direct(Device, "a", `${id}`).beat();
+    return count;
+  }
+}
+
+/** The places that have deleted one key ten times from a table with at least this many entries. */
+function repeatedDeletions(minSize: number, run: () => void): string[] {
+  const counts = new Map<object, Map<unknown, number>>();
+  const places: string[] = [];
+  const originals = [Map.prototype, Set.prototype].map((prototype) => ({ prototype, remove: prototype.delete }));
+  const count = (table: Set<unknown>, key: unknown): void => {
+    if (table.size < minSize || !table.has(key)) return;
+    const ofTable = counts.get(table) ?? new Map<unknown, number>();
+    counts.set(table, ofTable.set(key, (ofTable.get(key) ?? 0) + 1));
+    if (ofTable.get(key) === 10) places.push(new Error().stack!.split("\n")[3]!);
+  };
+  // As text, because compiled code would announce the call to the write barrier.
+  const counting = new Function(
+    "count",
+    "remove",
+    "return function (key) { count(this, key); return remove.call(this, key); }",
+  );
+  for (const { prototype, remove } of originals) prototype.delete = counting(count, remove);
+  try {
+    run();
+  } finally {
+    for (const { prototype, remove } of originals) prototype.delete = remove;
+  }
+  return places;
+}
+
+test("no large index deletes a busy key, its owner or its group again and again", () => {
+  const devices = app({ version: 1, fair: true }).keyed("orgs/:org", Org).keyed("orgs/:org/devices/:id", Device);
+  const node = new KernelOnFiles(devices, { audit: "off" });
+  assert.equal(node.call("orgs.--a.beat", [200]), 200);
+  const control = new Set(Array(200).keys());
+  const places = repeatedDeletions(100, () => {
+    for (let i = 0; i < 20; i++) {
+      assert.equal(node.call("orgs.--a.beat", [1]), 1);
+      control.add(0).delete(0);
+    }
+  });
+  assert.equal(places.length, 1, places.join("\n"));
+  assert.match(places[0]!, /busy-key\.test/);
+});
+
+test("ChurnMap and RecentKeys agree with a Map", () => {
+  const random = new Random(seed);
+  const model = new Map<string, number>();
+  const map = new ChurnMap<string, number>();
+  const recent = new RecentKeys();
+  for (let step = 0; step < 20_000; step++) {
+    const key = `${random.below(300)}`;
+    assert.deepEqual([map.get(key), map.has(key), recent.has(key)], [model.get(key), model.has(key), model.has(key)]);
+    model.delete(key);
+    if (random.chance(50)) {
+      map.delete(key);
+      recent.forget(key);
+    } else {
+      model.set(key, step);
+      map.set(key, step);
+      recent.use(key);
+    }
+  }
+  assert.deepEqual(recent.beginSweep(), [...model.keys()].reverse());
+});
