@@ -2,16 +2,15 @@
  * Migrates a suspended function to a later version of its source. Its frame was loaded with a stand-in (a placeholder
  * for a class that the program no longer has), together with the stored description of the old version's awaits
  * (base/frame-class.ts). If the new version has the same await (same-awaits.ts), and the frame holds every value that
- * is needed after it, a frame of the new version replaces the old one. Any uncertain case is refused with a reason. The
- * caller decides which frames to move.
+ * is needed after it, a frame of the new version replaces the old one. The caller
+ * decides which frames to move.
  */
-import { type AwaitSite, unusedValuesField } from "../base/frame-class.ts";
+import { unusedValuesField } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
-import { classOfInstance, type StandInRecord } from "../heap/classes/class-registry.ts";
 import type { CallFrame } from "./call-frame.ts";
 import { type DurablePromise, replaceWaiter } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";
-import { findSameSite, type SameSite } from "./same-awaits.ts";
+import { findSameSite, type SameSite, storedSiteOf } from "./same-awaits.ts";
 
 type Fields = Record<string, unknown>;
 type FrameClass = new (result: DurablePromise, self: unknown, captured: readonly object[]) => CallFrame & Fields;
@@ -28,39 +27,45 @@ export interface FrameMove {
    * The new code makes the call with other arguments. The function keeps waiting for the call that it has already made.
    */
   readonly hasOtherArguments: boolean;
+  /** What a person should check, because the place may be wrong. */
+  readonly note: string | undefined;
 }
 
 /** A value of the old frame. `home` is the object that holds it, if it is shared with inner functions. */
 interface Kept {
   readonly value: unknown;
   readonly home: Fields | undefined;
+  /** Whether `home` has it under another name than the new code uses. */
+  readonly isRenamed?: boolean;
 }
-
-/** A cache by stand-in and await, because thousands of calls may wait at the same await. */
-const found = new WeakMap<StandInRecord, Map<number, SameSite | string>>();
 
 /** Returns where the function can resume, or else a message that says why it cannot. */
 export function findMove(stored: object): FrameMove | string {
   const frame = stored as CallFrame & Fields;
-  const record = classOfInstance(frame) as StandInRecord;
-  let sites = found.get(record);
-  if (sites === undefined) {
-    sites = new Map();
-    found.set(record, sites);
-  }
-  let same = sites.get(frame.$at);
-  if (same === undefined) {
-    same = findSameSite(record, frame.$at);
-    sites.set(frame.$at, same);
-  }
-  if (typeof same === "string") return same;
-  const { before, now, hasOtherArguments } = same;
+  const { same, fallback } = findSameSite(frame);
+  const move = typeof same === "string" ? same : moveTo(frame, same);
+  if (typeof move !== "string" || fallback === undefined) return move;
+  const other = moveTo(frame, fallback);
+  return typeof other === "string" ? move : other;
+}
+
+function moveTo(frame: Fields, same: SameSite): FrameMove | string {
+  const { now, hasOtherArguments, note } = same;
   const [at, , , ...fields] = now;
-  const taken = matchFields(keptBy(frame, before), fields);
+  const taken = matchFields(keptBy(frame, same), fields);
   if (typeof taken === "string") return taken;
   const type = same.type as FrameClass;
   const { $facts } = type.prototype as CallFrame;
-  return { type, at, fields: taken, file: fileOf($facts), line: $facts.lines[at] ?? 0, hasOtherArguments };
+  return { type, at, fields: taken, file: fileOf($facts), line: $facts.lines[at] ?? 0, hasOtherArguments, note };
+}
+
+/** The names of the variables that every call at the await of this outdated frame has stored. */
+export function keptVariablesOf(frame: object): string[] {
+  const fields = (storedSiteOf(frame as CallFrame)?.slice(3) ?? []) as string[];
+  const needed = fields
+    .map(parseField)
+    .flatMap(({ content, isUnused }) => (isUnused ? [] : (sharedIn(content) ?? content)));
+  return [...new Set(needed.filter((content) => !/[ ?]|^arguments$/.test(content)).map(propertyOf))];
 }
 
 interface Field {
@@ -91,8 +96,10 @@ function propertyOf(variable: string): string {
   return variable.replace(/[?^].*/, "");
 }
 
-/** Returns the frame's values, keyed by the description of their content. */
-function keptBy(frame: Fields, [, , , ...fields]: AwaitSite): Map<string, Kept> {
+/** Returns the frame's values, keyed by the new code's description of their content. */
+function keptBy(frame: Fields, { before, contents, initial = [] }: SameSite): Map<string, Kept> {
+  const [, , , ...fields] = before;
+  const renamed = (content: string): string => contents?.get(content) ?? content;
   const kept = new Map<string, Kept>();
   const hasUnusedValues = frame[unusedValuesField] !== undefined;
   for (const { name, content, isUnused } of fields.map(parseField)) {
@@ -100,13 +107,18 @@ function keptBy(frame: Fields, [, , , ...fields]: AwaitSite): Map<string, Kept> 
     // A field that holds the frame itself marks a value that was not kept (unused-values.ts).
     if (isUnused && (!hasUnusedValues || frame[name] === frame)) continue;
     // Earlier releases have given a finished block with `using` the name of the block around it.
-    if (isUnused && kept.has(content)) continue;
-    if (shared === undefined) kept.set(content, { value: frame[name], home: undefined });
+    if (isUnused && kept.has(renamed(content))) continue;
+    if (shared === undefined) kept.set(renamed(content), { value: frame[name], home: undefined });
     else {
       const home = frame[name] as Fields;
-      for (const variable of shared) kept.set(variable, { value: home[propertyOf(variable)], home });
+      for (const variable of shared) {
+        const isRenamed = propertyOf(renamed(variable)) !== propertyOf(variable);
+        kept.set(renamed(variable), { value: home[propertyOf(variable)], home, isRenamed });
+      }
     }
   }
+  for (const { content, value } of initial)
+    if (!kept.has(content)) kept.set(content, { value: Array.isArray(value) ? [] : value, home: undefined });
   return kept;
 }
 
@@ -157,8 +169,11 @@ function sharedObject(
   if (home !== undefined && added.some((variable) => Object.hasOwn(home, propertyOf(variable)))) return undefined;
   return () => {
     const object = home ?? {};
-    if (home !== undefined && added.length > 0) touch(home);
+    if (home !== undefined && (added.length > 0 || known.some((each) => each?.isRenamed))) touch(home);
     for (const variable of added) object[propertyOf(variable)] = kept.get(variable)?.value;
+    // All values were read before the first frame moved, so frames that share the object write the same here.
+    for (const [index, each] of known.entries())
+      if (each?.isRenamed) object[propertyOf(variables[index]!)] = each.value;
     return object;
   };
 }

@@ -1,112 +1,147 @@
 /**
- * Finds the await in a function's new code that corresponds to an await of a stored frame, or says why there is none.
- * An await is the same if its expression and the blocks around it are, or if only the arguments of its call differ.
+ * Decides at which await of a function's new code a stored frame continues, or says why there is none.
  *
- * The compiler describes each await by two tuples (base/frame-class.ts). A *site* is `[at, key, text, ...fields]`,
- * where `at` is the resume point and `key` a hash of the expression and its blocks. A *call* is `[at, number, callHash,
- * blocksHash, rank, count]`, where `callHash` leaves out the arguments. A `StandInRecord` represents a stored class
- * that the program no longer has, and its `notes` hold these tuples.
+ * | the comparison of the two versions (matching/) finds | the call |
+ * |---|---|
+ * | a certain place | continues there |
+ * | no certain place | continues at the await with its key, if there is one, with a note |
+ * | that the place is wrong | is refused. If it is *exempt*, it is treated as in the row above |
+ *
+ * A call is exempt if a release before 0.6.0 has stored it, or during a rollback: these starts have always succeeded.
+ * A `StandInRecord` represents a stored class that the program no longer has, and its *notes* describe the awaits.
  */
-import { type AwaitCall, type AwaitSite, awaitsInNotes, frameClassEnding } from "../base/frame-class.ts";
-import { classesWithoutEnding, classOfInstance, StandInRecord } from "../heap/classes/class-registry.ts";
-import { isOfRetiredModule } from "../heap/loading/retired-classes.ts";
-import { CallFrame } from "./call-frame.ts";
+import { type AwaitSite, awaitsInNotes, type StoredAwaits } from "../base/frame-class.ts";
+import { classOfInstance, StandInRecord } from "../heap/classes/class-registry.ts";
+import { shapeIn } from "../heap/objects/mark.ts";
+import type { CallFrame } from "./call-frame.ts";
+import { areSequential, type CodeAwait } from "./matching/code-version.ts";
+import { findByKey, inOtherBlocks, type SitePair } from "./matching/equal-keys.ts";
+import { type FrameChanges, FunctionEdit } from "./matching/function-edit.ts";
+import {
+  type CurrentFunction,
+  findFunctions,
+  currentFlowOf,
+  recoverFlow,
+  newHoldersOfText,
+  parseFunctionName,
+  renamesBeside,
+} from "./renamed-functions.ts";
 
-export interface SameSite {
-  readonly before: AwaitSite;
-  readonly now: AwaitSite;
-  /** The frame class of the new code. */
-  readonly type: unknown;
-  readonly hasOtherArguments: boolean;
+export interface SameSite extends SitePair, Partial<FrameChanges> {
+  /** What a person should check, because the place may be wrong. */
+  readonly note?: string | undefined;
 }
 
-/** An await of the stored or the new code. `call` is undefined if a release before 0.4.0 has described it. */
-interface Await {
-  readonly site: AwaitSite;
-  readonly call: AwaitCall | undefined;
-  readonly type?: unknown;
+export interface SiteVerdict {
+  readonly same: SameSite | string;
+  /** Where an exempt call continues if it cannot at `same`. */
+  readonly fallback?: SameSite | undefined;
 }
 
-function awaitsOf(sites: readonly AwaitSite[], calls: readonly AwaitCall[], type?: unknown): Await[] {
-  return sites.map((site) => ({ site, call: calls.find(([at]) => at === site[0]), type }));
+const rolledBack = new WeakSet<StandInRecord>();
+
+/** Exempts the frames of a class, because its code has been rolled back. */
+export function exemptFrames(record: StandInRecord): void {
+  rolledBack.add(record);
 }
 
-export function findSameSite(record: StandInRecord, at: number): SameSite | string {
-  const { notes, compiledName } = record;
-  if (notes.length === 0) return "an earlier release of MaceKen has stored it, without what it awaits";
-  const { sites, calls } = storedAwaitsOf(record);
-  const stored = awaitsOf(sites, calls);
-  const before = stored.find(({ site }) => site[0] === at);
-  if (before === undefined) return "it waits for the end of an iterator";
-  const functions = classesWithoutEnding(compiledName, frameClassEnding)
-    .filter((each) => each.type.prototype instanceof CallFrame && !isOfRetiredModule(each))
-    .map(({ type }) => ({ type, facts: (type.prototype as CallFrame).$facts }));
-  if (functions.length === 0) return "the function does not exist any more";
-  const current = functions.flatMap(({ type, facts }) =>
-    awaitsOf(facts.sites?.() ?? [], facts.details?.().calls ?? [], type),
-  );
-  const former = functions.flatMap(({ type, facts }) => awaitsOf(facts.details?.().former ?? [], [], type));
-  // An earlier release hashed awaits differently, so compare with the descriptions in its format first.
-  const candidates = before.call === undefined ? [...former, ...current] : current;
-  const equal = candidates.filter(({ site }) => site[1] === before.site[1]);
-  const matches = equal.length > 0 ? equal : withOtherArguments(before, stored, current);
-  const [same] = matches;
-  if (same === undefined) return explainNoMatch(before, stored, current);
-  if (matches.some(({ type }) => type !== same.type))
-    return `several functions of this name have \`await ${before.site[2]}\``;
-  const hasOtherArguments = expressionOf(same) !== expressionOf(before);
-  return { before: before.site, now: same.site, type: same.type, hasOtherArguments };
+export function findSameSite(frame: CallFrame): SiteVerdict {
+  const record = classOfInstance(frame) as StandInRecord;
+  if (record.notes.length === 0) return { same: "an earlier release of MaceKen has stored it, without what it awaits" };
+  const shape = shapeIn(frame) ?? record.shapesOfCopies.get(frame);
+  const own = storedFunctionOf(record, shape?.classes[0]?.fields ?? record.notes);
+  const isOlder = own.stored.flow === undefined;
+  // The log may have a better description of the same text, from a later call.
+  const verdict = (isOlder ? storedFunctionOf(record, record.notes) : own).verdictAt(frame.$at);
+  return isOlder || rolledBack.has(record) ? verdict : { same: verdict.same };
 }
 
-/** A hash of the whole expression and its blocks, without the rank among equal awaits. */
-function expressionOf({ site }: Await): string {
-  return site[1].split(" ")[0]!;
+/** The stored description of the await at which an outdated frame waits. */
+export function storedSiteOf(frame: CallFrame): AwaitSite | undefined {
+  const record = classOfInstance(frame) as StandInRecord;
+  return storedFunctionOf(record, record.notes).stored.sites.find(([at]) => at === frame.$at);
 }
 
-function isSameCall({ call: a }: Await, { call: b }: Await): boolean {
-  return a !== undefined && b !== undefined && a[2] === b[2] && a[3] === b[3];
+/** A cache by notes, because thousands of calls may wait in the same function. */
+const storedFunctions = new WeakMap<readonly string[], StoredFunction>();
+
+function storedFunctionOf(record: StandInRecord, notes: readonly string[]): StoredFunction {
+  if (!storedFunctions.has(notes)) storedFunctions.set(notes, new StoredFunction(record, awaitsInNotes(notes)));
+  return storedFunctions.get(notes)!;
 }
 
-/**
- * Finds the same call with other arguments. Among several such calls, the one in the same position matches, provided
- * that their number is unchanged and no other call has moved there.
- */
-function withOtherArguments(before: Await, stored: readonly Await[], current: readonly Await[]): Await[] {
-  const inPlaceOf = (old: Await): Await[] =>
-    current.filter((each) => isSameCall(each, old) && each.call![4] === old.call![4] && each.call![5] === old.call![5]);
-  const hasMovedTo = (now: Await, old: Await): boolean =>
-    old !== before &&
-    expressionOf(old) === expressionOf(now) &&
-    inPlaceOf(old).every((each) => expressionOf(each) !== expressionOf(old));
-  return inPlaceOf(before).filter(
-    (now) => expressionOf(now) === expressionOf(before) || !stored.some((old) => hasMovedTo(now, old)),
-  );
-}
+class StoredFunction {
+  readonly stored: StoredAwaits;
+  readonly #record: StandInRecord;
+  readonly #verdicts = new Map<number, SiteVerdict>();
+  #edit: FunctionEdit | undefined;
 
-function explainNoMatch(before: Await, stored: readonly Await[], current: readonly Await[]): string {
-  const text = before.site[2];
-  const subject = `\`await ${text}\``;
-  const times = (count: number): string => (count === 1 ? "once" : `${count} times`);
-  const equal = current.filter((each) => expressionOf(each) === expressionOf(before)).length;
-  if (equal > 0) return `${subject} is there ${times(equal)} now, so it is not certain which it was`;
-  const inOtherBlocks = `${subject} is inside other loops, functions or \`try\` blocks now`;
-  const hasSameText = current.some(({ site }) => site[2] === text);
-  if (hasSameText && !text.endsWith("…")) return inOtherBlocks;
-  if (before.call === undefined) {
-    const callee = `${text.split("(")[0]!}(`;
-    if (!hasSameText && !current.some(({ site }) => site[2].startsWith(callee))) return `${subject} is gone`;
-    return `${subject} is gone or has changed. A release before 0.4.0 has stored the call, so its arguments must stay as they were`;
+  constructor(record: StandInRecord, stored: StoredAwaits) {
+    this.#record = record;
+    this.stored = stored;
   }
-  const countOf = (awaits: readonly Await[], like: Await): number =>
-    awaits.filter((each) => isSameCall(each, like)).length;
-  const countBefore = before.call[5];
-  const count = countOf(current, before);
-  if (count === countBefore) return `${subject} has changed, and another such call is in its place now`;
-  const isNewThere = (each: Await): boolean =>
-    each.call?.[2] === before.call![2] && countOf(current, each) > countOf(stored, each);
-  if (count < countBefore && current.some(isNewThere)) return inOtherBlocks;
-  if (count === 0) return `${subject} is gone`;
-  return `${subject} is gone or has changed, and such a call is there ${times(count)} now instead of ${times(countBefore)}, so it is not certain which it was`;
+
+  verdictAt(at: number): SiteVerdict {
+    if (!this.#verdicts.has(at)) this.#verdicts.set(at, this.#judge(at));
+    return this.#verdicts.get(at)!;
+  }
+
+  #judge(at: number): SiteVerdict {
+    const before = this.stored.sites.find((site) => site[0] === at);
+    if (before === undefined) return { same: "it waits for the end of an iterator" };
+    const functions = findFunctions(this.#record, this.stored);
+    if (typeof functions === "string") return { same: functions };
+    const byKey = findByKey(this.stored, at, functions);
+    this.#edit ??= this.#compareWith(functions);
+    const edit = this.#edit;
+    if (edit === undefined) return { same: byKey };
+
+    const about = (fact: string): string => `\`await ${before[2]}\` ${fact}`;
+    const { inner } = parseFunctionName(this.#record.compiledName);
+    const from = edit.old.awaits.find((each) => each.inner === inner && each.at === at)!;
+    const keyed = typeof byKey === "string" ? undefined : awaitOf(byKey, edit, functions);
+    const problem = keyed && edit.whyWrong(from, keyed);
+    const note = about(problem ?? "cannot be identified with certainty, and was matched by its position");
+    const fallback = typeof byKey === "string" ? undefined : { ...byKey, note };
+    const to = edit.pairs.get(from);
+    if (to === undefined) {
+      if (fallback !== undefined) return { same: problem === undefined ? fallback : note, fallback };
+      const { length } = edit.equalsOf(from);
+      return { same: length > 1 ? about(`is there ${length} times now, so it is not certain which it was`) : byKey };
+    }
+    // Between exclusive branches, the blocks in a key say more than the order of the source.
+    if (fallback !== undefined && keyed !== to && edit.isByRank(from, to) && !areSequential(edit.equalsOf(to)))
+      return { same: fallback };
+    const wrong = edit.whyWrong(from, to);
+    const changes = edit.changesOf(from, to);
+    if (wrong !== undefined || changes === undefined) return { same: about(wrong ?? inOtherBlocks), fallback };
+    const { type, facts } = functions.find((each) => each.inner === to.inner)!;
+    const now = facts.sites!().find((site) => site[0] === to.at)!;
+    const doubt = this.#noteOnName() ?? edit.noteOn(from, to);
+    const hasOtherArguments = from.limited !== to.limited;
+    return { same: { before, now, type, hasOtherArguments, ...changes, note: doubt && about(doubt) }, fallback };
+  }
+
+  /** Undefined if the text is the same, if there are several functions of the name, or if the new one has no flow. */
+  #compareWith(functions: readonly CurrentFunction[]): FunctionEdit | undefined {
+    const { hash, inner } = parseFunctionName(this.#record.compiledName);
+    const [outermost, other] = functions.filter((each) => each.inner === 0);
+    const current = currentFlowOf(functions);
+    if (current === undefined || other !== undefined || outermost?.hash === hash) return undefined;
+    const renames = renamesBeside(this.#record);
+    const flow = this.stored.flow ?? recoverFlow(this.#record, functions, renames);
+    return new FunctionEdit({ ...this.stored, flow }, inner, ...current, renames);
+  }
+
+  #noteOnName(): string | undefined {
+    const [holder] = newHoldersOfText(this.#record, this.stored);
+    return holder && `was found by the name of its function, although ${holder.name} has the old text of that function`;
+  }
+}
+
+function awaitOf({ type, now }: SitePair, { current }: FunctionEdit, functions: readonly CurrentFunction[]): CodeAwait {
+  const { inner } = functions.find((each) => each.type === type)!;
+  return current.awaits.find((each) => each.inner === inner && each.at === now[0])!;
 }
 
 /**
@@ -117,20 +152,9 @@ export function awaitNumberOf(frame: object): number | undefined {
   const record = classOfInstance(frame);
   const { sites, calls } =
     record instanceof StandInRecord
-      ? storedAwaitsOf(record)
+      ? storedFunctionOf(record, record.notes).stored
       : { sites: $facts?.sites?.() ?? [], calls: $facts?.details?.().calls ?? [] };
   if (calls.length > 0) return calls.find(([at]) => at === $at)?.[1];
   // Earlier releases have only the order in which the awaits run, which differs if one is inside another.
   return sites.findIndex(([at]) => at === $at) + 1 || undefined;
-}
-
-const storedAwaits = new WeakMap<StandInRecord, ReturnType<typeof awaitsInNotes>>();
-
-function storedAwaitsOf(record: StandInRecord): ReturnType<typeof awaitsInNotes> {
-  let awaits = storedAwaits.get(record);
-  if (awaits === undefined) {
-    awaits = awaitsInNotes(record.notes);
-    storedAwaits.set(record, awaits);
-  }
-  return awaits;
 }

@@ -96,7 +96,7 @@ export const errorCodes = {
     false,
   ),
   MK_FRAMES_OUTDATED: code(
-    'Put back the await or the variable that the message names. Or keep the old module and list it in `app({ retired })`, name a method that continues in `static resume = { "method@await": "otherMethod" }`, or start the previous version, and let the calls that `maceken calls ls` shows finish or cancel them (--drain-calls waits for handlers, and names the jobs that remain).',
+    'Put back the await, the order or the variable that the message names. Or keep the old module and list it in `app({ retired })`, name a method that continues in `static resume = { "method#2": "otherMethod" }` (for its await 2), or start the previous version, and let the calls that `maceken calls ls` shows finish or cancel them (--drain-calls waits for handlers, and names the jobs that remain).',
     false,
     false,
   ),

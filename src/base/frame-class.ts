@@ -5,6 +5,18 @@
  * versions of a module, which an app keeps so that such calls can finish) also need a name on which the compiler and
  * the heap agree.
  */
+import { contentHash } from "./hash.ts";
+
+/**
+ * Part of every function's hash, so that a stored frame never continues in steps with another layout. Raise it when
+ * steps number their awaits or name their fields differently.
+ */
+const layoutVersion = 1;
+
+/** The hash in the name of a class of frames. `structure`: the function's syntax tree as text (compile/text/structure.ts). */
+export function functionHashOf(structure: string): string {
+  return contentHash(`${layoutVersion} ${structure}`).slice(0, 12);
+}
 
 /**
  * The number of the await, what identifies it, its text for people, then the fields of a frame that waits there:
@@ -37,24 +49,123 @@ export type AwaitCall = readonly [
 /** What the compiler says about a function's awaits beside their sites. */
 export interface AwaitDetails {
   readonly calls: readonly AwaitCall[];
+  /** Its `FunctionFlow` and `FlowHints` as JSON, which only a deployment parses. Absent in code that a release before 0.6.0 has compiled. */
+  readonly flow?: readonly [flow: string, hints: string];
   /** The sites as earlier releases may have stored them, for which the spelling of keys counted. */
   readonly former?: readonly AwaitSite[];
   /** Describes, for messages, the fields that hold the values of unfinished expressions and statements. */
   readonly temporaries?: Readonly<Record<string, string>>;
 }
 
-/** The texts that the log keeps with a class of frames. Earlier releases skip the last one, which is not an array. */
-export function notesOfAwaits(sites: readonly AwaitSite[], details: AwaitDetails | undefined): string[] {
-  return [...sites, ...(details === undefined ? [] : [{ calls: details.calls }])].map((each) => JSON.stringify(each));
+/** A hash of some code without its names, then those names in order, as indexes into `FunctionFlow.names`. */
+export type CodeTerm = readonly [hash: string, ...names: number[]];
+
+/** What versions from 0.6.0 on keep of an outermost async function, with the functions inside it. */
+export interface FunctionFlow {
+  /** An entry for each variable, and `name()` for each name of a called function or method. */
+  readonly names: readonly string[];
+  readonly points: readonly FlowPoint[];
+  readonly awaits: readonly FlowAwait[];
+  /** The hashes of the methods of its class that it calls. */
+  readonly callees: Readonly<Record<string, string>>;
+  /** The other async methods of its class, and those of them that have the same text. */
+  readonly siblings: readonly string[];
+  readonly twins: readonly string[];
 }
 
-/** `calls` is empty if an earlier release has written the notes. */
-export function awaitsInNotes(notes: readonly string[]): { sites: AwaitSite[]; calls: readonly AwaitCall[] } {
-  const entries = notes.map((note) => JSON.parse(note) as AwaitSite | AwaitDetails);
-  return {
-    sites: entries.filter((each): each is AwaitSite => Array.isArray(each)),
-    calls: entries.find((each): each is AwaitDetails => !Array.isArray(each))?.calls ?? [],
-  };
+/** An await, a simple statement or a condition. */
+export interface FlowPoint {
+  /**
+   * A `step` is a statement with an effect. A `given` point sets a variable to a value that does not depend on the
+   * moment: an argument, a caught error or a literal. Any other statement is a `value`.
+   */
+  readonly kind: "await" | "step" | "given" | "value" | "test" | "loop";
+  readonly term: CodeTerm;
+  /** The points that can run before it without repeating a loop, as ranges: first, end, first, end and so on. */
+  readonly before: readonly number[];
+  /** The variables that it declares or assigns to. */
+  readonly writes?: readonly number[];
+  /** The first point of the innermost `catch` block around it. */
+  readonly inCatch?: number;
+  readonly inFinally?: true;
+}
+
+export interface FlowAwait {
+  /** The number in the name of its inner function, or 0. */
+  readonly inner: number;
+  readonly at: number;
+  readonly point: number;
+  /** The awaited call without its arguments. */
+  readonly call: CodeTerm;
+  /** The awaited expression, if it uses `within`. All other terms leave time limits out. */
+  readonly limited?: CodeTerm;
+  /** The blocks around it, outermost first. Sites refer to them by position, as in `iterator 0`. */
+  readonly blocks: readonly FlowBlock[];
+  /** The tests and `catch` clauses that lead to it. A test that was false has the complement of its index. */
+  readonly conditions: readonly number[];
+  /** The variables in scope, innermost first. One that has no value yet has the complement of its index. */
+  readonly variables: readonly number[];
+  /** The unfinished expressions whose values the frame holds, in the order of its site, each with its hash there. */
+  readonly values?: readonly (readonly [hash: string, term: CodeTerm])[];
+}
+
+export interface FlowBlock {
+  /** A frame has no state for the body of a `try`, or for a `loop` without an iterator. A `fixed` block must stay. */
+  readonly kind: "try" | "loop" | "fixed";
+  readonly term: CodeTerm;
+  /** For a loop, the point of its condition, and the variables of its head. */
+  readonly point?: number;
+  readonly declares?: readonly number[];
+  /** For a `finally` block, whether its `try` block has a `return`. */
+  readonly returns?: true;
+}
+
+/** What the compiler says about a function beside its flow. It is not stored. */
+export interface FlowHints {
+  readonly awaits: readonly AwaitHints[];
+  /** The line of each point in the original file. */
+  readonly lines: readonly number[];
+  /** The text behind the function's hash, as indexes into `words`. A word that is a number stands for one of the `names`. */
+  readonly text: readonly number[];
+  readonly words: readonly (string | number)[];
+}
+
+export interface AwaitHints {
+  /** The texts behind the hashes of `AwaitSite` and `AwaitCall`: as written, and then without time limits. */
+  readonly expressions: readonly string[];
+  readonly calls: readonly string[];
+  readonly blocks: readonly string[];
+  readonly initial: readonly InitialValue[];
+}
+
+export interface LiteralValue {
+  readonly value?: string | number | boolean | null | readonly [];
+}
+
+/** The value that a variable has at an await, during the first iteration of the blocks at the positions `loops`. */
+export interface InitialValue extends LiteralValue {
+  readonly content: string;
+  readonly loops: readonly number[];
+}
+
+/** The texts that the log keeps with a class of frames: the sites, the calls and the flow. Releases skip those that they do not know. */
+export function notesOfAwaits(sites: readonly AwaitSite[], details: AwaitDetails | undefined): string[] {
+  const entries = [...sites, ...(details === undefined ? [] : [{ calls: details.calls }])];
+  return [...entries.map((each) => JSON.stringify(each)), ...(details?.flow?.slice(0, 1) ?? [])];
+}
+
+export interface StoredAwaits {
+  readonly sites: readonly AwaitSite[];
+  /** Empty if a release before 0.4.0 has written the notes. */
+  readonly calls: readonly AwaitCall[];
+  /** Undefined if a release before 0.6.0 has written them. */
+  readonly flow: FunctionFlow | undefined;
+}
+
+export function awaitsInNotes(notes: readonly string[]): StoredAwaits {
+  const entries = notes.map((note): unknown => JSON.parse(note));
+  const [details, flow] = entries.filter((each) => !Array.isArray(each)) as [AwaitDetails?, FunctionFlow?];
+  return { sites: entries.filter((each): each is AwaitSite => Array.isArray(each)), calls: details?.calls ?? [], flow };
 }
 
 /** A field of the frames that hold variables which are not needed. Frames of earlier releases do not have it. */

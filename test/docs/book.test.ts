@@ -101,5 +101,6 @@ test("the compiler makes of an async method what durable-await.md shows", () => 
     lineOf: (at) => code.slice(0, at).split("\n").length,
   })!;
   const dense = (text: string): string => text.replace(/\/\/.*|\s/g, "");
-  assert.equal(dense(shown), dense(compiled.code.replaceAll("__macekenBarrier.d", () => "$d")));
+  const shortened = compiled.code.replace(/(?<=\$W1=\(\)=>)\[".*?\}"\];/, '["…", "…"];');
+  assert.equal(dense(shown), dense(shortened.replaceAll("__macekenBarrier.d", () => "$d")));
 });

@@ -146,12 +146,7 @@ const edits: readonly Edit[] = [
     what: "a renamed variable that is still needed",
     from: /total/g,
     to: "sum",
-    except: {
-      "pack lid": lacks("`sum`"),
-      "pack pot": lacks("`sum`"),
-      charge: lacks("`sum`"),
-      ship: lacks("`sum`"),
-    },
+    except: {},
   },
   {
     what: "another step in place of one",
@@ -164,7 +159,7 @@ const edits: readonly Edit[] = [
     what: "a step that may fail now",
     from: /(await this.step."ship", item.;)/,
     to: 'try { $1 } catch (error) { return "late" }',
-    except: { ship: '`await this.step("ship", item)` is inside other loops, functions or `try` blocks now' },
+    except: {},
   },
 ];
 
@@ -229,7 +224,7 @@ const structures: readonly (readonly [what: string, before: string, after: strin
     "a loop over something else",
     `let text = ""; for (const part of ["a", "b", "c"]) { await this.step("pack"); text += part; } return text;`,
     `let text = ""; for (const part of ["a", "b", "d"]) { await this.step("pack"); text += part; } return text;`,
-    '`await this.step("pack")` is inside other loops, functions or `try` blocks now',
+    '`await this.step("pack")` is inside other loops, functions, `catch` or `finally` blocks now',
   ],
   [
     "a loop that is repeated more often",
@@ -259,7 +254,7 @@ const structures: readonly (readonly [what: string, before: string, after: strin
     "a `finally` block with other ways to it",
     `let n = 0; for (;;) { try { await this.step("one"); if (n++ < 2) continue; break; } finally { await this.step("two"); } } return n;`,
     `let n = 0; for (;;) { try { await this.step("one"); if (n++ > 2) break; continue; } finally { await this.step("two"); } } return n;`,
-    '`await this.step("two")` is inside other loops, functions or `try` blocks now',
+    '`await this.step("two")` is inside other loops, functions, `catch` or `finally` blocks now',
   ],
   [
     "an expression of which a part is known",
@@ -289,7 +284,7 @@ const structures: readonly (readonly [what: string, before: string, after: strin
     "a variable that has hidden another one",
     `const name = "outer"; await this.step("one"); { const name = "inner"; await this.step("two"); this.log.push(name); } return name;`,
     `const name = "outer"; await this.step("one"); { const other = "inner"; await this.step("two"); this.log.push(other); } return name;`,
-    lacks("`name` and `other`"),
+    "outer",
   ],
   [
     "equal awaits, as many as before",
@@ -340,10 +335,10 @@ const structures: readonly (readonly [what: string, before: string, after: strin
     '`await Promise.all([this.step("a")])` is gone',
   ],
   [
-    "other arguments in a long expression, and a new `try` block",
+    "other arguments in a long expression, which is in a `catch` block now",
     `await this.step("one"); await this.step("a text that is longer than what a message shows of it", 1);`,
-    `await this.step("one"); try { await this.step("a text that is longer than what a message shows of it", 2); } catch {}`,
-    '`await this.step("a text that is longer than what a message shows …` is inside other loops, functions or `try` blocks now',
+    `await this.step("one"); try { throw 1; } catch { await this.step("a text that is longer than what a message shows of it", 2); }`,
+    '`await this.step("a text that is longer than what a message shows …` is inside other loops, functions, `catch` or `finally` blocks now',
   ],
   [
     "equal awaits, one more than before",
@@ -401,7 +396,7 @@ describe("a call keeps variables that it does not need", () => {
   it("unless an earlier release has stored it, which did not keep them", () => {
     const asBefore = (code: string): string =>
       code
-        .replace(/this\["~"\]=1;/g, "")
+        .replace(/[\w$]+\(this,"~"\)\["~"\]=1;/g, "")
         .replace(/[\w.]+\.k\(\$f,\w+\)/g, "void 0")
         .replace(/,"~[^"]*"/g, "");
     assert.throws(

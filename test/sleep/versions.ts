@@ -18,6 +18,8 @@ export interface Version {
   /** What follows `app(…)`. */
   readonly declares?: string;
   readonly takesBack?: boolean;
+  /** Changes the compiled code. */
+  readonly compiled?: (code: string) => string;
 }
 
 export function appOf(given: string | Version): ReturnType<typeof programVersion> {
@@ -26,9 +28,11 @@ export function appOf(given: string | Version): ReturnType<typeof programVersion
     before = "",
     version = 1,
     options = "",
+    compiled,
     declares = `.keyed("orders/:id", Order)`,
   } = typeof given === "string" ? { order: given } : given;
-  return programVersion(`const { app, list, persistent, ref, Service, volatile } = require("maceken"); ${before}
+  return programVersion(
+    `const { app, list, persistent, ref, Service, volatile } = require("maceken"); ${before}
     class Base extends Service {
       static messages = { make: { creates: true }, use: true, show: { readOnly: true } };
       log = [];
@@ -43,7 +47,9 @@ export function appOf(given: string | Version): ReturnType<typeof programVersion
       }
     }
     class Order extends Base { ${order} }
-    exports.default = app({ version: ${version}, ${options} })${declares};`);
+    exports.default = app({ version: ${version}, ${options} })${declares};`,
+    compiled,
+  );
 }
 
 export const day = 86_400_000;

@@ -20,7 +20,7 @@ import {
   type TextRange,
 } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
-import { contentHash } from "../../base/hash.ts";
+import { functionHashOf } from "../../base/frame-class.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
 import { type DecodedMappings, MappedText } from "../text/mapped-text.ts";
 import { type Spelling, structureOf } from "../text/structure.ts";
@@ -30,16 +30,11 @@ import { AsyncNames, choosePrefix, runtime, stepErrorName } from "./async-names.
 import { isDurable, Storage } from "./async-storage.ts";
 import { AwaitSites } from "./await-sites.ts";
 import { lowerFunction } from "./await-statements.ts";
+import { FlowWriter, type HashedMethods } from "./function-flow.ts";
 import { outputOf, type OutputPiece } from "./step-output.ts";
 import { type AsyncUnit, type CompiledInner, StepWriter } from "./step-writer.ts";
 import { renderFunction } from "./untouched-text.ts";
 import { assignedBy, Variables } from "./variables.ts";
-
-/**
- * Part of every function's hash, so that a stored frame never continues in steps with another layout. Raise it when
- * steps number their awaits or name their fields differently.
- */
-const layoutVersion = 1;
 
 /** Releases before 0.4.0 identified an await by its spelling, including the quotes around keys. */
 const formerSpellings: readonly Spelling[] = ["written", "quoted"];
@@ -126,19 +121,29 @@ interface Owner {
   /** The expression that names it for the run time. */
   readonly text: string;
   readonly methods: ReadonlySet<string>;
+  readonly hashed: HashedMethods;
   /** Whether its functions are certainly called in turns, and whether they probably are. */
   readonly mustBeDurable: boolean;
   readonly usesTurns: boolean;
 }
 
-function methodsOf(definition: Node): Set<string> {
+const hashes = new WeakMap<Node, string>();
+
+function hashOf(fn: Node): string {
+  if (!hashes.has(fn)) hashes.set(fn, functionHashOf(structureOf(fn)));
+  return hashes.get(fn)!;
+}
+
+function methodsOf(definition: Node): Pick<Owner, "methods" | "hashed"> {
   const methods = new Set<string>();
+  const hashed = new Map<string, { node: Node; hash: () => string }>();
   for (const member of definition["body"].body as Node[]) {
     if (member["kind"] !== "method" || member["static"] === true || member["computed"] === true) continue;
+    hashed.set(keyName(member["key"]), { node: member["value"], hash: () => hashOf(member["value"]) });
     methods.add(keyName(member["key"]));
     if (member["value"].generator === true) methods.add(`*${keyName(member["key"])}`);
   }
-  return methods;
+  return { methods, hashed };
 }
 
 class AsyncModule {
@@ -197,7 +202,7 @@ class AsyncModule {
     const definitions = noDefinitions();
     const text = this.#input.code.slice(node.start, node.end);
     const usesTurns = isService || (node["superClass"] !== null && /\bthis\.turn\.|\bstatic messages\b/.test(text));
-    const owner = { text: "this", methods: methodsOf(node), mustBeDurable: isService, usesTurns };
+    const owner = { text: "this", ...methodsOf(node), mustBeDurable: isService, usesTurns };
     for (const method of methods) this.#method(method, definitions, owner);
     if (definitions.variables.length === 0) return;
     const home = definitions.usesSuper ? "__proto__:Object.getPrototypeOf(this.prototype)," : "";
@@ -270,7 +275,7 @@ class AsyncModule {
       throw new Refusal(node.start, "`durable(…)` needs an async function that is written between its parentheses");
     const definitions = noDefinitions();
     const text = JSON.stringify(this.#input.classPath);
-    const owner = { text, methods: new Set<string>(), mustBeDurable: true, usesTurns: true };
+    const owner = { text, methods: new Set<string>(), hashed: new Map(), mustBeDurable: true, usesTurns: true };
     const start = this.#compile(fn, fn["id"]?.name ?? `durable${++this.#frameClassCount}`, definitions, owner);
     const args = `${this.#prefix}a`;
     this.edits.push(
@@ -313,14 +318,17 @@ class AsyncModule {
   #unit(outermost: Node, name: string, definitions: Definitions, owner: Owner): AsyncUnit {
     const { code, lineOf, sourceName } = this.#input;
     const variables = new Variables(outermost);
-    const hash = contentHash(`${layoutVersion} ${structureOf(outermost)}`).slice(0, 12);
+    const hash = hashOf(outermost);
     const known = new Map<Node, CompiledInner>();
     const storage = new Storage(variables);
+    const sites = new AwaitSites(code, outermost, storage, "plain");
+    let flow: FlowWriter | undefined;
+    const flowName = `${this.#prefix}W${this.#frameClassCount + 1}`;
     const unit: AsyncUnit = {
       code,
       storage,
       names: new AsyncNames(code, this.#prefix, variables.free),
-      sites: new AwaitSites(code, outermost, storage, "plain"),
+      sites,
       formerSites: formerSpellings.map((spelling) => new AwaitSites(code, outermost, storage, spelling)),
       methods: owner.methods,
       changing: this.#changing,
@@ -328,7 +336,8 @@ class AsyncModule {
         let inner = known.get(node);
         if (inner !== undefined) return inner;
         const number = ++this.#frameClassCount;
-        const title = known.size === 0 ? name : `${name}.${known.size}`;
+        const position = known.size;
+        const title = position === 0 ? name : `${name}.${position}`;
         const frames = `${this.#prefix}F${number}`;
         // Registered before it is compiled, because the function may call itself.
         inner = { frames, captured: unit.storage.capturedBy(node) };
@@ -345,10 +354,22 @@ class AsyncModule {
         const step = JSON.stringify(definitions.titles.has(title) ? `${title}~${number}` : title);
         definitions.titles.add(title);
         definitions.steps.push(step, ...output.step, ",\n");
+        for (const point of output.resumePoints) {
+          flow ??= new FlowWriter(outermost, variables, sites);
+          flow.add(position, point);
+        }
+        // The outermost function is finished last. Its inner functions share its description.
+        if (node === outermost && flow !== undefined) {
+          const texts = [flow.flow(name, hash, owner.hashed), flow.hints(lineOf)].map((each) => JSON.stringify(each));
+          definitions.calls.unshift(`const ${flowName}=()=>${JSON.stringify(texts)};`);
+        }
         const described =
           output.sites.length === 0
             ? []
-            : [`()=>${JSON.stringify(output.sites)}`, `()=>(${JSON.stringify(output.details)})`];
+            : [
+                `()=>${JSON.stringify(output.sites)}`,
+                `()=>({"flow":${flowName}(),${JSON.stringify(output.details).slice(1)})`,
+              ];
         // A function without awaits never waits, so its file is never shown.
         if (described.length > 0 && sourceName !== undefined) described.push(JSON.stringify(sourceName));
         definitions.calls.push(

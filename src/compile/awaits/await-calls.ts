@@ -2,7 +2,7 @@
  * Describes which call an `await` waits for, leaving out the call's arguments. A suspended function has already made
  * its call, so it can resume in new code that passes other arguments (async/moved-frames.ts).
  */
-import { bare, isFunction, keyName, type Node } from "../text/ast.ts";
+import { bare, forEachChild, isFunction, keyName, type Node } from "../text/ast.ts";
 
 /**
  * Some functions of MaceKen and of the language wrap the call that matters, or take an effect's name. This gives the
@@ -20,9 +20,13 @@ const decidingArguments: ReadonlyMap<string, number> = new Map([
  * Returns the outline of an awaited expression. `structureOf` gives the exact text for the subexpressions that must
  * stay the same.
  */
-export function outlineOf(written: Node, structureOf: (node: Node) => string): string {
+export function outlineOf(
+  written: Node,
+  structureOf: (node: Node) => string,
+  memberName: (key: Node) => string = keyName,
+): string {
   const node = bare(written);
-  const outline = (inner: Node | null | undefined): string => (inner ? outlineOf(inner, structureOf) : "");
+  const outline = (inner: Node | null | undefined): string => (inner ? outlineOf(inner, structureOf, memberName) : "");
   switch (node.type) {
     case "ChainExpression":
       return outline(node["expression"]);
@@ -31,7 +35,7 @@ export function outlineOf(written: Node, structureOf: (node: Node) => string): s
     case "MemberExpression":
       return node["computed"] === true && typeof node["property"].value !== "string"
         ? `${outline(node["object"])}[${structureOf(node["property"])}]`
-        : `${outline(node["object"])}.${keyName(node["property"])}`;
+        : `${outline(node["object"])}.${memberName(node["property"])}`;
     case "AwaitExpression":
       return `await ${outline(node["argument"])}`;
     case "ArrayExpression":
@@ -45,10 +49,34 @@ export function outlineOf(written: Node, structureOf: (node: Node) => string): s
   }
 }
 
+/** `node`: an `await`, or a `for await`. */
+export function awaitedBy(node: Node): Node {
+  return node.type === "AwaitExpression" ? bare(node["argument"]) : (node["right"] as Node);
+}
+
+/** Replaces each `turn.within(limit, reply)` by `reply`, in a copy. Subtrees without such a call are not copied. */
+export function withoutTimeLimits(node: Node): Node {
+  const { callee, arguments: args } = node;
+  const isLimit =
+    lastNameOf(callee) === "within" && (callee.type === "Identifier" || lastNameOf(callee.object) === "turn");
+  if (isLimit && args.length === 2) return withoutTimeLimits(bare(args[1]));
+  let copy = node;
+  forEachChild(node, (child) => {
+    const changed = withoutTimeLimits(child);
+    if (changed === child) return;
+    const replace = (value: unknown): unknown => {
+      if (Array.isArray(value)) return value.map(replace);
+      return value === child ? changed : value;
+    };
+    copy = Object.fromEntries(Object.entries(copy).map(([key, value]) => [key, replace(value)])) as Node;
+  });
+  return copy;
+}
+
 function decidingArgument(call: Node): Node | undefined {
   const callee = bare(call["callee"]);
   const name: string = callee["name"] ?? (callee["computed"] === true ? "" : callee["property"]?.name);
-  const isOfTurn = callee.type === "Identifier" || nameOf(callee["object"]) === "turn";
+  const isOfTurn = callee.type === "Identifier" || lastNameOf(callee["object"]) === "turn";
   const at = name === "send" && !isOfTurn ? undefined : decidingArguments.get(name);
   const argument: Node | undefined = at === undefined ? undefined : call["arguments"][at];
   if (name !== "outside" || argument?.type !== "ObjectExpression") return argument;
@@ -56,7 +84,8 @@ function decidingArgument(call: Node): Node | undefined {
   return effect?.["value"] ?? argument;
 }
 
-function nameOf(node: Node | undefined): string {
+/** Returns `b` for `b` and for `a.b`. */
+export function lastNameOf(node: Node | undefined): string {
   return node?.["name"] ?? node?.["property"]?.name ?? "";
 }
 

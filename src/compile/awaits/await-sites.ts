@@ -2,22 +2,22 @@
  * Describes each await of an async function, so that a call that is suspended there can resume in a later version of
  * the function (async/moved-frames.ts). A description says what is awaited, which loops and `try` blocks enclose it,
  * and what the frame's fields hold. Positions, white space and `if` statements are ignored. The descriptions have no
- * influence on the compiled steps.
+ * influence on the compiled steps. Releases read them after a rollback, so they never change; function-flow.ts adds to them.
  *
  * A *frame* is the stored state of one call. A *slot* is a variable or temporary of the compiled function
  * (step-text.ts), and becomes a field of the frame. base/frame-class.ts explains the notation of the descriptions.
  */
 import type { AwaitCall, AwaitSite } from "../../base/frame-class.ts";
-import { bare, forEachChild, isFunction, isLoop, type Node, shortText, someChild } from "../text/ast.ts";
+import { forEachChild, isFunction, isLoop, type Node, shortText, someChild } from "../text/ast.ts";
 import { contentHash } from "../../base/hash.ts";
 import { Scope, Variable } from "../text/scopes.ts";
 import { type Spelling, structureOf } from "../text/structure.ts";
 import { isDurable, type Storage } from "./async-storage.ts";
-import { outlineOf } from "./await-calls.ts";
+import { awaitedBy, outlineOf } from "./await-calls.ts";
 import type { Slot } from "./step-text.ts";
 
 /** A loop, `try` block or function that encloses an await, and whose state the frame may hold. */
-interface OpenBlock {
+export interface OpenBlock {
   readonly node: Node;
   readonly kind: string;
 }
@@ -51,7 +51,7 @@ export class AwaitSites {
   /** Whether the slot is for a variable that has a value at `node` whenever control arrives there. */
   hasValue({ content, remake }: Slot, node: Node): boolean {
     if (!(content instanceof Variable) || remake !== undefined) return false;
-    return this.#variableAt(content, node, this.#blocksAround(node))?.endsWith("?") === false;
+    return this.#variableAt(content, node, this.blocksAround(node))?.endsWith("?") === false;
   }
 
   /**
@@ -61,7 +61,7 @@ export class AwaitSites {
   describe(at: number, node: Node, live: Iterable<Slot>, unused: readonly Slot[]): AwaitSite {
     this.#keys ??= this.#makeKeys();
     const fields = new Map<string, string>();
-    const blocks = this.#blocksAround(node);
+    const blocks = this.blocksAround(node);
     for (const slot of live) {
       let content = this.#contentOf(slot, node, blocks);
       // Two equal operands of one expression, such as `[f(), f(), await g()]`, are kept in their order.
@@ -89,8 +89,8 @@ export class AwaitSites {
   #callOf(node: Node): readonly [call: string, blocks: string] {
     let hashes = this.#calls.get(node);
     if (hashes === undefined) {
-      const outline = outlineOf(awaitedBy(node), (child) => this.#structure(child));
-      const blocks = this.#blocksAround(node).map(({ kind }) => kind);
+      const outline = outlineOf(awaitedBy(node), (child) => this.structure(child));
+      const blocks = this.blocksAround(node).map(({ kind }) => kind);
       hashes = [contentHash(outline).slice(0, 12), contentHash(blocks.join("\n")).slice(0, 12)];
       this.#calls.set(node, hashes);
     }
@@ -127,8 +127,8 @@ export class AwaitSites {
   #makeKeys(): Map<Node, string> {
     const equal = new Map<string, Node[]>();
     for (const node of this.#awaits) {
-      const blocks = this.#blocksAround(node).map(({ kind }) => kind);
-      const key = contentHash([...blocks, this.#structure(awaitedBy(node))].join("\n")).slice(0, 12);
+      const blocks = this.blocksAround(node).map(({ kind }) => kind);
+      const key = contentHash([...blocks, this.structure(awaitedBy(node))].join("\n")).slice(0, 12);
       const known = equal.get(key);
       if (known === undefined) equal.set(key, [node]);
       else known.push(node);
@@ -140,12 +140,17 @@ export class AwaitSites {
   }
 
   /** Inner async functions are left out: they have frames and awaits of their own. */
-  #structure(node: Node): string {
+  structure(node: Node): string {
     return structureOf(node, isDurable, this.#spelling);
   }
 
+  /** The hash by which a description names the value of an expression. */
+  hashOf(node: Node): string {
+    return contentHash(this.structure(node)).slice(0, 12);
+  }
+
   /** The blocks that enclose the node, outermost first, across function boundaries. */
-  #blocksAround(node: Node): readonly OpenBlock[] {
+  blocksAround(node: Node): readonly OpenBlock[] {
     let blocks = this.#blocks.get(node);
     if (blocks === undefined) {
       blocks = this.#findBlocks(node);
@@ -179,7 +184,7 @@ export class AwaitSites {
       case "ForInStatement":
       case "ForOfStatement":
         return child === node["body"]
-          ? `${node.type} ${String(node["await"])} ${this.#structure(node["right"])}`
+          ? `${node.type} ${String(node["await"])} ${this.structure(node["right"])}`
           : undefined;
       case "TryStatement": {
         const last = node["finalizer"] === null ? "" : " finally";
@@ -189,7 +194,7 @@ export class AwaitSites {
         // unchanged.
         const leaves = [node["block"], node["handler"]].some((child) => child !== null && this.#isLeft(child, node));
         return leaves
-          ? `finally ${this.#structure(node["block"])} ${String(node["handler"] && this.#structure(node["handler"]))}`
+          ? `finally ${this.structure(node["block"])} ${String(node["handler"] && this.structure(node["handler"]))}`
           : "finally";
       }
       default:
@@ -227,9 +232,7 @@ export class AwaitSites {
       return isCaptured ? `[${names.join()}]` : `{${names.join()}}`;
     }
     const open = blocks.findIndex((block) => block.node === content?.node);
-    return open >= 0
-      ? `${content!.role} ${open}`
-      : `${content?.role} ${contentHash(this.#structure(content!.node)).slice(0, 12)}`;
+    return open >= 0 ? `${content!.role} ${open}` : `${content?.role} ${this.hashOf(content!.node)}`;
   }
 
   /**
@@ -237,27 +240,46 @@ export class AwaitSites {
    * first. Undefined if `node` is outside of its scope.
    */
   #variableAt(variable: Variable, node: Node, blocks: readonly OpenBlock[]): string | undefined {
-    const { variables } = this.#storage;
-    const { parents, scopes } = variables;
     if (usingContext.test(variable.name)) {
       // The compiler of `using` numbers these through the module, and sets them at the beginning of their blocks.
-      let own = parents.get(variable.declaration);
-      while (own !== undefined && own.type !== "TryStatement") own = parents.get(own);
+      const own = this.#tryAround(variable.declaration);
       const block = blocks.findIndex((each) => each.node === own);
       return block < 0 ? undefined : `using ${block}`;
     }
-    let inside: Node | undefined = node;
-    while (inside !== undefined && !scopes.has(inside)) inside = parents.get(inside);
-    const visible: Variable[] = [];
-    for (let scope = inside && scopes.get(inside); scope !== undefined; scope = scope.parent) {
-      const found = scope.variables.get(variable.name);
-      if (found !== undefined) visible.push(found);
-    }
+    const visible = this.#scopesAround(node).flatMap((scope) => scope.variables.get(variable.name) ?? []);
     if (!visible.includes(variable)) return undefined;
     const set = visible.filter((each) => this.#hasValue(each, node, blocks));
     const position = set.indexOf(variable);
     if (position < 0) return `${variable.field}?`;
     return set.length === 1 ? variable.field : `${variable.field}^${position + 1}/${set.length}`;
+  }
+
+  /** The program's variables whose scope contains `node`, innermost first, with their descriptions. */
+  variablesAt(node: Node): Map<Variable, string> {
+    const all = this.#scopesAround(node).flatMap((scope) => [...scope.variables.values()]);
+    const written = all.filter(({ name }) => !usingContext.test(name));
+    return new Map(written.map((each) => [each, this.#variableAt(each, node, this.blocksAround(node))!]));
+  }
+
+  /** Whether the `try` statement was made of a block with `using`. */
+  isOfUsing(statement: Node): boolean {
+    const { all } = this.#storage.variables;
+    return all.some(({ name, declaration }) => usingContext.test(name) && this.#tryAround(declaration) === statement);
+  }
+
+  #tryAround(node: Node): Node | undefined {
+    let at: Node | undefined = node;
+    while (at !== undefined && at.type !== "TryStatement") at = this.#storage.variables.parents.get(at);
+    return at;
+  }
+
+  #scopesAround(node: Node): Scope[] {
+    const { parents, scopes } = this.#storage.variables;
+    let inside: Node | undefined = node;
+    while (inside !== undefined && !scopes.has(inside)) inside = parents.get(inside);
+    const found: Scope[] = [];
+    for (let scope = inside && scopes.get(inside); scope !== undefined; scope = scope.parent) found.push(scope);
+    return found;
   }
 
   #hasValue({ kind, scope, declaration }: Variable, node: Node, blocks: readonly OpenBlock[]): boolean {
@@ -280,8 +302,4 @@ export class AwaitSites {
     // A `var` may have its value from the last iteration of a loop.
     return from <= node.start || (kind === "var" && blocks.some((block) => isLoop(block.node)));
   }
-}
-
-function awaitedBy(node: Node): Node {
-  return node.type === "AwaitExpression" ? bare(node["argument"]) : (node["right"] as Node);
 }

@@ -10,6 +10,7 @@ import { type AwaitCall, type AwaitDetails, type AwaitSite, unusedValuesField } 
 import type { Wait } from "./await-warnings.ts";
 import { type Node, shortText, type TextRange } from "../text/ast.ts";
 import { runtime } from "./async-names.ts";
+import type { ResumePoint } from "./function-flow.ts";
 import { Flow, type WaitFacts } from "./live-slots.ts";
 import { type Instruction, type Label, labelsOf, type Piece, type Slot, type Temporary } from "./step-text.ts";
 import type { StepWriter } from "./step-writer.ts";
@@ -27,6 +28,7 @@ export interface StepOutput {
   /** Descriptions of the awaits, by which a later version of the function recognises them (await-sites.ts). */
   readonly sites: readonly AwaitSite[];
   readonly details: AwaitDetails;
+  readonly resumePoints: readonly ResumePoint[];
   /** Each await with the slots that are live after it, for warnings. */
   readonly kept: readonly Wait[];
 }
@@ -54,6 +56,7 @@ class StepPrinter {
   readonly #sites: AwaitSite[] = [];
   readonly #formerSites = new Map<string, AwaitSite>();
   readonly #calls: AwaitCall[] = [];
+  readonly #resumePoints: ResumePoint[] = [];
   #usesLoop = false;
   #usesHandlers = false;
 
@@ -89,6 +92,7 @@ class StepPrinter {
       waits: this.#waits,
       sites: this.#sites,
       details: this.#details(),
+      resumePoints: this.#resumePoints,
       kept: Array.from(this.#facts, ([{ awaits }, { live }]) => ({ node: awaits!, live })),
     };
   }
@@ -109,6 +113,7 @@ class StepPrinter {
     const { sites, formerSites } = this.#writer.unit;
     const site = sites.describe(at, node, kept, unused);
     this.#sites.push(site);
+    this.#resumePoints.push({ at, node, kept });
     this.#calls.push(sites.describeCall(at, node));
     for (const former of formerSites.map((each) => each.describe(at, node, kept, unused)))
       if (former.join() !== site.join()) this.#formerSites.set(former.join(), former);

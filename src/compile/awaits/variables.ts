@@ -17,7 +17,7 @@ export class Variables extends Scopes {
   /** Nodes that contain an await, up to and including the function to which the await belongs. */
   readonly waits = new Set<Node>();
   /** Identifiers that are assigned to. They are counted when their variables are known. */
-  readonly #written = new Set<Node>();
+  readonly written = new Set<Node>();
 
   constructor(outermost: Node) {
     super();
@@ -51,7 +51,7 @@ export class Variables extends Scopes {
     if (node.type === "AwaitExpression" || node["await"] === true) this.markWaiting(node);
     const isIteration = node.type === "ForInStatement" || node.type === "ForOfStatement";
     const target = isIteration && node["left"].type !== "VariableDeclaration" ? node["left"] : assignedBy(node);
-    if (target !== undefined) for (const name of namesIn(target)) this.#written.add(name);
+    if (target !== undefined) for (const name of namesIn(target)) this.written.add(name);
     this.enter(node, scope, (child, inner) => {
       this.parents.set(child, node);
       this.#visit(child, inner);
@@ -66,7 +66,7 @@ export class Variables extends Scopes {
     }
     this.meaning.set(node, variable);
     variable.uses.push({ node, inside: scope.owner });
-    if (this.#written.has(node)) variable.writes++;
+    if (this.written.has(node)) variable.writes++;
   }
 
   /** `break L` leaves the loop that L names, if there is one: the same as leaving the labelled statement. */

@@ -9,9 +9,10 @@ const leftOut: ReadonlySet<string> = new Set(["type", "start", "end", "range", "
 
 /**
  * Formatters add and remove the quotes around keys, and choose between `{ a }` and `{ a: a }`, `o.a` and `o["a"]`. With
- * "plain" or "quoted", all of these count as the short form, or as that with quoted keys.
+ * "plain" or "quoted", all of these count as the short form, or as that with quoted keys. "long" is like "plain",
+ * but has `{ a: a }`, which stays the same when the variable is renamed.
  */
-export type Spelling = "written" | "plain" | "quoted";
+export type Spelling = "written" | "plain" | "quoted" | "long";
 
 /** Nodes below `root` for which `isLeftOut` is true appear only as a placeholder. */
 export function structureOf(
@@ -59,7 +60,7 @@ function respelled(node: Node, spelling: Spelling): Node {
       if (node["computed"] === true) return node;
       const name = keyName(node["key"]);
       const isShort = name !== "__proto__" && node["kind"] === "init" && node["value"].name === name;
-      const shorthand = isShort || node["shorthand"] === true;
+      const shorthand = spelling !== "long" && (isShort || node["shorthand"] === true);
       const isQuoted = spelling === "quoted" && !shorthand;
       if (identifier.test(name) && !isQuoted) return { ...node, key: made({ type: "Identifier", name }), shorthand };
       const value = String(Number(name)) === name && !isQuoted ? Number(name) : name;

@@ -232,6 +232,13 @@ export class StandInRecord extends ClassRecord {
   readonly isConstant: boolean;
   /** The notes that the log has kept about the class, for programs that no longer have it. */
   notes: readonly string[] = [];
+  /** The shapes of its objects that are not in the heap, and so have no mark. Each shape has its own notes. */
+  readonly shapesOfCopies = new WeakMap<
+    object,
+    { readonly classes: readonly { readonly fields: readonly string[] }[] }
+  >();
+  /** All stand-ins of the same log, by name. */
+  allMissing: ReadonlyMap<string, StandInRecord> = new Map();
   /** Whether the program was not loaded at all, so that it probably still has the class. */
   isUnloaded = false;
   readonly #privates = new Map<string, ClassRecord>();

@@ -33,6 +33,7 @@ export class StoredClasses {
     if (standIn === undefined) {
       const isConstant = constantOfClasses(classes)?.isStatic === true;
       standIn = new StandInRecord(name, isConstant ? staticsBeside(name) : found.candidates, kind, isConstant);
+      standIn.allMissing = this.#standIns;
       this.#standIns.set(name, standIn);
     }
     for (const { className, privates, fields } of classes) {

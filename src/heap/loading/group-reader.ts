@@ -9,6 +9,7 @@ import type { Content } from "../classes/encoded-values.ts";
 import { makeVolatiles } from "./make-volatiles.ts";
 import { noteUnusual } from "../classes/unusual-objects.ts";
 import type { ImagedHeap } from "../images/image-writer.ts";
+import { StandInRecord } from "../classes/class-registry.ts";
 import { mark } from "../objects/mark.ts";
 import { restoreIntegrity } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
@@ -78,7 +79,9 @@ export class GroupReader {
       const index = loaded.find(id);
       if (isProgramConstant(loaded.shapes.at(index))) continue;
       objects.push(loaded.objects.at(index));
-      shapes.push(loaded.shapes.at(index));
+      const shape = loaded.shapes.at(index);
+      shapes.push(shape);
+      if (shape.record instanceof StandInRecord) shape.record.shapesOfCopies.set(objects.at(-1)!, shape);
     }
     const group = { roots: images.root as object[], objects, shapes };
     if (!shapes.some(({ record }) => record?.info?.codec !== undefined)) return group;

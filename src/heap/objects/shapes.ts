@@ -220,6 +220,8 @@ export class Shape {
       integrity === 0 &&
       attributes === "" &&
       this.isCurrent &&
+      // An object whose class has other notes now gets the new ones when it is written again.
+      (record?.info?.notes === undefined || sameClasses(classes, classesOf(record))) &&
       hasKeys(Object.create(this.prototype) as object, []) &&
       // After a delete, reading such a key would find the inherited member.
       !keys.some((key) => this.prototype !== null && key in this.prototype) &&

@@ -6,7 +6,7 @@
  * A *sleeping* key is stored on disk and not in the heap. A *frame* is the stored state of a suspended async function.
  * A *held* call has failed, and waits as a dead letter for an operator.
  */
-import { isSuspended } from "../../async/suspended-calls.ts";
+import { isOutdated, isSuspended } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { isFrameClass } from "../../base/frame-class.ts";
 import { type NodePart, partsDiffer } from "../../base/part.ts";
@@ -26,8 +26,10 @@ import {
   type FrameFate,
   formatCallFrame,
   formatFrameMove,
+  listOfMove,
   type ResumedFrame,
 } from "../work/outdated-frames.ts";
+import { remedyWithEntries } from "../work/resume-entries.ts";
 import { allServices, indexServiceNames, namedServices } from "../state/service-table.ts";
 import { promiseOfTimer } from "../state/suspended-call.ts";
 import { checkKeyed } from "./check-keys.ts";
@@ -103,10 +105,13 @@ export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolea
     const list = lostFrames.map(({ what }) => what);
     const sleeping = formatSleepingWork(asleep.lostFrames);
     const count = asleep.lostFrames.reduce((sum, each) => sum + each.count, list.length);
+    const specimens = sleepers.code.frames.flatMap(({ specimen, isHeld }) => (isHeld ? [] : [specimen]));
+    const candidates = [...outdated.filter((frame) => !again.lost.has(frame)), ...specimens.filter(isOutdated)];
+    const refused = candidates.filter((frame) => "why" in fateOf(frame));
     throw new MaceKenError(
       "MK_FRAMES_OUTDATED",
       `${count} suspended ${count === 1 ? "call waits" : "calls wait"} in code that has changed: ${shortList([...countEqual(list), ...sleeping])}`,
-      { details: [...list, ...sleeping] },
+      { details: [...list, ...sleeping], ...remedyWithEntries(refused) },
     );
   }
   const found = findLostWork(state, staying, (name, method) => sleepers.code.lacksMethod(name, method));
@@ -129,15 +134,18 @@ export function describeFit({
   fates,
   stuck,
   asleep,
-}: AppFit): Pick<UpgradeFacts, "lost" | "resumed" | "moved" | "stuck"> {
-  const moved = [...fates].flatMap(([frame, fate]) => ("move" in fate ? [formatFrameMove(frame, fate.move)] : []));
+}: AppFit): Pick<UpgradeFacts, "lost" | "resumed" | "moved" | "doubtful" | "stuck"> {
+  const awake: Record<"moved" | "doubtful", string[]> = { moved: [], doubtful: [] };
+  for (const [frame, fate] of fates)
+    if ("move" in fate) awake[listOfMove(fate.move)].push(formatFrameMove(frame, fate.move));
   return {
     lost: [...lost.map(({ what }) => what), ...formatSleepingWork([...asleep.lostCalls, ...asleep.lostFrames])],
     resumed: [
       ...resumed.map(({ frame, method }) => `${formatCallFrame(frame)}, goes on in ${method}`),
       ...formatSleepingWork(asleep.resumed),
     ],
-    moved: [...countEqual(moved), ...formatSleepingWork(asleep.moved)],
+    moved: [...countEqual(awake.moved), ...formatSleepingWork(asleep.moved)],
+    doubtful: [...countEqual(awake.doubtful), ...formatSleepingWork(asleep.doubtful)],
     stuck: [...countEqual(stuck), ...formatSleepingWork(asleep.stuck)],
   };
 }

@@ -9,7 +9,7 @@ import { formatName } from "../../base/service-key.ts";
 import type { StandInRecord } from "../../heap/classes/class-registry.ts";
 import { movesOf } from "../../heap/loading/field-moves.ts";
 import { classOfService, findMethod } from "../../service/service-class.ts";
-import { fateOf, formatCallFrame, formatFrameMove } from "../work/outdated-frames.ts";
+import { fateOf, formatCallFrame, formatFrameMove, listOfMove } from "../work/outdated-frames.ts";
 import type { SleeperPlan } from "./sleeper-plan.ts";
 
 /** For people: what becomes of some calls or timers, and how many they are. */
@@ -18,17 +18,19 @@ export interface CountedWork {
   readonly count: number;
 }
 
-export type SleepingWork = Readonly<Record<"lostFrames" | "stuck" | "lostCalls" | "resumed" | "moved", CountedWork[]>>;
+export type SleepingWork = Readonly<
+  Record<"lostFrames" | "stuck" | "lostCalls" | "resumed" | "moved" | "doubtful", CountedWork[]>
+>;
 
 export function findSleepingWork({ code }: SleeperPlan): SleepingWork {
-  const work: SleepingWork = { lostFrames: [], stuck: [], lostCalls: [], resumed: [], moved: [] };
+  const work: SleepingWork = { lostFrames: [], stuck: [], lostCalls: [], resumed: [], moved: [], doubtful: [] };
   for (const { specimen, count, isHeld } of code.frames) {
     if (!isOutdated(specimen)) continue;
     const fate = fateOf(specimen);
     const call = formatCallFrame(specimen);
     if ("why" in fate) (isHeld ? work.stuck : work.lostFrames).push({ what: `${call}: ${fate.why}`, count });
     else if ("method" in fate) work.resumed.push({ what: `${call}, goes on in ${fate.method}`, count });
-    else work.moved.push({ what: formatFrameMove(specimen, fate.move), count });
+    else work[listOfMove(fate.move)].push({ what: formatFrameMove(specimen, fate.move), count });
   }
   for (const { kind, service, method, count } of code.calls)
     if (findMethod(service, method) === undefined)

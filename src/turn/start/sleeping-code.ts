@@ -8,6 +8,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { makeBare } from "../../heap/classes/bare-instances.ts";
+import { StandInRecord } from "../../heap/classes/class-registry.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
 import { findMethod } from "../../service/service-class.ts";
@@ -84,7 +85,9 @@ export class SleepingCode {
   }
 
   #frameSpecimen({ shape, at, shapeOfThis, notKept }: FrameTag): object {
-    const frame = specimenOf(this.#shapeAt(shape));
+    const stored = this.#shapeAt(shape);
+    const frame = specimenOf(stored);
+    if (stored.record instanceof StandInRecord) stored.record.shapesOfCopies.set(frame, stored);
     const record = shapeOfThis === 0 ? undefined : this.#shapeAt(shapeOfThis).record;
     for (const name of notKept) setOwn(frame, name, frame);
     return Object.assign(frame, { $at: at, $this: record && makeBare(record) });

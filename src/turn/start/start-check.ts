@@ -21,6 +21,7 @@ import { ChangesOfStart } from "./key-changes.ts";
 import { liveRoots } from "./live-roots.ts";
 import type { TurnClock } from "../contract/turn-ports.ts";
 import { countDueKeys } from "../sorted/code-tags.ts";
+import { exemptRolledBack, rememberRolledBack } from "./rolled-back-frames.ts";
 import { SleeperPlan } from "./sleeper-plan.ts";
 import { SleeperTrials, type TrialPorts } from "./sleeper-trials.ts";
 import { SleepingCode } from "./sleeping-code.ts";
@@ -74,6 +75,7 @@ export class StartCheck {
   /** The stored calls of sleeping keys whose arguments may no longer fit, by their tags. */
   readonly #problems = new Map<string, ArgumentProblem>();
   #mayChangeSleepers = false;
+  #rolledBackFrames: readonly string[] = [];
 
   constructor(
     loader: HeapLoader,
@@ -119,7 +121,11 @@ export class StartCheck {
   compare(outdated: OutdatedObjects): void {
     const { state } = this.#executor;
     const asleep = new SleepingCode(state, this.#executor.sleepers);
-    const sleepers = new SleeperPlan(state, asleep, this.#options.app.version, this.#last!);
+    const { app, takesBack } = this.#options;
+    // A commit need not raise the version, so it can also be taken back under the same one.
+    const isRollback = app.version < state.version || (app.version === state.version && takesBack === true);
+    this.#rolledBackFrames = exemptRolledBack(state, this.#loader.classes.missing, asleep, isRollback);
+    const sleepers = new SleeperPlan(state, asleep, app.version, this.#last!);
     this.findings.sleeperPlan = sleepers;
     const constants = [...this.#loader.changedConstants, ...sleepers.changedConstants];
     for (const note of changedConstantNotes(constants)) this.#note(note);
@@ -131,6 +137,7 @@ export class StartCheck {
       lost: [],
       resumed: [],
       moved: [],
+      doubtful: [],
       stuck: [],
       warnings: [],
     };
@@ -143,6 +150,7 @@ export class StartCheck {
     const sleepers = this.findings.sleeperPlan!;
     const { changes } = this.findings.upgrade!;
     const risks = this.#loader.risks!;
+    const rolledBackFrames = this.#rolledBackFrames;
     requireSamePart(state, name, part);
     const data = { state, missing: this.#loader.classes.missing, changes, keys: new KeyView(this.#executor), sleepers };
     const fit = checkApp(data, app, takesBack ?? false);
@@ -175,6 +183,7 @@ export class StartCheck {
       },
       bringUpToDate() {
         sleepers.store();
+        rememberRolledBack(state, rolledBackFrames);
         applyFates(fit.fates);
         outdated.bringUpToDate();
         risks.watch();

@@ -37,6 +37,8 @@ export interface SuspendedFate {
   readonly why: string | null;
   /** The new text makes the call with other arguments, and the suspended call goes on with what it asked for. */
   readonly keepsArguments?: true;
+  /** What a person should check, because the place in the new text may be wrong. */
+  readonly note?: string;
   /** How many calls are at this await. */
   count: number;
 }
@@ -82,7 +84,7 @@ function becomes(
   frame: CallFrame,
   removed: ReadonlySet<unknown>,
   mayBeLost: boolean,
-): Pick<SuspendedFate, "becomes" | "where" | "why" | "keepsArguments"> {
+): Pick<SuspendedFate, "becomes" | "where" | "why" | "keepsArguments" | "note"> {
   const lost = (why: string): ReturnType<typeof becomes> => ({
     becomes: mayBeLost ? "dead-letter" : "refused",
     where: null,
@@ -98,7 +100,7 @@ function becomes(
   if ("why" in fate) return lost(fate.why);
   const { move } = fate;
   const moved = { becomes: "moved", where: `${move.file}:${move.line}`, why: null } as const;
-  return move.hasOtherArguments ? { ...moved, keepsArguments: true } : moved;
+  return { ...moved, ...(move.hasOtherArguments && { keepsArguments: true }), ...(move.note && { note: move.note }) };
 }
 
 /** `Bank.transfer, waiting at its await 1 (3 times): goes on in the new text, bank.ts:12`. */
@@ -107,6 +109,7 @@ export function formatSuspendedFate({
   await: at,
   number,
   keepsArguments,
+  note,
   count,
   becomes: what,
   where,
@@ -114,7 +117,7 @@ export function formatSuspendedFate({
 }: SuspendedFate): string {
   const ways = {
     unchanged: `goes on in ${where}`,
-    moved: `goes on in the new text, ${where}${keepsArguments ? `, with what it asked for: ${keptArguments}` : ""}`,
+    moved: `goes on in the new text, ${where}${keepsArguments ? `, with what it asked for: ${keptArguments}` : ""}${note === undefined ? "" : `; note: ${note}`}`,
     retired: `goes on in retired code, ${where}`,
     resumed: `goes on in the method ${where}`,
     "dead-letter": `is left as a dead letter: ${why}`,

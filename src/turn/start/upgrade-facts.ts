@@ -34,6 +34,8 @@ export interface UpgradeFacts {
   readonly resumed: readonly string[];
   /** Suspended functions that continue in the changed source of their function. */
   readonly moved: readonly string[];
+  /** The same for those whose new place a person should check. They are not among `warnings`, so `--strict` passes. */
+  readonly doubtful: readonly string[];
   /** Suspended functions that cannot continue, of failed calls that are held for an operator. */
   readonly stuck: readonly string[];
   /** The warnings are only known at the end of the first turn, because `upgraded` may remove their causes. */
@@ -45,7 +47,7 @@ export function warningNote({ message, remedy }: UpgradeWarning): StartNote {
 }
 
 export function* upgradeNotes(
-  { fromVersion, services, changes, changesAsleep, lost, resumed, moved, stuck }: UpgradeFacts,
+  { fromVersion, services, changes, changesAsleep, lost, resumed, moved, doubtful, stuck }: UpgradeFacts,
   app: AppDefinition,
 ): Iterable<StartNote> {
   const { version } = app;
@@ -58,6 +60,7 @@ export function* upgradeNotes(
   for (const change of changes) yield* changeNotes(change, false);
   for (const change of changesAsleep) yield* changeNotes(change, true);
   for (const what of [...resumed, ...moved]) yield { level: "info", message: what };
+  for (const what of doubtful) yield { level: "warn", message: what };
   for (const what of stuck)
     yield { level: "warn", code: "MK_FRAMES_OUTDATED", message: `a held call cannot go on: ${what}` };
   for (const what of lost)

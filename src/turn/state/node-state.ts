@@ -36,6 +36,8 @@ export class NodeState {
   declare purges?: number;
   /** The highest version that was rolled back, until it or a higher one runs again. */
   declare takenBack?: number;
+  /** The classes of frames whose code was rolled back, while sleeping keys have such frames. */
+  declare rolledBackFrames?: readonly string[];
   /** The histories of peers whose channel was reset. Absent while there are none. */
   declare histories?: Map<string, PeerHistory>;
   /** The services that the app names. */

@@ -60,9 +60,14 @@ export function formatCallFrame(frame: object): string {
 
 export const keptArguments = "the call that it has made keeps its old arguments";
 
+/** The list of a start's findings in which a move appears. */
+export function listOfMove({ note }: FrameMove): "moved" | "doubtful" {
+  return note === undefined ? "moved" : "doubtful";
+}
+
 /** Describes a moved frame, for the notes of a start. */
-export function formatFrameMove(frame: object, { file, line, hasOtherArguments }: FrameMove): string {
-  const remarks = [hasOtherArguments ? keptArguments : undefined, whyNotResumed(frame, true)];
+export function formatFrameMove(frame: object, { file, line, hasOtherArguments, note }: FrameMove): string {
+  const remarks = [hasOtherArguments ? keptArguments : undefined, note && `note: ${note}`, whyNotResumed(frame, true)];
   const all = [`${formatCallFrame(frame)}, goes on in ${file}:${line}`, ...remarks];
   return all.filter((each) => each !== undefined).join("; ");
 }

@@ -3,6 +3,7 @@
  * changed, and which entries match no call. `#2` is the second `await` in the source of the function. `@2` is the
  * number that the compiler has given to an await.
  */
+import { keptVariablesOf } from "../../async/moved-frames.ts";
 import { awaitNumberOf } from "../../async/same-awaits.ts";
 import { describeFrame } from "../../async/suspended-calls.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
@@ -50,6 +51,41 @@ export function whyNotResumed(frame: object, forItsFunction: boolean): string | 
   const others = Object.keys(entries).filter((entry) => !forItsFunction || functionOf(entry) === functionOf(needed));
   if (others.length === 0) return undefined;
   return `\`resume\` has ${others.map((entry) => `"${entry}"`).join(", ")}, but this call matches only "${needed}"`;
+}
+
+/** The remedy for frames that cannot continue, with class members that can be pasted. Nothing if no entry could match. */
+export function remedyWithEntries(frames: readonly object[]): { readonly remedy?: string } {
+  const classes = new Map<string, Map<string, object>>();
+  for (const frame of frames) {
+    const [entry] = entriesFor(frame);
+    if (entry === undefined) continue;
+    const name = classOfService((frame as { readonly $this: object }).$this).name;
+    classes.set(name, (classes.get(name) ?? new Map<string, object>()).set(entry, frame));
+  }
+  if (classes.size === 0) return {};
+  const members = Array.from(classes, ([name, entries]) => `in ${name}, \`${formatMembers(entries)}\``);
+  return {
+    remedy: `Put back the await, the order or the variable that the message names. Or continue the calls in new methods, and write their remaining steps there: ${members.join("; ")}. Or keep the old module and list it in \`app({ retired })\`. Or start the previous version, and let the calls that \`maceken calls ls\` shows finish or cancel them (--drain-calls waits for handlers, and names the jobs that remain).`,
+  };
+}
+
+/** `frames`: a frame for each entry that one class needs. The entries that the class has already are repeated. */
+function formatMembers(frames: ReadonlyMap<string, object>): string {
+  const [{ $this }] = [...frames.values()] as [{ readonly $this: object }];
+  const entries = { ...resumeEntriesOf($this) };
+  const methods: string[] = [];
+  for (const entry of [...frames.keys()].sort()) {
+    let method = entry.replace(/[#@](?=\d+$)/, "After").replace(/[^\p{ID_Continue}$]/gu, "_");
+    while (method in $this) method += "_";
+    entries[entry] = method;
+    const variables = keptVariablesOf(frames.get(entry)!);
+    const locals = variables.length === 0 ? "_" : `{ ${variables.join(", ")} }`;
+    let awaited = "awaited";
+    while (variables.includes(awaited)) awaited += "_";
+    methods.push(`async ${method}(${locals}, ${awaited}) { await ${awaited}; /* the remaining steps */ }`);
+  }
+  const list = Object.entries(entries).map(([entry, method]) => `${JSON.stringify(entry)}: "${method}"`);
+  return `static resume = { ${list.join(", ")} }; ${methods.join(" ")}`;
 }
 
 export function functionOf(entry: string): string {

@@ -1,0 +1,96 @@
+/**
+ * One version of an async function, in the form in which two versions are compared. Its terms (base/frame-class.ts) are
+ * spelled out with the names of the newer version, so equal code has equal strings.
+ */
+import type { CodeTerm, FlowBlock, FlowPoint, FunctionFlow } from "../../base/frame-class.ts";
+
+export interface CodeVersion {
+  readonly points: readonly CodePoint[];
+  readonly awaits: readonly CodeAwait[];
+  /** False for a version that a release before 0.6.0 has described. Its points are only its awaits, in a straight line. */
+  readonly hasFlow: boolean;
+}
+
+export interface CodePoint extends Pick<FlowPoint, "kind" | "before" | "inCatch" | "inFinally"> {
+  readonly index: number;
+  readonly code: string;
+}
+
+export interface CodeAwait extends CodePoint {
+  readonly inner: number;
+  readonly at: number;
+  /** The awaited call without its arguments, and the whole expression with its time limits. */
+  readonly call: string;
+  readonly limited: string;
+  readonly blocks: readonly CodeBlock[];
+  /** The tests that lead to it, each with its outcome. */
+  readonly conditions: ReadonlyMap<string, boolean>;
+  /** The `catch` blocks around it, as in `inCatch`. */
+  readonly catches: readonly number[];
+}
+
+export interface CodeBlock extends Pick<FlowBlock, "kind" | "point" | "returns"> {
+  readonly code: string;
+  /** For a loop, its condition and the variables of its head, by which it is told from other loops. */
+  readonly traits: readonly string[];
+}
+
+/** For each await of the old version, the same await in the new one. */
+export type AwaitPairs = ReadonlyMap<CodeAwait, CodeAwait>;
+
+export function spellTerm([hash, ...indexes]: CodeTerm, names: readonly string[]): string {
+  return [hash, ...indexes.map((index) => names[index])].join(" ");
+}
+
+export function codeVersionOf(flow: FunctionFlow, names: readonly string[] = flow.names): CodeVersion {
+  const points = flow.points.map(
+    (point, index): CodePoint => ({ ...point, index, code: spellTerm(point.term, names) }),
+  );
+  const isCatch = (condition: number): boolean => points[condition]?.inCatch === condition;
+  const blockOf = (block: FlowBlock): CodeBlock => ({
+    ...block,
+    code: spellTerm(block.term, names),
+    traits: block.kind === "loop" ? [points[block.point!]!.code, ...block.declares!.map((each) => names[each]!)] : [],
+  });
+  const awaits = flow.awaits.map(({ inner, at, point, call, limited, blocks, conditions }): CodeAwait => {
+    const tests = conditions.filter((each) => !isCatch(each));
+    return {
+      ...points[point]!,
+      inner,
+      at,
+      call: spellTerm(call, names),
+      limited: limited === undefined ? points[point]!.code : spellTerm(limited, names),
+      blocks: blocks.map(blockOf),
+      conditions: new Map(tests.map((test) => [points[test < 0 ? ~test : test]!.code, test >= 0])),
+      catches: conditions.filter(isCatch),
+    };
+  });
+  for (const each of awaits) points[each.index] = each;
+  return { points, awaits: awaits.sort((a, b) => a.index - b.index), hasFlow: true };
+}
+
+/** Whether `first` can run before `second` without repeating a loop. */
+export function precedes(first: CodePoint, second: CodePoint): boolean {
+  return second.before.findIndex((bound) => bound > first.index) % 2 === 1;
+}
+
+/** Whether the points run one after the other, so that no two are in exclusive branches. */
+export function areSequential(points: readonly CodePoint[]): boolean {
+  return points.every((each, index) => index === 0 || precedes(points[index - 1]!, each));
+}
+
+/** Whether some test has to be true for the one await, and false for the other. */
+export function haveOppositeConditions(a: CodeAwait, b: CodeAwait): boolean {
+  return [...a.conditions].some(([test, outcome]) => b.conditions.get(test) === !outcome);
+}
+
+/** The blocks that an await cannot enter or leave while a call waits there. */
+export function fixedBlocksOf({ blocks }: CodeAwait): string {
+  return blocks.flatMap(({ kind, code }) => (kind === "fixed" ? [code] : [])).join();
+}
+
+/** The code of the points that both versions have. */
+export function commonCode(old: CodeVersion, current: CodeVersion): ReadonlySet<string> {
+  const codes = new Set(old.points.map(({ code }) => code));
+  return new Set(current.points.map(({ code }) => code).filter((code) => codes.has(code)));
+}

@@ -1,0 +1,161 @@
+/**
+ * Compares the stored version of an async function with the current one, and says what the edit means for a call that
+ * waits at one of its awaits. The other files of this folder each answer one of the questions.
+ */
+import type {
+  AwaitHints,
+  FlowAwait,
+  FlowHints,
+  FunctionFlow,
+  InitialValue,
+  StoredAwaits,
+} from "../../base/frame-class.ts";
+import { findNewLoops } from "./changed-loops.ts";
+import {
+  type AwaitPairs,
+  areSequential,
+  type CodeAwait,
+  type CodeVersion,
+  codeVersionOf,
+  fixedBlocksOf,
+  haveOppositeConditions,
+  spellTerm,
+} from "./code-version.ts";
+import { findMovedStep, isInOtherBranch } from "./moved-steps.ts";
+import { reconstructVersion } from "./older-versions.ts";
+import { pairAwaits } from "./paired-awaits.ts";
+import { currentNames, type FunctionRenames } from "./renamed-names.ts";
+
+/** How the values of an old frame become those of a new one. A *content* is a site's description of a field. */
+export interface FrameChanges {
+  /** For contents of the old site, what the new site calls them. */
+  readonly contents: ReadonlyMap<string, string>;
+  /** The values of variables that the old frame may lack. */
+  readonly initial: readonly InitialValue[];
+}
+
+export class FunctionEdit {
+  readonly old: CodeVersion;
+  readonly current: CodeVersion;
+  readonly pairs: AwaitPairs;
+  readonly #stored: StoredAwaits;
+  readonly #flow: FunctionFlow;
+  readonly #hints: FlowHints;
+  /** What the names of the old version have become. */
+  readonly #names: readonly string[];
+
+  /** `inner`: the number of the stored function among the inner functions. */
+  constructor(stored: StoredAwaits, inner: number, flow: FunctionFlow, hints: FlowHints, renames: FunctionRenames) {
+    this.#stored = stored;
+    this.#flow = flow;
+    this.#hints = hints;
+    this.current = codeVersionOf(flow);
+    if (stored.flow === undefined) {
+      const awaits = new Map(this.current.awaits.map((each) => [each, this.#hintsOf(each)]));
+      this.#names = [];
+      this.old = reconstructVersion(stored, inner, awaits, renames);
+    } else {
+      this.#names = currentNames(stored.flow, flow, renames);
+      this.old = codeVersionOf(stored.flow, this.#names);
+    }
+    this.pairs = pairAwaits(this.old, this.current);
+  }
+
+  /** Says why a call that has waited at `from` must not continue at `to`; undefined if nothing speaks against it. */
+  whyWrong(from: CodeAwait, to: CodeAwait): string | undefined {
+    const moved = findMovedStep(this.old, from, this.current, to, this.pairs);
+    if (moved !== undefined) {
+      const step = `the ${moved.step.kind === "await" ? "await" : "statement"} in line ${this.#hints.lines[moved.step.index]}`;
+      return `has changed places with ${step}, which the call would ${moved.isSkipped ? "skip" : "repeat"}`;
+    }
+    if (isInOtherBranch(this.old, from, this.current, to)) return "is in another branch now";
+    const isTaken = [...this.pairs].some(([old, now]) => (old === from) !== (now === to));
+    return isTaken ? "has moved, and another such call is in its place now" : undefined;
+  }
+
+  /** Says what a person should check about a pair. */
+  noteOn(from: CodeAwait, to: CodeAwait): string | undefined {
+    if (this.isByRank(from, to))
+      return "was found among equal calls by its position alone, because a release before 0.6.0 has stored the call";
+    if (this.equalsOf(to).length > 1 && haveOppositeConditions(from, to))
+      return "was found among equal awaits by the statements around it, but has the opposite condition now";
+    const countFinally = ({ blocks }: CodeAwait): number =>
+      blocks.filter(({ kind, code }) => kind === "try" && code === "finally").length;
+    if (countFinally(to) > countFinally(from))
+      return "has a new `finally` block, which runs although the call has skipped any new code before the await";
+    return undefined;
+  }
+
+  /** Whether nothing but the order of the source tells the await from others. */
+  isByRank(from: CodeAwait, to: CodeAwait): boolean {
+    if (this.old.hasFlow) return false;
+    if (from.code === to.code) return this.equalsOf(to).length > 1;
+    return !areSequential(this.current.awaits.filter(({ call }) => call === to.call));
+  }
+
+  /** The awaits of the new version that have the same expression and the same fixed blocks. */
+  equalsOf(like: CodeAwait): CodeAwait[] {
+    return this.current.awaits.filter((each) => each.code === like.code && fixedBlocksOf(each) === fixedBlocksOf(like));
+  }
+
+  /** Undefined if the blocks around the await have changed too much. */
+  changesOf(from: CodeAwait, to: CodeAwait): FrameChanges | undefined {
+    const added = findNewLoops(from, to, this.pairs);
+    if (added === undefined) return undefined;
+    const contents = new Map(this.#renamedContents(from));
+    const fixed = ({ blocks }: CodeAwait): number[] => blocks.flatMap(({ kind }, at) => (kind === "fixed" ? [at] : []));
+    const [, , , ...fields] = this.#stored.sites.find(([at]) => at === from.at)!;
+    let valueCount = 0;
+    for (const field of fields) {
+      const [, content, role, subject, repeats] = /^[^~].*=((\w+) (\w+)('*))$/.exec(field) ?? [];
+      if (subject === undefined) continue;
+      const isHash = subject.length === 12;
+      const now = isHash
+        ? this.#currentHash(subject, valueCount++, from, to)
+        : fixed(to)[fixed(from).indexOf(Number(subject))];
+      // The frame has the state of a block that is gone, such as resources that `using` must dispose of.
+      if (now === undefined) return undefined;
+      contents.set(content!, `${role} ${now}${repeats}`);
+    }
+    const initial = this.#hintsOf(to).initial.filter(({ loops }) =>
+      loops.every((at) => added.includes(to.blocks[at]!)),
+    );
+    return { contents, initial };
+  }
+
+  #renamedContents(from: CodeAwait): [string, string][] {
+    const { flow } = this.#stored;
+    if (flow === undefined) return [];
+    const { variables } = describedIn(flow, from);
+    const now = contentsOf(variables, this.#names);
+    return contentsOf(variables, flow.names).map((content, index) => [content, now[index]!]);
+  }
+
+  /** The hash of an unfinished expression changes with the names in it. */
+  #currentHash(hash: string, position: number, from: CodeAwait, to: CodeAwait): string {
+    const { flow } = this.#stored;
+    if (flow === undefined) return hash;
+    const code = spellTerm(describedIn(flow, from).values![position]![1], this.#names);
+    const values = describedIn(this.#flow, to).values ?? [];
+    const equal = values.flatMap(([each, term]) => (spellTerm(term, this.#flow.names) === code ? [each] : []));
+    return new Set(equal).size === 1 ? equal[0]! : hash;
+  }
+
+  #hintsOf(each: CodeAwait): AwaitHints {
+    return this.#hints.awaits[this.#flow.awaits.indexOf(describedIn(this.#flow, each))]!;
+  }
+}
+
+function describedIn({ awaits }: FunctionFlow, { index }: CodeAwait): FlowAwait {
+  return awaits.find(({ point }) => point === index)!;
+}
+
+/** Writes `FlowAwait.variables` in the notation of sites. */
+function contentsOf(variables: readonly number[], names: readonly string[]): string[] {
+  return variables.map((variable) => {
+    if (variable < 0) return `${names[~variable]}?`;
+    const name = names[variable]!;
+    const namesakes = variables.filter((each) => names[each] === name);
+    return namesakes.length === 1 ? name : `${name}^${namesakes.indexOf(variable) + 1}/${namesakes.length}`;
+  });
+}

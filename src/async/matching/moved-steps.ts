@@ -1,0 +1,97 @@
+/**
+ * Recognises a wrong place: an await of the new code at which a suspended call would skip or repeat a step, or finish in
+ * another branch. A *step* here is an await, or a statement with an effect. Steps that only one version has do not count.
+ */
+import {
+  type AwaitPairs,
+  type CodeAwait,
+  type CodePoint,
+  type CodeVersion,
+  commonCode,
+  fixedBlocksOf,
+  haveOppositeConditions,
+  precedes,
+} from "./code-version.ts";
+
+export interface MovedStep {
+  /** The step in the new version. */
+  readonly step: CodePoint;
+  /** True if it was ahead of the call and is behind it now, and false for the reverse. */
+  readonly isSkipped: boolean;
+}
+
+/** Equal steps cannot be told apart, so one has moved if there are fewer on one side of the await and more on the other. */
+export function findMovedStep(
+  old: CodeVersion,
+  from: CodeAwait,
+  current: CodeVersion,
+  to: CodeAwait,
+  pairs: AwaitPairs,
+): MovedStep | undefined {
+  const before = sidesOf(old, from, (point) => (pairs.get(point as CodeAwait) ?? point).code);
+  for (const [code, now] of sidesOf(current, to, (point) => point.code)) {
+    const was = before.get(code);
+    if (was === undefined) continue;
+    const behind = now.behind.length - was.behind.length;
+    const ahead = now.ahead.length - was.ahead.length;
+    if (behind * ahead >= 0) continue;
+    // A `catch` block changes sides when its `try` grows or shrinks. It then handles other errors, which is no repetition.
+    const isUnchanged = (side: keyof Sides): boolean => countRegular(was[side], from) === countRegular(now[side], to);
+    if (isUnchanged("behind") && isUnchanged("ahead")) continue;
+    return behind > 0 ? { step: now.behind.at(-1)!, isSkipped: true } : { step: now.ahead[0]!, isSkipped: false };
+  }
+  return undefined;
+}
+
+interface Sides {
+  readonly behind: CodePoint[];
+  readonly ahead: CodePoint[];
+}
+
+function sidesOf({ points }: CodeVersion, at: CodeAwait, codeOf: (step: CodePoint) => string): Map<string, Sides> {
+  const found = new Map<string, Sides>();
+  for (const point of points) {
+    if (point.kind !== "await" && point.kind !== "step") continue;
+    const sides = found.get(codeOf(point)) ?? { behind: [], ahead: [] };
+    found.set(codeOf(point), sides);
+    if (precedes(point, at)) sides.behind.push(point);
+    else if (precedes(at, point)) sides.ahead.push(point);
+  }
+  return found;
+}
+
+/** Counts the points that are in no `catch` block, other than those around the await. */
+function countRegular(points: readonly CodePoint[], { catches }: CodeAwait): number {
+  return points.filter(({ inCatch }) => inCatch === undefined || catches.includes(inCatch)).length;
+}
+
+/**
+ * Whether the await has left its branch for another one. There are three signs: an opposite condition, a statement
+ * that no longer follows, and one of another branch that follows now. Ordinary edits of an `if` cause one of them.
+ */
+export function isInOtherBranch(old: CodeVersion, from: CodeAwait, current: CodeVersion, to: CodeAwait): boolean {
+  if (isOnlyInOtherBlocks(from, current) && isOnlyInOtherBlocks(to, old)) return true;
+  if ([...from.conditions].every(([test, outcome]) => to.conditions.get(test) === outcome)) return false;
+  const common = commonCode(old, current);
+  const loses = (one: CodeVersion, at: CodeAwait, other: CodeVersion, otherAt: CodeAwait): boolean => {
+    const onPath = other.points.filter(
+      (each) => each === otherAt || precedes(each, otherAt) || precedes(otherAt, each),
+    );
+    const codes = new Set(onPath.map(({ code }) => code));
+    const ahead = one.points.filter((each) => precedes(at, each) && each.kind !== "test" && each.kind !== "loop");
+    return (
+      countRegular(
+        ahead.filter(({ code }) => common.has(code) && !codes.has(code)),
+        at,
+      ) > 0
+    );
+  };
+  const signs = [haveOppositeConditions(from, to), loses(old, from, current, to), loses(current, to, old, from)];
+  return signs.filter(Boolean).length >= 2;
+}
+
+/** Whether the other version has the await, but in another loop, function, `catch` or `finally` block. */
+function isOnlyInOtherBlocks(one: CodeAwait, { awaits }: CodeVersion): boolean {
+  const equal = awaits.filter(({ code }) => code === one.code);
+  return equal.length > 0 && equal.every((each) => fixedBlocksOf(each) !== fixedBlocksOf(one));
+}

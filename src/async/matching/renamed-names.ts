@@ -1,0 +1,114 @@
+/**
+ * Finds out which variables and called methods of an async function have been renamed. A variable counts as renamed if
+ * one variable of the new version gets its values in the same way, and stands in its place in all its statements. Every
+ * other name stands for itself.
+ */
+import type { FunctionFlow } from "../../base/frame-class.ts";
+import { type CodePoint, type CodeVersion, codeVersionOf, commonCode, precedes, spellTerm } from "./code-version.ts";
+
+/** The old and the new names of async functions. */
+export type FunctionRenames = readonly (readonly [from: string, to: string])[];
+
+const isCallee = (name: string): boolean => name.endsWith("()");
+const isInHandler = ({ inCatch, inFinally }: CodePoint): boolean => inCatch !== undefined || inFinally === true;
+
+/** Returns what each of `old.names` is called in the new version. */
+export function currentNames(old: FunctionFlow, current: FunctionFlow, renames: FunctionRenames): string[] {
+  const names = old.names.map((name) => (isCallee(name) ? currentCallee(name, old, current, renames) : name));
+  const anonymous = (all: readonly string[]): string[] => all.map((name) => (isCallee(name) ? name : "_"));
+  const before = codeVersionOf(old, anonymous(names));
+  const now = codeVersionOf(current, anonymous(current.names));
+  const common = commonCode(before, now);
+  const variables = usagesOf(old, before, common);
+  const candidates = usagesOf(current, now, common);
+  const renamed = [...names];
+  const isSameText = differsOnlyInNames(old, current, before, now);
+  for (const variable of variables) {
+    const fitting = candidates.filter((each) =>
+      isSameText ? each.index === variable.index : replaces(each, variable),
+    );
+    const [name, other] = new Set(fitting.map(({ index }) => current.names[index]!));
+    if (name !== undefined && other === undefined) renamed[variable.index] = name;
+  }
+  // Each rename was found with all other variables left open. Keep only those that also fit together.
+  const statements = new Set(current.points.map(({ term }) => spellTerm(term, current.names)));
+  const isRefuted = ({ index, points }: Usage): boolean =>
+    renamed[index] !== names[index] && points.some((at) => !statements.has(spellTerm(old.points[at]!.term, renamed)));
+  for (let wrong = variables.find(isRefuted); wrong !== undefined; wrong = variables.find(isRefuted))
+    renamed[wrong.index] = names[wrong.index]!;
+  return renamed;
+}
+
+function currentCallee(name: string, old: FunctionFlow, current: FunctionFlow, renames: FunctionRenames): string {
+  if (current.names.includes(name)) return name;
+  const isSuccessor = (other: string): boolean =>
+    (name in old.callees && old.callees[name] === current.callees[other]) ||
+    renames.some(([from, to]) => `${from}()` === name && `${to}()` === other);
+  const successors = current.names.filter((each) => !old.names.includes(each) && isSuccessor(each));
+  return successors.length === 1 ? successors[0]! : name;
+}
+
+/** Alpha-equivalence. Variables are numbered in the order of their first use, so they then have the same numbers. */
+function differsOnlyInNames(old: FunctionFlow, current: FunctionFlow, before: CodeVersion, now: CodeVersion): boolean {
+  const textOf = ({ points, awaits }: FunctionFlow, version: CodeVersion): string =>
+    JSON.stringify([points, awaits.map(({ conditions }) => conditions), version.points.map(({ code }) => code)]);
+  return textOf(old, before) === textOf(current, now);
+}
+
+/** How a function uses a variable, without the names of any variables. */
+interface Usage {
+  readonly index: number;
+  /** The statements that give it a value, each with the steps before it. */
+  readonly definitions: string;
+  readonly uses: readonly string[];
+  readonly points: readonly number[];
+}
+
+function usagesOf(flow: FunctionFlow, version: CodeVersion, common: ReadonlySet<string>): Usage[] {
+  // A `catch` or `finally` block may come or go in the same edit.
+  const counted = version.points.filter((each) => common.has(each.code) || !isInHandler(each));
+  const momentOf = (point: CodePoint): string[] => {
+    if (point.kind === "given") return [];
+    const earlier = counted.filter((each) => common.has(each.code) && !isInHandler(each) && precedes(each, point));
+    const steps = earlier.filter(({ kind, code }) => kind === "await" || kind === "step" || code === point.code);
+    return steps.map(({ code }) => code).sort();
+  };
+  return flow.names.flatMap((name, index) => {
+    if (isCallee(name)) return [];
+    const points = counted.filter((each) => flow.points[each.index]!.term.includes(index));
+    const useAt = ({ index: at, code }: CodePoint): string => `${code} ${flow.points[at]!.term.indexOf(index)}`;
+    const writing = points.filter((each) => flow.points[each.index]!.writes?.includes(index));
+    const definitions = writing.map((each) => [useAt(each), ...momentOf(each)].join());
+    return {
+      index,
+      definitions: definitions.sort().join("\n"),
+      uses: points.map(useAt),
+      points: points.map((each) => each.index),
+    };
+  });
+}
+
+function replaces(now: Usage, old: Usage): boolean {
+  return (
+    old.definitions !== "" && now.definitions === old.definitions && old.uses.every((use) => now.uses.includes(use))
+  );
+}
+
+/** Whether two functions are the same but for names, time limits, and the `try` statements and retry loops of one of them. */
+export function isSameButForWrappers(old: FunctionFlow, current: FunctionFlow, renames: FunctionRenames): boolean {
+  const names = currentNames(old, current, renames);
+  const before = codeVersionOf(old, names);
+  const now = codeVersionOf(current);
+  const common = commonCode(before, now);
+  const isCommon = ({ code }: CodePoint): boolean => common.has(code);
+  const onlyWraps = (flow: FunctionFlow, { points }: CodeVersion): boolean => {
+    const namesAt = ({ index }: CodePoint): number[] => flow.points[index]!.term.slice(1) as number[];
+    const given = points.filter((each) => each.kind === "given" && !isCommon(each));
+    const counters = new Set(given.flatMap(namesAt));
+    const isOfCounters = (point: CodePoint): boolean =>
+      namesAt(point).length > 0 && namesAt(point).every((name) => counters.has(name));
+    return points.every((each) => isCommon(each) || isInHandler(each) || each.kind === "loop" || isOfCounters(each));
+  };
+  if (before.points.every(isCommon)) return onlyWraps(current, now);
+  return now.points.every(isCommon) && onlyWraps(old, before);
+}
