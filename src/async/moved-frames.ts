@@ -117,8 +117,10 @@ function keptBy(frame: Fields, { before, contents, initial = [] }: SameSite): Ma
       }
     }
   }
+  // A variable that the call has had, but not kept, may have had another value.
+  const old = new Set([...kept.keys(), ...fields.map((field) => renamed(parseField(field).content))]);
   for (const { content, value } of initial)
-    if (!kept.has(content)) kept.set(content, { value: Array.isArray(value) ? [] : value, home: undefined });
+    if (!old.has(content)) kept.set(content, { value: Array.isArray(value) ? [] : value, home: undefined });
   return kept;
 }
 

@@ -56,3 +56,70 @@ for (const release of releasesSince("0.2.0"))
     writeFiles(released.directory, after);
     assert.deepEqual(await run(released, "open", "read"), [["billed", "resumed"], 1_012]);
   });
+
+/** Each method is one edit: its old and its new text. */
+const edits = [
+  [
+    "async tried() { for (const n of [1, 2]) { await this.wait(n); this.done.push(`tried ${n}`); } }",
+    "async tried() { try { for (const n of [1, 2]) try { await this.wait(n); this.done.push(`tried ${n}`); } catch {} } catch {} }",
+  ],
+  [
+    'async untried() { try { await this.wait(1); } finally { this.done.push("old"); } }',
+    'async untried() { await this.wait(1); this.done.push("untried"); }',
+  ],
+  [
+    "async retried() { await this.wait(1); }",
+    "async retried() { for (let n = 1; ; n++) try { await this.turn.within(9e9, this.wait(1)); return this.done.push(`retried ${n}`); } catch {} }",
+  ],
+  [
+    'async named() { const text = "renamed " + 1; await this.helper(); this.done.push(text); } async helper() { await this.gate; }',
+    'async named() { const word = "renamed " + 1; await this.assist(); this.done.push(word); } async assist() { await this.gate; }',
+  ],
+  [
+    'async swapped() { await this.wait(1); await this.wait(2); this.done.push("swapped"); }',
+    'async swapped() { await this.wait(2); await this.wait(1); this.done.push("swapped"); }',
+  ],
+] as const;
+
+function edited(side: 0 | 1, more = ""): Record<string, string> {
+  const calls = edits.map(([text]) => `void this.${/\w+\(\)/.exec(text)![0]};`);
+  const { "org.ts": text } = program(
+    "",
+    `charge() { ${calls.join(" ")} } ${edits.map((each) => each[side]).join("\n")}`,
+  );
+  return { "edited.ts": text!.replace('push("billed")', `push("billed${more}")`) };
+}
+
+for (const release of releasesSince("0.2.0"))
+  test(`ordinary commits under calls that ${release.version} has suspended`, async () => {
+    const released = new Installation(release, "0.1.0");
+    const data = join(released.directory, "org-data");
+    const dryRun = () => newest.start("upgrade", "--dry-run", "--strict", data, "edited.ts").ended;
+    writeFiles(released.directory, edited(0));
+    const first = await released.node("edited.ts", "org", data);
+    await first.post("org/start", []);
+    await first.kill();
+
+    writeFiles(newest.directory, edited(1));
+    const noted = await dryRun();
+    assert.equal(noted.code, 0, noted.stdout + noted.stderr);
+    assert.match(noted.stdout, /Org\.swapped, .*note: .* has changed places/);
+    const second = await newest.node("edited.ts", "org", data);
+    await second.post("org/start", []);
+    await second.kill();
+
+    writeFiles(newest.directory, edited(0));
+    const refused = await dryRun();
+    assert.match(refused.stdout + refused.stderr, /MK_FRAMES_OUTDATED: 2 suspended calls.*Org\.swapped/);
+
+    // The release reads the newest descriptions, because `bill` changes again.
+    writeFiles(released.directory, edited(1, "!"));
+    const third = await released.node("edited.ts", "org", data);
+    await third.post("org/open", []);
+    const done = ["billed!", "renamed 1", "retried 1", "swapped", "tried 1", "tried 2", "untried"];
+    assert.deepEqual(
+      (await third.post("org/read", [])).body[0],
+      done.flatMap((each) => [each, each]),
+    );
+    await third.kill();
+  });

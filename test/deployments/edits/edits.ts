@@ -21,6 +21,8 @@ export interface Edit {
   readonly mustStart?: true;
   /** The same for a take-back. */
   readonly mustTakeBack?: true;
+  /** Whether frames as 0.5.0 stores them must continue too. */
+  readonly fitsOlderFrames?: true;
   /** Beside another edit, the same texts could come from other edits, so the judge could not tell what is right. */
   readonly comesAlone?: true;
   /** May leave the method unchanged or invalid. The edit is then drawn again. */
@@ -63,17 +65,29 @@ function wrap({ random, workflow }: Author, maxLength: number, wrapper: (body: B
 }
 
 export const edits: readonly Edit[] = [
-  { name: "add a try", ...harmless, apply: (author) => wrap(author, 5, (body) => author.tryAround(body)) },
-  { name: "remove a try", ...harmless, apply: (author) => replace(author, isTry, ({ body }) => body) },
+  {
+    name: "add a try",
+    fitsOlderFrames: true,
+    ...harmless,
+    apply: (author) => wrap(author, 5, (body) => author.tryAround(body)),
+  },
+  {
+    name: "remove a try",
+    fitsOlderFrames: true,
+    ...harmless,
+    apply: (author) => replace(author, isTry, ({ body }) => body),
+  },
   {
     name: "add a catch or a finally",
+    fitsOlderFrames: true,
     ...harmless,
     apply: (author) =>
       replace(author, isTry, (old) => [{ handler: [author.note()], finalizer: [author.note()], ...old }]),
   },
   {
     name: "add a retry loop",
-    mustStart: true,
+    fitsOlderFrames: true,
+    ...harmless,
     apply(author) {
       const form = author.random.from(["for", "bounded", "while"] as const);
       wrap(author, 2, (body) => ({ kind: "retry", form, variable: author.variable("attempt"), body }));
@@ -81,6 +95,7 @@ export const edits: readonly Edit[] = [
   },
   {
     name: "add or remove within",
+    fitsOlderFrames: true,
     ...harmless,
     apply({ random, workflow }) {
       const step = random.from(allSteps(workflow.body));
@@ -89,6 +104,7 @@ export const edits: readonly Edit[] = [
   },
   {
     name: "rename the method",
+    fitsOlderFrames: true,
     ...harmless,
     apply(author) {
       author.workflow.name = `work${author.id()}`;
@@ -106,6 +122,7 @@ export const edits: readonly Edit[] = [
   },
   {
     name: "exchange the names of variables",
+    ...harmless,
     comesAlone: true,
     apply: ({ workflow }) => void workflow.variableNames.reverse(),
   },
@@ -132,7 +149,7 @@ export const edits: readonly Edit[] = [
       wrap(author, 2, (body) => ({ kind: "if", flag: flagCount, isNegated: true, body, otherwise: [] })),
   },
   { name: "add a note", ...harmless, apply: (author) => insert(author, author.note([0])) },
-  { name: "add a step", ...harmless, apply: (author) => insert(author, author.step()) },
+  { name: "add a step", fitsOlderFrames: true, ...harmless, apply: (author) => insert(author, author.step()) },
   {
     name: "change an argument",
     ...harmless,

@@ -5,6 +5,7 @@ import { VersionedNode } from "../../sleep/versions.ts";
 import { drawWorkflow, flagCount } from "./draw.ts";
 import { type Edit, edited, edits } from "./edits.ts";
 import { type Inputs, JudgedCall, nativeLog } from "./judge.ts";
+import { withoutFlows } from "./older-frames.ts";
 import { allSteps, argument, callees, hasStep, items, textOf, type Workflow } from "./workflow.ts";
 
 interface Commit {
@@ -19,6 +20,8 @@ interface Trial extends Inputs {
   /** How many more end before the old code is started again. */
   readonly stepsBeforeTakeBack: number;
   readonly sleeps: boolean;
+  /** Whether the frame is stored as 0.5.0 does it, if the edit allows that. */
+  readonly isOlder: boolean;
 }
 
 export type Outcome = "continued" | "refused" | "taken back";
@@ -53,7 +56,14 @@ function drawTrials(workflow: Workflow, random: Random): Trial[] {
     const failures = i % 3 === 0 ? [] : Array.from({ length: 30 }, (_, at) => at).filter(() => random.chance(25));
     for (const [stepsBefore, id] of new JudgedCall(workflow, { flags, failures }).advance().steps.entries()) {
       const stepsBeforeTakeBack = random.chance(30) ? random.below(3) : Infinity;
-      const trial = { flags, failures, stepsBefore, stepsBeforeTakeBack, sleeps: random.chance(40) };
+      const trial = {
+        flags,
+        failures,
+        stepsBefore,
+        stepsBeforeTakeBack,
+        sleeps: random.chance(40),
+        isOlder: random.chance(40),
+      };
       byStep.set(id, [...(byStep.get(id) ?? []), trial]);
     }
   }
@@ -83,7 +93,11 @@ const maxSteps = 500;
 function runTrial(commit: Commit, trial: Trial): Outcome {
   const { before, after } = commit;
   const judged = new JudgedCall(before, trial);
-  const node = new VersionedNode(membersOf(before), trial.sleeps);
+  const isOlder = trial.isOlder && commit.edits.every(({ fitsOlderFrames }) => fitsOlderFrames);
+  const node = new VersionedNode(
+    { order: membersOf(before), ...(isOlder && { compiled: withoutFlows }) },
+    trial.sleeps,
+  );
   const advance = (count: number): void => {
     judged.advance(count);
     for (let i = 0; i < Math.min(count, maxSteps); i++) if (!node.call("a", "use")) break;
