@@ -7,10 +7,19 @@ const tickMs = 10;
 
 /** User and system time so far, including that of children that have ended. */
 export function processorMsOf(pids: readonly number[]): number {
-  return sumOverTrees(pids, (pid) => {
-    const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ").at(-1)!.split(" ");
-    return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks) * tickMs, 0);
-  });
+  return sumOverTrees(pids, (pid) => timesMsIn(`/proc/${pid}/stat`).reduce((sum, ms) => sum + ms));
+}
+
+/** User and system time so far of the first thread of a process, which must be running. */
+export function mainThreadMsOf(pid: number): number {
+  const [user, system] = timesMsIn(`/proc/${pid}/task/${pid}/stat`);
+  return user! + system!;
+}
+
+/** User time and system time, and then the same two of the children that have ended. */
+function timesMsIn(statFile: string): number[] {
+  const fields = readFileSync(statFile, "utf8").split(") ").at(-1)!.split(" ");
+  return fields.slice(11, 15).map((ticks) => Number(ticks) * tickMs);
 }
 
 /** The proportional set size, which counts memory that the processes share only once. The page cache is not in it. */

@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import pg from "pg";
 import { freePorts } from "./free-ports.ts";
+import { descendantsOf } from "./process-space.ts";
 
 const debian = "/usr/lib/postgresql";
 
@@ -123,9 +124,21 @@ export class PostgresServer {
   /** "fast" undoes what is under way; "immediate" is a crash. */
   async stop(how: "fast" | "immediate" = "immediate"): Promise<void> {
     const child = this.#process;
-    if (child === undefined || child.exitCode !== null) return;
+    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
     const ended = new Promise((resolve) => child.once("exit", resolve));
     child.kill(how === "fast" ? "SIGINT" : "SIGQUIT");
+    await ended;
+  }
+
+  /** Ends all its processes with SIGKILL. Only on Linux. */
+  async kill(): Promise<void> {
+    const own = this.#process!;
+    // They all share one pipe for their log, which closes when the last of them has ended.
+    const ended = new Promise((resolve) => own.once("close", resolve));
+    // A suspended parent neither starts nor reaps children, so the list of them stays true.
+    own.kill("SIGSTOP");
+    for (const pid of descendantsOf(this.pid)) process.kill(pid, "SIGKILL");
+    own.kill("SIGKILL");
     await ended;
   }
 

@@ -1,0 +1,158 @@
+/** The three measurements of the benchmark, with their readings: loading, alternating rounds, and one long run. */
+import { setTimeout as delay } from "node:timers/promises";
+import type { Readings, Target } from "../lib/readings.ts";
+import { round } from "../lib/report.ts";
+import { summarise } from "../lib/statistics.ts";
+import { mainThreadMsOf, memoryBytesOf, processorMsOf } from "../peers/process-usage.ts";
+import type { Client } from "./client.ts";
+import { MaceKenSystem } from "./maceken.ts";
+import { oneTo, type Size } from "./population.ts";
+import { PostgresSystem } from "./postgres.ts";
+import type { System } from "./system.ts";
+
+/** Two systems, by their names, whose ratio is reported. */
+export interface Comparison {
+  readonly name: string;
+  readonly other: string;
+  readonly targets?: { readonly loading: Target; readonly transaction: Target } | undefined;
+}
+
+export interface Report {
+  readonly readings: Readings;
+  readonly comparisons: readonly Comparison[];
+}
+
+/** What a system has used and done so far. */
+interface Sample {
+  readonly allMs: number;
+  readonly mainThreadMs: number;
+  readonly completed: number;
+}
+
+type Metrics = ReadonlyMap<string, number>;
+
+const costColumn = "processor time of a transaction";
+/** The time that the systems get for their background work after the last round. */
+const settleMs = 2000;
+/** The last tenth should cost what the second did. The margin is for noise. */
+const slowdownTarget: Target = { max: 1.1 };
+const counters = ["log_bytes", "log_syncs", "turns", "key_visits", "key_wakings", "key_sleeps"];
+
+export async function measureLoading(
+  systems: readonly System[],
+  size: Size,
+  { readings, comparisons }: Report,
+): Promise<void> {
+  async function load(system: System): Promise<[name: string, seconds: number]> {
+    const beforeMs = processorMsOf(system.pids);
+    await system.load(size);
+    const usedMs = processorMsOf(system.pids) - beforeMs;
+    // PostgreSQL begins its transactions after a clean restart. A node goes on as the loading has left it.
+    if (system instanceof PostgresSystem) {
+      await system.stop();
+      await system.start();
+    }
+    return [system.name, usedMs / 1000];
+  }
+
+  const column = "processor time of loading";
+  const seconds = new Map(await Promise.all(systems.map(load)));
+  for (const [name, value] of seconds) readings.add(name, value, "s", { column });
+  for (const { name, other, targets } of comparisons) {
+    const ratio = seconds.get(name)! / seconds.get(other)!;
+    readings.add(`ratio of ${name} to ${other}`, ratio, "", { column, target: targets?.loading });
+  }
+}
+
+export async function measureRounds(
+  clients: readonly Client[],
+  { rounds, seconds }: { readonly rounds: number; readonly seconds: number },
+  { readings, comparisons }: Report,
+): Promise<void> {
+  const runs: { client: Client; metricsBefore: Metrics; samples: Sample[]; rates: number[] }[] = [];
+  for (const client of clients) runs.push({ client, metricsBefore: await metricsOf(client), samples: [], rates: [] });
+  // A system's round lasts until its next one begins, so its background work counts too.
+  for (let number = 0; number < rounds; number++)
+    for (const { client, samples, rates } of runs) {
+      const before = sample(client);
+      const beganMs = performance.now();
+      await client.sendFor(seconds * 1000);
+      rates.push((1000 * (client.completed - before.completed)) / (performance.now() - beganMs));
+      samples.push(before);
+    }
+  await delay(settleMs);
+  for (const { client, samples } of runs) samples.push(sample(client));
+
+  function addMedian(what: string, column: string, values: readonly number[], unit: string, target?: Target): void {
+    const { median, min, max } = summarise(values);
+    readings.add(what, median, unit, { column, target, note: `${round(min)} to ${round(max)}` });
+  }
+
+  const costs = new Map(runs.map(({ client, samples }) => [client.system.name, costsOf(samples, "allMs")]));
+  for (const { client, metricsBefore, samples, rates } of runs) {
+    const { name } = client.system;
+    addMedian(name, costColumn, costs.get(name)!, "µs");
+    addMedian(name, "of that in Node's main thread", costsOf(samples, "mainThreadMs"), "µs");
+    addMedian(name, "transactions a second", rates, "");
+    await printWork(client, samples[0]!, metricsBefore);
+  }
+  for (const { name, other, targets } of comparisons) {
+    const ratios = costs.get(name)!.map((cost, i) => cost / costs.get(other)![i]!);
+    addMedian(`ratio of ${name} to ${other}`, costColumn, ratios, "", targets?.transaction);
+  }
+}
+
+/** The first tenth is the warm-up, so the last is compared with the second. */
+export async function measureTenths(client: Client, transactions: number, readings: Readings): Promise<void> {
+  const column = client.system.name;
+  const isNode = client.system instanceof MaceKenSystem;
+  const metrics = [await metricsOf(client)];
+  const samples = [sample(client)];
+  for (const tenth of oneTo(10)) {
+    await client.send(transactions / 10);
+    samples.push(sample(client));
+    metrics.push(await metricsOf(client));
+    const note = `snapshots: ${increaseOf("log_snapshots", metrics[tenth - 1]!, metrics[tenth]!)}`;
+    const cost = costsOf(samples, "allMs").at(-1)!;
+    readings.add(`${costColumn} in tenth ${tenth}`, cost, "µs", isNode ? { column, note } : { column });
+  }
+  const costs = costsOf(samples, "allMs");
+  const target = isNode ? slowdownTarget : undefined;
+  readings.add("ratio of the last tenth to the second", costs[9]! / costs[1]!, "", { column, target });
+  await printWork(client, samples[0]!, metrics[0]!);
+}
+
+function sample({ system: { pids }, completed }: Client): Sample {
+  return { allMs: processorMsOf(pids), mainThreadMs: mainThreadMsOf(pids[0]!), completed };
+}
+
+/** The microseconds of a transaction between each sample and the next. */
+function costsOf(samples: readonly Sample[], time: "allMs" | "mainThreadMs"): number[] {
+  return samples.slice(1).map((after, i) => {
+    const before = samples[i]!;
+    return (1000 * (after[time] - before[time])) / (after.completed - before.completed);
+  });
+}
+
+async function metricsOf({ system }: Client): Promise<Metrics> {
+  return system instanceof MaceKenSystem ? system.metrics() : new Map();
+}
+
+function increaseOf(counter: string, before: Metrics, after: Metrics): number {
+  return (after.get(`${counter}_total`) ?? 0) - (before.get(`${counter}_total`) ?? 0);
+}
+
+/** Prints what a system has done since the first sample, which helps to explain its figures. */
+async function printWork(client: Client, first: Sample, before: Metrics): Promise<void> {
+  const { system, refused } = client;
+  const count = client.completed - first.completed;
+  console.log(
+    `  ${count} transactions, ${round(memoryBytesOf(system.pids) / 2 ** 20)} MiB, ${refused} refusals so far`,
+  );
+  if (!(system instanceof MaceKenSystem)) return;
+  const after = await system.metrics();
+  const snapshots = increaseOf("log_snapshots", before, after);
+  const shares = counters.map((counter) => `${round(increaseOf(counter, before, after) / count)} ${counter}`);
+  console.log(`  ${after.get("keys_asleep") ?? 0} of ${after.get("keys")} keys asleep, ${snapshots} snapshots`);
+  console.log(`  for each transaction: ${shares.join(", ")}`);
+}
