@@ -194,7 +194,7 @@ class Member extends Service<typeof effects> {
       page,
       globalRows,
       count: (kind, group) => classOf(kind).lists.byValue(group).count(),
-      holders: (kind, label) => classOf(kind).lists.unique(label).page().rows,
+      holders: (kind, label) => classOf(kind).lists.unique(label).page({ limit: 1_000 }).rows,
       work: (op, n, body) => this.work(op, n, body, `${op} ${n} of ${path} in ${turn}`),
       learn: (word) => this.learn(word),
       random: () => (stage.mayRepeat ? this.turn.random() : Math.random()),
