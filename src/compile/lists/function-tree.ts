@@ -107,6 +107,7 @@ export function propertyNameOf(node: Node): string | undefined {
   if (node.type !== "MemberExpression" && node.type !== "Property") return undefined;
   const key = bare(node["property"] ?? node["key"]);
   if (key.type === "Literal") return String(key["value"]);
+  if (key.type === "TemplateLiteral" && key["expressions"].length === 0) return key["quasis"][0].value.cooked;
   if (key.type === "PrivateIdentifier") return `#${key["name"]}`;
   return node["computed"] === true ? undefined : key["name"];
 }

@@ -5,13 +5,13 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { DeclaredList, KindDefinition } from "../../service/kinds.ts";
-import type { Slice } from "../../service/list.ts";
+import { isExpected } from "./moved-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { spacesOf } from "../sorted/all-key-names.ts";
 import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import { type Sleeper, sleeperRange, sleeperTag } from "../sorted/sleeper-format.ts";
 import type { StoredList, StoredRows } from "../state/key-tables.ts";
-import { areSameRows, computeRows, groupOfRow, type ListedKey, positionOfRow, rowsIn } from "../rows/row-format.ts";
+import { areSameRows, computeRows, type ListedKey } from "../rows/row-format.ts";
 import { awaitsRebuild, storedList, type StoredLists } from "../rows/stored-lists.ts";
 
 /** The number of keys of each kind. Sleepers (keys on disk) fill what the awake keys leave of it. */
@@ -42,29 +42,21 @@ export function findChangedLists(
     for (const list of kind.lists) {
       const stored = storedList(turn.state, list.id);
       // A rebuild does not come back to the keys that it has done. For the others, readers rely on what is not outdated.
-      const outdated = awaitsRebuild(list, stored, key) ? (stored.rebuild!.outdated ?? "group") : undefined;
-      if (outdated === "group" && role !== "sample") continue;
+      const rebuild = awaitsRebuild(list, stored, key) ? stored.rebuild : undefined;
+      const isAllOutdated = rebuild !== undefined && rebuild.outdated === undefined;
+      if (isAllOutdated && role !== "sample") continue;
       try {
-        if (agreeBefore(outdated, computeRows(turn, list, key), storedIn(stored))) continue;
+        const before = storedIn(stored);
+        const after = computeRows(turn, list, key);
+        if (rebuild === undefined ? areSameRows(before, after) : isExpected(rebuild, { before, after })) continue;
       } catch (error) {
         // The rebuild reports the key. A function that has been running before must not keep the node from starting.
         if (!(error instanceof MaceKenError) || (edited.has(list) && role === "sample")) throw error;
-        if (outdated === "group" || role === "due") continue;
+        if (role === "due") continue;
       }
-      changed.add(list);
+      if (!isAllOutdated) changed.add(list);
     }
   return kind.lists.filter((list) => changed.has(list));
-}
-
-/** Whether the rows are equal in the slices before the outdated one. */
-function agreeBefore(outdated: Slice | undefined, a: StoredRows | undefined, b: StoredRows | undefined): boolean {
-  if (outdated === undefined) return areSameRows(a, b);
-  if (outdated === "group") return true;
-  const placeOf = (row: string): string => {
-    const group = groupOfRow(row);
-    return outdated === "order" ? group : group + positionOfRow(row, group);
-  };
-  return rowsIn(a).map(placeOf).sort().join("") === rowsIn(b).map(placeOf).sort().join("");
 }
 
 function* sampleOf(
