@@ -143,16 +143,15 @@ test("a page between two cursors ends if either is outdated", (t) => {
 
 test("a live query gets a computed page, and is notified of a change that leaves the stored row as it is", (t) => {
   const { slow } = filled(t, true);
-  slow.deploy("reversed", true);
-  slow.call(`${deck("a")}.count`, "x");
+  slow.deploy("reversed");
   const listen = (mustRead: LiveRead) =>
     slow.ask(`${deck("a")}.read`, [{ tags: ["x"], bounds: { limit: 1 } }], { mustRead })();
-  assert.deepEqual(listen(new LiveRead()).rows, ["4'"]);
-  slow.deploy("plain");
   const read = new LiveRead(() => {});
-  assert.deepEqual([listen(read).rows, read.isWatching], [["1'"], true]);
-  slow.call(`${card("a", "1")}.set`, { rank: -1 });
+  assert.deepEqual([listen(read).rows, read.isWatching], [["4"], true]);
+  slow.call(`${card("a", "4")}.set`, { rank: -4 });
   assert.equal(read.isWatching, false);
+  slow.deploy("reversed", true);
+  assert.deepEqual(listen(new LiveRead()).rows, ["3'"]);
 });
 
 test("in parts, the cursors of a global list end only in the groups whose rows another part has moved", async () => {

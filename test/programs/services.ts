@@ -699,20 +699,34 @@ function rowOf({ path, life, text }: Actor, bulk: string): string[] {
   return [`${path} ${text}`, bulk];
 }
 
-/** The functions of odd and even versions differ, so each upgrade rebuilds the lists. */
-const rowFunctions = [
-  (actor: Actor) => ({ order: 1, row: rowOf(actor, actor.bulk) }),
-  (actor: Actor) => ({ row: rowOf(actor, "") }),
+/** Upgrades change `row`, and every second one changes `order` too. So the lists of classes without `upgraded` answer during their rebuilds. */
+const editions = [
+  {
+    own: () => list((actor: Actor) => ({ row: rowOf(actor, actor.bulk) })),
+    all: () => list((actor: Actor) => ({ row: rowOf(actor, actor.bulk) }), { global: true }),
+  },
+  {
+    own: () => list((actor: Actor) => ({ row: rowOf(actor, "") })),
+    all: () => list((actor: Actor) => ({ row: rowOf(actor, "") }), { global: true }),
+  },
+  {
+    own: () => list((actor: Actor) => ({ order: 1, row: rowOf(actor, actor.bulk) })),
+    all: () => list((actor: Actor) => ({ order: 1, row: rowOf(actor, actor.bulk) }), { global: true }),
+  },
+  {
+    own: () => list((actor: Actor) => ({ order: 1, row: rowOf(actor, "") })),
+    all: () => list((actor: Actor) => ({ order: 1, row: rowOf(actor, "") }), { global: true }),
+  },
 ];
 const byLabel = list(({ label }: Actor) => (label === "" ? undefined : { group: [label], row: null }), {
   unique: true,
 });
-const lists = rowFunctions.map((row) => ({
-  orgs: { all: list(row) },
-  items: { own: list(row), all: list(row, { global: true }), byLabel },
-  tasks: { own: list(row), all: list(row, { global: true }) },
+const lists = editions.map(({ own, all }) => ({
+  orgs: { all: own() },
+  items: { own: own(), all: all(), byLabel },
+  tasks: { own: own(), all: all() },
 }));
-const listsOf = (version: number) => lists[version % 2]!;
+const listsOf = (version: number) => lists[version % lists.length]!;
 
 export function shopOf(version: number, { sleep: when, holds, fair, effects: setup = {} }: Program) {
   const { concurrency, rate, markStarts, lanes } = setup;
