@@ -14,6 +14,7 @@ import { cancelCallOfKey, cancelWaiting } from "./sleep/sleeper-operations.ts";
 import type { Sleepers } from "./sorted/sleepers.ts";
 import { removeLetter } from "./state/dead-letters.ts";
 import { beginRebuild, cancelLater, retryLater } from "./keys/upkeep.ts";
+import { forgetMovedGroups } from "./rows/generations.ts";
 import { activeTurn, type ActiveTurn } from "./running/active-turn.ts";
 import { findWaitingCall } from "./state/waiting-calls.ts";
 import { absentServiceOf } from "./work/letter-view.ts";
@@ -123,6 +124,7 @@ export function operatorTurn(node: OperatedState, operation: StateOperation): Ex
 
 function notePurge({ state, now }: ActiveTurn, { store }: Sleepers, merged: SortedFileInfo | undefined): void {
   touch(state).purges = (state.purges ?? 0) + 1;
+  for (const list of state.lists?.values() ?? []) forgetMovedGroups(list);
   if (merged !== undefined) listOnly(state, store, { ...merged, since: now });
 }
 

@@ -35,7 +35,10 @@ for (const parts of [1, 2])
     const data = `data-${parts}`;
     desk.sleeps = parts === 1;
     await desk.up(data, "first.ts", "--parts", `${parts}`);
-    for (const shop of "abcd") await desk.post(`/shops/${shop}/fill`, [shop === "b" ? 1_001 : 3]);
+    for (const shop of "abcd") {
+      const answer = await desk.post(`/shops/${shop}/fill`, [shop === "b" ? 1_001 : 3]);
+      assert.equal(answer.status, 200, JSON.stringify(answer.body));
+    }
     await desk.down();
 
     const { listWaits } = await desk.json("upgrade", "--dry-run", "--strict", data, "next.ts");

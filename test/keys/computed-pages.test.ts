@@ -141,6 +141,17 @@ test("a page between two cursors ends if either is outdated", (t) => {
   assert.deepEqual(page("x", { after, until: cursorAt(3) }).rows, ["3", "2"]);
 });
 
+test("a purge forgets in which groups rows have moved, and their cursors stay outdated", (t) => {
+  const { slow, page } = filled(t, false);
+  const { next } = page("x");
+  slow.deploy("reversed");
+  slow.rebuild();
+  const stored = slow.node.kernel.state.lists!.get("cards.own")!;
+  assert.equal(stored.movedGroups!.generations.size, 1);
+  slow.node.operate({ kind: "notePurge", merged: undefined });
+  assert.deepEqual([stored.movedGroups, page("x", { after: next })], [undefined, "MK_CURSOR_INVALID"]);
+});
+
 test("a live query gets a computed page, and is notified of a change that leaves the stored row as it is", (t) => {
   const { slow } = filled(t, true);
   slow.deploy("reversed");

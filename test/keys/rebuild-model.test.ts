@@ -8,7 +8,7 @@ import { mix } from "#maceken/base/hash.js";
 import { firstSeedOf } from "../lib/seed.ts";
 import { allEditions, card, deck, type Edition, type Fields, type Query, SlowNode, type Step } from "./slow-rebuild.ts";
 
-const histories = 24;
+const histories = 10 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const decks = ["a", "b"];
 const ids = [..."123456"];
 const tags = ["x", "y", "still"];

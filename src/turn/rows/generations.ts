@@ -89,7 +89,7 @@ function lastMoveOf({ movedIn = 0, movedOwners }: StoredList, owner: string | nu
   return owner === null ? movedIn : Math.max(movedIn, movedOwners?.get(owner) ?? 0);
 }
 
-/** A group may have personal data, and its hash outlasts an erasure. So the hash is short. A collision only ends a cursor without need. */
+/** A group may have personal data, and its hash stays until a purge, so the hash is short. A collision only ends a cursor without need. */
 function hashOfGroup(group: string): number {
   return hashOfText(group) % 2 ** 30;
 }
@@ -104,7 +104,7 @@ export function noteMove(state: NodeState, list: StoredList, owner: string | nul
   if (generationOf(rebuild) === undefined) rebuild.groupGeneration = nextGeneration(state);
   const generation = generationOf(rebuild)!;
   if (rebuild.generation === undefined) noteMoveOfGroups(list, groups.map(hashOfGroup), generation);
-  else if (list.movedGroups !== undefined) delete touch(list).movedGroups;
+  else forgetMovedGroups(list);
   if (owner === null) noteMoveOfAll(list, generation);
   else noteMoveOfOwner(list, owner, generation);
 }
@@ -162,6 +162,18 @@ export function forgetMovesBelow({ lists }: NodeState, kinds: Kinds, name: strin
   }
 }
 
+/** The hashes of groups may come from erased keys, so a purge calls this. The moves of owners decide from then on. */
+export function forgetMovedGroups(list: StoredList): void {
+  if (list.movedGroups !== undefined) delete touch(list).movedGroups;
+}
+
+/** Call it when a key has left the list. */
+export function forgetMovedGroupsIfEmpty(list: StoredList): void {
+  if (list.movedGroups === undefined) return;
+  const tables = [list, ...(list.copies?.values() ?? [])];
+  if (tables.every(({ rows, rowsOnDisk = 0 }) => rows.size + rowsOnDisk === 0)) forgetMovedGroups(list);
+}
+
 // ---- global lists in parts
 
 /**
@@ -180,4 +192,5 @@ export function noteMovesOfPart(state: NodeState, list: StoredList, hashes: read
   const generation = nextGeneration(state);
   if (hashes !== undefined) noteMoveOfGroups(list, hashes, generation);
   noteMoveOfAll(list, generation);
+  forgetMovedGroupsIfEmpty(list);
 }

@@ -19,7 +19,7 @@ import type { ListCopy, StoredList, StoredRows } from "../state/key-tables.ts";
 import { topics } from "../state/live-reads.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { takeCopiedRows } from "./copies-on-disk.ts";
-import { noteMovesOfPart } from "./generations.ts";
+import { forgetMovedGroupsIfEmpty, noteMovesOfPart } from "./generations.ts";
 import { publishRows } from "./live-rows.ts";
 import { newTable } from "./row-entries.ts";
 import { listTopic } from "./batches.ts";
@@ -155,6 +155,7 @@ function applyRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, rows
   publishRows(turn, id, copy.rows.get(name), rows);
   if (rows === undefined) copy.rows.delete(name);
   else copy.rows.set(name, rows);
+  if (rows === undefined) forgetMovedGroupsIfEmpty(state.lists!.get(id)!);
 }
 
 /** The numbers of the parts whose rows of the list this part collects. */

@@ -15,6 +15,7 @@ import type { NumberedRows, RowTable, StoredList, StoredRows } from "../state/ke
 import type { NodeState } from "../state/node-state.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { isInFoundGroup, searchFrom } from "./duplicates.ts";
+import { forgetMovedGroupsIfEmpty } from "./generations.ts";
 import { replicateRows } from "./global-rows.ts";
 import { publishRows } from "./live-rows.ts";
 import { RowCounts } from "./row-counts.ts";
@@ -137,6 +138,7 @@ export class StoredLists {
   ): void {
     const list = storedList(turn.state, id);
     if (isInFoundGroup(list, before)) this.search(list, list.duplicates!.from);
+    if (rows === undefined) forgetMovedGroupsIfEmpty(list);
     publishRows(turn, id, before, rows);
     replicateRows(turn, id, list, name, rows);
   }
