@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { partOf } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { ListRebuild } from "#maceken/turn/rebuild/list-rebuild.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { card, cardsApp, deck, type Fields, outside, type Query, SlowNode } from "./slow-rebuild.ts";
 
@@ -90,6 +91,16 @@ for (const upgrades of [false, true])
     slow.rebuild();
     assert.deepEqual(answer().rows.map(Number.parseFloat), [1, 2, 4]);
   });
+
+test("no reader runs the function of a rebuild that has become a dead letter", (t) => {
+  const { slow, page } = filled(t, false);
+  ListRebuild.prototype.step = () => {
+    throw new Error("the rebuild fails");
+  };
+  slow.deploy("loud");
+  slow.node.pass(600_000);
+  assert.deepEqual([slow.node.kernel.state.dead.size, page("x")], [1, "waits"]);
+});
 
 test("once a helper turns out to move a row, readers wait, and the cursors from that rebuild end", (t) => {
   const { slow, page } = filled(t, false);

@@ -83,6 +83,11 @@ export function upgradeLater(turn: ActiveTurn, indexes: KeyIndexes, name: string
   return true;
 }
 
+/** During a rebuild: whether its message, or that of this key's upgrade, has become a dead letter. */
+export function isRebuildParked(indexes: KeyIndexes, name: string): boolean {
+  return indexes.work.local.of(`${upkeepService}.rebuild`).length === 0 || isPoison(indexes, name);
+}
+
 /** Whether the key's upgrade has ended the process until its message became a dead letter. Only a retry of that letter runs it again. */
 function isPoison({ work }: KeyIndexes, name: string): boolean {
   return work.dead.of(name).some(([, { input }]) => input.kind === "request" && input.method === "upgradeKey");

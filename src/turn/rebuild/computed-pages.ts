@@ -15,7 +15,7 @@ import { afterAll } from "../state/sorted-texts.ts";
 import type { FreshKey, FreshRows } from "./fresh-rows.ts";
 import { groupsOfMove, isExpected } from "./moved-rows.ts";
 
-/** The keys of a group that is sorted for a reader, and the rows of all groups of one page. */
+/** The keys of a group that is sorted for a reader, and the rows that one turn sorts in all. */
 export const maxSorted = { keys: 1_000, rows: 50_000 } as const;
 
 type KeyOfRow = Pick<ListedKey, "name" | "params">;
@@ -64,7 +64,7 @@ export class ComputedPage {
     const index = new RowIndex();
     let hasMoves = false;
     for (const group of this.#query.groups) {
-      const rows = this.#readGroup(sources, group, maxSorted.rows - index.size);
+      const rows = this.#readGroup(sources, group);
       const keys = rows && this.#compute(rows.values());
       if (keys === undefined) return undefined;
       for (const [row, { name }] of rows!) if (!keys.has(name)) index.add(name, row);
@@ -77,9 +77,10 @@ export class ComputedPage {
   }
 
   /** The rows of a group with their keys. Undefined if there are too many, which the first rows show unless keys have several. */
-  #readGroup(sources: readonly RowSource[], group: string, maxRows: number): Map<string, KeyOfRow> | undefined {
+  #readGroup(sources: readonly RowSource[], group: string): Map<string, KeyOfRow> | undefined {
     const count = sources.reduce((sum, source) => sum + source.count(group), 0);
-    if (count > maxRows) return undefined;
+    this.#fresh.sortedRows += count;
+    if (this.#fresh.sortedRows > maxSorted.rows) return undefined;
     const rows = new Map<string, KeyOfRow>();
     const names = new Set<string>();
     for (const limit of count > maxSorted.keys ? [maxSorted.keys + 1, count] : [maxSorted.keys])

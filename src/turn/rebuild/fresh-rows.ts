@@ -25,6 +25,8 @@ export interface FreshKey {
 export class FreshRows {
   /** How many keys were upgraded. An upgrade stages rows, so a reader has to look again. */
   upgradeCount = 0;
+  /** How many rows the turn has sorted for its pages. */
+  sortedRows = 0;
   readonly #turn: ActiveTurn;
   readonly #lists: StoredLists;
   /** The fields of these keys may be ahead of their rows, so the rows are computed before their code runs. */
@@ -67,6 +69,7 @@ export class FreshRows {
     if (known.has(list)) return known.get(list);
     this.#ofOthers.set(name, known);
     if (this.#ofOthers.size > maxComputed.keys || this.#lists.isBeingErased(state, name)) return undefined;
+    if (this.#turn.keys!.isRebuildParked(name)) return undefined;
     try {
       const awake = state.keyed!.get(name);
       if (awake === undefined) return this.#ofSleeper(list, name);

@@ -30,6 +30,8 @@ export interface TurnKeys<Turn> {
   hasUsedVolatiles(turn: Turn): boolean;
   /** Has a sleeper woken and upgraded in a turn of its own. Returns false if that was tried before, and has failed. */
   upgradeLater(turn: Turn, name: string): boolean;
+  /** Whether the code that a rebuild has to run for this key may end the process, as it has before. */
+  isRebuildParked(name: string): boolean;
   /** A new copy of a sleeper's service, which may only be read. It has the new fields of its classes, but `upgraded` has not run. */
   copyOf(sleeper: Sleeper): object;
   /** Like `copyOf`, but undefined if the key would be different after waking, or cannot be read. */
