@@ -125,6 +125,7 @@ export class ListRebuild {
       for (const list of findChangedLists(turn, this.#lists, kind, this.#edited, this.#upgraded.has(kind)))
         this.begin(turn, list, "its function returns other rows than are stored");
     }
+    this.#upgraded.clear();
   }
 
   /** Starts the rebuild of a list, or starts it again. `slice`: the first that may have changed. The caller makes sure that `step` is called. */
