@@ -127,7 +127,8 @@ class StoredFunction {
     const { hash, inner } = parseFunctionName(this.#record.compiledName);
     const [outermost, other] = functions.filter((each) => each.inner === 0);
     const current = currentFlowOf(functions);
-    if (current === undefined || other !== undefined || outermost?.hash === hash) return undefined;
+    if (current === undefined || outermost === undefined || other !== undefined || outermost.hash === hash)
+      return undefined;
     const renames = renamesBeside(this.#record);
     const flow = this.stored.flow ?? recoverFlow(this.#record, functions, renames);
     return new FunctionEdit({ ...this.stored, flow }, inner, ...current, renames);

@@ -113,7 +113,7 @@ export interface FlowBlock {
   /** A frame has no state for the body of a `try`, or for a `loop` without an iterator. A `fixed` block must stay. */
   readonly kind: "try" | "loop" | "fixed";
   readonly term: CodeTerm;
-  /** For a loop, the point of its condition, and the variables of its head. */
+  /** For a loop, the point of its head. For one without an iterator, also the variables that its head declares. */
   readonly point?: number;
   readonly declares?: readonly number[];
   /** For a `finally` block, whether its `try` block has a `return`. */

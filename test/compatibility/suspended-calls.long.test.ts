@@ -90,7 +90,8 @@ function edited(side: 0 | 1, more = ""): Record<string, string> {
   return { "edited.ts": text!.replace('push("billed")', `push("billed${more}")`) };
 }
 
-for (const release of releasesSince("0.2.0"))
+// These are the last releases of the two older descriptions of awaits.
+for (const release of releasesSince("0.3.0").filter(({ version }) => ["0.3.0", "0.5.0"].includes(version)))
   test(`ordinary commits under calls that ${release.version} has suspended`, async () => {
     const released = new Installation(release, "0.1.0");
     const data = join(released.directory, "org-data");

@@ -21,10 +21,10 @@ import {
   haveOppositeConditions,
   spellTerm,
 } from "./code-version.ts";
-import { findMovedStep, isInOtherBranch } from "./moved-steps.ts";
+import { findMovedStep, findRegroupedAwait, isInOtherBranch } from "./moved-steps.ts";
 import { reconstructVersion } from "./older-versions.ts";
 import { pairAwaits } from "./paired-awaits.ts";
-import { currentNames, type FunctionRenames } from "./renamed-names.ts";
+import { currentNames, findExchangedNames, type FunctionRenames } from "./renamed-names.ts";
 
 /** How the values of an old frame become those of a new one. A *content* is a site's description of a field. */
 export interface FrameChanges {
@@ -68,6 +68,9 @@ export class FunctionEdit {
       const step = `the ${moved.step.kind === "await" ? "await" : "statement"} in line ${this.#hints.lines[moved.step.index]}`;
       return `has changed places with ${step}, which the call would ${moved.isSkipped ? "skip" : "repeat"}`;
     }
+    const regrouped = findRegroupedAwait(from, to, this.pairs);
+    if (regrouped !== undefined)
+      return `is in a loop that was merged with, or split from, that of the await in line ${this.#hints.lines[regrouped.index]}`;
     if (isInOtherBranch(this.old, from, this.current, to)) return "is in another branch now";
     const isTaken = [...this.pairs].some(([old, now]) => (old === from) !== (now === to));
     return isTaken ? "has moved, and another such call is in its place now" : undefined;
@@ -79,6 +82,10 @@ export class FunctionEdit {
       return "was found among equal calls by its position alone, because a release before 0.6.0 has stored the call";
     if (this.equalsOf(to).length > 1 && haveOppositeConditions(from, to))
       return "was found among equal awaits by the statements around it, but has the opposite condition now";
+    const { flow } = this.#stored;
+    const exchanged = flow && findExchangedNames(flow, this.#flow, this.#names, describedIn(flow, from).variables);
+    if (exchanged !== undefined)
+      return `keeps the value of \`${exchanged[0]}\` under that name, although \`${exchanged[1]}\` has its definition now`;
     const countFinally = ({ blocks }: CodeAwait): number =>
       blocks.filter(({ kind, code }) => kind === "try" && code === "finally").length;
     if (countFinally(to) > countFinally(from))

@@ -35,15 +35,38 @@ export function findMovedStep(
     const behind = now.behind.length - was.behind.length;
     const ahead = now.ahead.length - was.ahead.length;
     if (behind * ahead >= 0) continue;
+    // A test may be repeated. It must not be skipped if it decides whether the code after the await runs.
+    if (now.isTest && (behind < 0 || !to.conditions.has(code) || from.conditions.has(code))) continue;
     // A `catch` block changes sides when its `try` grows or shrinks. It then handles other errors, which is no repetition.
-    const isUnchanged = (side: keyof Sides): boolean => countRegular(was[side], from) === countRegular(now[side], to);
+    const isUnchanged = (side: "behind" | "ahead"): boolean =>
+      countRegular(was[side], from) === countRegular(now[side], to);
     if (isUnchanged("behind") && isUnchanged("ahead")) continue;
     return behind > 0 ? { step: now.behind.at(-1)!, isSkipped: true } : { step: now.ahead[0]!, isSkipped: false };
   }
   return undefined;
 }
 
+/**
+ * Finds an await that has come into a loop of the call from a loop of its own, or the reverse (loop fusion and fission).
+ * Its iterations would then be skipped or repeated.
+ */
+export function findRegroupedAwait(from: CodeAwait, to: CodeAwait, pairs: AwaitPairs): CodeAwait | undefined {
+  const loopsOf = ({ blocks }: CodeAwait): number[] => blocks.flatMap(({ point }) => point ?? []);
+  const hasSameDepth = (a: CodeAwait, b: CodeAwait): boolean => loopsOf(a).length === loopsOf(b).length;
+  const countShared = (a: CodeAwait, b: CodeAwait): number =>
+    loopsOf(a).filter((loop) => loopsOf(b).includes(loop)).length;
+  const areOrdered = (a: CodeAwait, b: CodeAwait): boolean => precedes(a, b) || precedes(b, a);
+  if (!hasSameDepth(from, to)) return undefined;
+  for (const [old, now] of pairs) {
+    const change = countShared(now, to) - countShared(old, from);
+    if (change !== 0 && hasSameDepth(old, now) && (change > 0 ? areOrdered(old, from) : areOrdered(now, to)))
+      return now;
+  }
+  return undefined;
+}
+
 interface Sides {
+  readonly isTest: boolean;
   readonly behind: CodePoint[];
   readonly ahead: CodePoint[];
 }
@@ -51,8 +74,8 @@ interface Sides {
 function sidesOf({ points }: CodeVersion, at: CodeAwait, codeOf: (step: CodePoint) => string): Map<string, Sides> {
   const found = new Map<string, Sides>();
   for (const point of points) {
-    if (point.kind !== "await" && point.kind !== "step") continue;
-    const sides = found.get(codeOf(point)) ?? { behind: [], ahead: [] };
+    if (point.kind !== "await" && point.kind !== "step" && point.kind !== "test") continue;
+    const sides = found.get(codeOf(point)) ?? { isTest: point.kind === "test", behind: [], ahead: [] };
     found.set(codeOf(point), sides);
     if (precedes(point, at)) sides.behind.push(point);
     else if (precedes(at, point)) sides.ahead.push(point);

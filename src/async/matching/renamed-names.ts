@@ -39,6 +39,30 @@ export function currentNames(old: FunctionFlow, current: FunctionFlow, renames: 
   return renamed;
 }
 
+/**
+ * Finds one of `variables` that may have been renamed while another variable took its name, although further edits have
+ * prevented the proof. Returns its name and the suspected new one. `names`: the result of `currentNames`.
+ */
+export function findExchangedNames(
+  old: FunctionFlow,
+  current: FunctionFlow,
+  names: readonly string[],
+  variables: readonly number[],
+): readonly [string, string] | undefined {
+  const statements = new Set(current.points.map(({ term }) => spellTerm(term, current.names)));
+  for (const variable of variables) {
+    const name = names[variable];
+    if (name === undefined || !current.names.includes(name)) continue;
+    const changed = old.points.filter(({ term }) => term.includes(variable) && !statements.has(spellTerm(term, names)));
+    const definition = changed.find(({ writes }) => writes?.includes(variable));
+    // If only the definition has changed, as for reordered parameters, the name has kept its meaning.
+    if (definition === undefined || changed.length === 1) continue;
+    const other = current.names.find((each) => statements.has(spellTerm(definition.term, names.with(variable, each))));
+    if (other !== undefined) return [name, other];
+  }
+  return undefined;
+}
+
 function currentCallee(name: string, old: FunctionFlow, current: FunctionFlow, renames: FunctionRenames): string {
   if (current.names.includes(name)) return name;
   const isSuccessor = (other: string): boolean =>

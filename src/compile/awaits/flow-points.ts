@@ -24,7 +24,7 @@ export class FlowPoints {
   readonly points: FlowPoint[] = [];
   /** The offset of each point in the source. */
   readonly offsets: number[] = [];
-  /** The point of each await, `while` loop and counting `for` loop. */
+  /** The point of each await, and of the head of each loop. */
   readonly indexes = new Map<Node, number>();
   readonly conditions = new Map<Node, readonly number[]>();
   readonly #variables: Variables;
@@ -205,7 +205,9 @@ export class FlowPoints {
     }
     this.#expression(right);
     if (node["await"] === true) this.#await(node);
-    this.#add("value", node, node.type, left["declarations"]?.[0].id ?? left, right);
+    this.#expression(left);
+    const head = this.#add("value", node, node.type, left["declarations"]?.[0].id ?? left, right);
+    if (node["await"] !== true) this.indexes.set(node, head);
   }
 
   #try({ block, handler, finalizer }: Node): void {
@@ -220,6 +222,7 @@ export class FlowPoints {
       this.#handler = { ...outer, inCatch };
       this.#path = assuming(afterThrow(), inCatch);
       this.#add("given", handler, "catch", handler.param ?? "");
+      if (handler.param !== null) this.#expression(handler.param);
       this.#statement(handler.body);
       this.#join(end);
     }

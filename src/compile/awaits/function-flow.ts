@@ -106,12 +106,13 @@ export class FlowWriter {
       const name: Node | undefined = block["id"] ?? variables.parents.get(block)!["id"];
       return { kind: "fixed", term: terms.of("function", name ?? "").term };
     }
-    if (block["right"] !== undefined)
-      return { kind: "fixed", term: terms.of(block.type, String(block["await"]), block["right"]).term };
     if (isLoop(block)) {
+      const point = this.#points.indexes.get(block)!;
+      if (block["right"] !== undefined)
+        return { kind: "fixed", term: terms.of(block.type, String(block["await"]), block["right"]).term, point };
       const declared = [...(variables.scopes.get(block)?.variables.values() ?? [])];
       const declares = declared.map((each) => terms.indexOf(each));
-      return { kind: "loop", term: [block.type], point: this.#points.indexes.get(block)!, declares };
+      return { kind: "loop", term: [block.type], point, declares };
     }
     if (variables.isWithin(inside, block["handler"])) return { kind: "fixed", term: ["catch"] };
     if (variables.isWithin(inside, block["finalizer"])) {

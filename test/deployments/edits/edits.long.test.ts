@@ -1,10 +1,13 @@
-/** Goal: no call continues at a wrong place, and harmless edits start. Method: drawn methods and edits (run.ts); more seeds, with several edits in one commit. */
+/** Goal: no call continues at a wrong place, and harmless edits start. Method: drawn methods and edits (run.ts); all edits, also several in one commit. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { firstSeedOf } from "../../lib/seed.ts";
 import { edits } from "./edits.ts";
 import { runSeed } from "./run.ts";
 
-for (let seed = edits.length; seed < 9 * edits.length; seed++)
+const count = 9 * edits.length;
+
+for (let seed = firstSeedOf(count); seed < firstSeedOf(count) + count; seed++)
   test(`seed ${seed}: ${edits[seed % edits.length]!.name}`, async () => {
     const { violation } = await runSeed(seed);
     assert.ok(violation === undefined, violation);
