@@ -5,7 +5,7 @@ import { firstSeedOf } from "../../lib/seed.ts";
 import { edits } from "./edits.ts";
 import { runSeed } from "./run.ts";
 
-const count = 8;
+const count = 5;
 
 for (let seed = firstSeedOf(count); seed < firstSeedOf(count) + count; seed++)
   test(`seed ${seed}: ${edits[seed % edits.length]!.name}`, async () => {

@@ -112,7 +112,9 @@ function runTrial(commit: Commit, trial: Trial): Outcome {
       return true;
     }
     assert.equal(refusal.code, "MK_FRAMES_OUTDATED", refusal.message);
-    const mustStart = commit.edits.length === 1 && commit.edits[0]![takesBack ? "mustTakeBack" : "mustStart"];
+    const isCombinable = !takesBack && commit.edits.every(({ name }) => name !== "rename the method");
+    const isHarmless = commit.edits.every((edit) => edit[takesBack ? "mustTakeBack" : "mustStart"]);
+    const mustStart = isHarmless && (commit.edits.length === 1 || isCombinable);
     assert.ok(!(mustStart && hasPlace), `${what} is refused at step ${judged.waitsAt}: ${refusal.message}`);
     return false;
   };
