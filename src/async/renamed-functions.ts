@@ -58,7 +58,7 @@ export function newHoldersOfText(record: StandInRecord, { flow }: StoredAwaits):
 
 /** Undefined if the function never waits, or if a release before 0.6.0 has compiled it. */
 export function currentFlowOf(functions: readonly CurrentFunction[]): [FunctionFlow, FlowHints] | undefined {
-  const texts = functions.find(({ facts }) => facts.details !== undefined)?.facts.details!().flow;
+  const texts = functions.find(({ facts }) => facts.details !== undefined)?.facts.details?.().flow;
   return texts && [JSON.parse(texts[0]) as FunctionFlow, JSON.parse(texts[1]) as FlowHints];
 }
 

@@ -58,7 +58,7 @@ export function awaitedBy(node: Node): Node {
 export function withoutTimeLimits(node: Node): Node {
   const { callee, arguments: args } = node;
   const isLimit =
-    lastNameOf(callee) === "within" && (callee.type === "Identifier" || lastNameOf(callee.object) === "turn");
+    endOfPath(callee) === "within" && (callee.type === "Identifier" || endOfPath(callee.object) === "turn");
   if (isLimit && args.length === 2) return withoutTimeLimits(bare(args[1]));
   let copy = node;
   forEachChild(node, (child) => {
@@ -76,7 +76,7 @@ export function withoutTimeLimits(node: Node): Node {
 function decidingArgument(call: Node): Node | undefined {
   const callee = bare(call["callee"]);
   const name: string = callee["name"] ?? (callee["computed"] === true ? "" : callee["property"]?.name);
-  const isOfTurn = callee.type === "Identifier" || lastNameOf(callee["object"]) === "turn";
+  const isOfTurn = callee.type === "Identifier" || endOfPath(callee["object"]) === "turn";
   const at = name === "send" && !isOfTurn ? undefined : decidingArguments.get(name);
   const argument: Node | undefined = at === undefined ? undefined : call["arguments"][at];
   if (name !== "outside" || argument?.type !== "ObjectExpression") return argument;
@@ -85,7 +85,7 @@ function decidingArgument(call: Node): Node | undefined {
 }
 
 /** Returns `b` for `b` and for `a.b`. */
-export function lastNameOf(node: Node | undefined): string {
+export function endOfPath(node: Node | undefined): string {
   return node?.["name"] ?? node?.["property"]?.name ?? "";
 }
 

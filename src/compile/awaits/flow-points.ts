@@ -6,7 +6,7 @@
 import type { FlowPoint } from "../../base/frame-class.ts";
 import { bare, forEachChild, isFunction, type Node, someChild } from "../text/ast.ts";
 import { isDurable } from "./async-storage.ts";
-import { awaitedBy, lastNameOf } from "./await-calls.ts";
+import { awaitedBy, endOfPath } from "./await-calls.ts";
 import { type CodeTerms, normalCondition, type TermPiece } from "./code-terms.ts";
 import { literalOf } from "./initial-values.ts";
 import type { Variables } from "./variables.ts";
@@ -270,8 +270,8 @@ function rangesOf(bits: bigint): number[] {
 function hasEffect(node: Node): boolean {
   if (node.type === "CallExpression") {
     const receiver: Node | undefined = node["callee"].object;
-    const isTurnLog = lastNameOf(receiver) === "log" && lastNameOf(receiver!["object"]) === "turn";
-    return !isTurnLog && lastNameOf(receiver) !== "console";
+    const isTurnLog = endOfPath(receiver) === "log" && endOfPath(receiver!["object"]) === "turn";
+    return !isTurnLog && endOfPath(receiver) !== "console";
   }
   const isWrite = node.type === "AssignmentExpression" || node.type === "UpdateExpression";
   return isWrite || node["operator"] === "delete" || someChild(node, hasEffect);
@@ -280,8 +280,8 @@ function hasEffect(node: Node): boolean {
 /** Whether an expression certainly starts an effect, a message or a timer. */
 function startsWork(node: Node): boolean {
   const callee: Node | undefined = node["callee"];
-  if (lastNameOf(callee?.["object"]?.callee) === "ref") return true;
-  if (lastNameOf(callee?.["object"]) === "turn" && ["outside", "send", "schedule"].includes(lastNameOf(callee)))
+  if (endOfPath(callee?.["object"]?.callee) === "ref") return true;
+  if (endOfPath(callee?.["object"]) === "turn" && ["outside", "send", "schedule"].includes(endOfPath(callee)))
     return true;
   return !isFunction(node) && someChild(node, startsWork);
 }
