@@ -7,7 +7,7 @@ import { describe, test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, type List, list, type Messages, partOf, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { isOutdated, noteMove } from "#maceken/turn/rows/generations.js";
+import { isPositionOutdated, noteMove } from "#maceken/turn/rows/generations.js";
 import type { StoredList } from "#maceken/turn/state/key-tables.js";
 import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 
@@ -181,7 +181,7 @@ test("a list that forgets an owner or a group keeps their positions outdated", (
   const stored = { rebuild: { groupGeneration: 1 } } as StoredList;
   const move = (owner: string): void => noteMove({} as never, stored, owner, [`${owner} from`, `${owner} to`]);
   const ends = (owner: string, group: string, generation: number): boolean =>
-    isOutdated(stored, owner, [`${owner} ${group}`], { generation });
+    isPositionOutdated(stored, owner, [`${owner} ${group}`], { generation });
   move("first");
   stored.rebuild!.groupGeneration = 2;
   for (let owner = 0; owner < 10_000; owner++) move(`${owner}`);

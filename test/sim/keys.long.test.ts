@@ -21,7 +21,9 @@ for (const scenario of keysScenarios)
         for (const name of ["resumed", "postponed", "powerLosses"] as const) sums[name] += run[name];
       }
       t.diagnostic(`${seeds} seeds: ${JSON.stringify(sums)}`);
-      for (const [name, sum] of Object.entries(sums)) assert.ok(sum > 0, `${name}: the runs must have some`);
+      assert.ok(sums.resumed > 0 && sums.powerLosses > 0, "the faults must hit the work");
+      // The upgrade changes only `row`, for which only the readers of a global list in parts wait.
+      assert.equal(sums.postponed === 0, scenario === "rebuild after an upgrade" && parts === 1);
     });
 
 const orgs = call<typeof Org>("desk/orgs");

@@ -16,7 +16,7 @@ import {
   currentGeneration,
   generationOf,
   generationOfPosition,
-  isOutdated,
+  isPositionOutdated,
   type PositionAge,
   provisionalAge,
 } from "../rows/generations.ts";
@@ -123,7 +123,7 @@ function readUnlessOutdated(
     group === "" ? all.flatMap((source) => groups.map((each) => withinGroup(source, each))) : all;
   const positionsIn = (all: readonly RowSource[]): string[] => positionsOfPage(merge(all), group, range);
   const stored = turn.state.lists?.get(list);
-  const hasMoved = stored !== undefined && isOutdated(stored, owner, groups, range);
+  const hasMoved = stored !== undefined && isPositionOutdated(stored, owner, groups, range);
   // No row is computed for a position that is known to be outdated.
   if (hasMoved && stored.rebuild?.outdated !== undefined) return undefined;
   const { sources, computedIn } = lists.sources(turn, list, { owner: owner ?? undefined, groups, positionsIn });

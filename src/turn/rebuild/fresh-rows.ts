@@ -102,7 +102,7 @@ export class FreshRows {
     const { maxLoadedBytes = Infinity } = this.#turn.ports;
     this.upgradeCount++;
     this.#upgradedBytes += sleeper.image.length;
-    return this.#upgradedBytes <= maxLoadedBytes && this.#turn.directCalls.tryUpgrade(sleeper);
+    return this.#upgradedBytes <= maxLoadedBytes && this.#turn.keys!.directCallsOf(this.#turn).tryUpgrade(sleeper);
   }
 
   #compute(list: DeclaredList, name: string, service: object, before: StoredRows | undefined): FreshKey | undefined {

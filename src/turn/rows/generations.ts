@@ -71,7 +71,7 @@ export function generationOfPosition(
 }
 
 /** Whether the stored moves outdate a position in these groups. `owner` is null for a global list. */
-export function isOutdated(
+export function isPositionOutdated(
   list: StoredList,
   owner: string | null,
   groups: readonly string[],

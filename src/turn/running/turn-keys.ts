@@ -16,7 +16,7 @@ export interface TurnKeys<Turn> {
   /** Whether the app has `parts: false`. */
   readonly isUndivided: boolean;
   isKeyed(name: string): boolean;
-  /** Makes what runs the direct calls of this turn. */
+  /** Returns what runs the direct calls of this turn. */
   directCallsOf(turn: Turn): TurnCalls;
   /** The committed timers of a key, or those with a name of a named service. Undefined on a standby, which has no index of them. */
   timersOf(name: string): readonly TimerState[] | undefined;
