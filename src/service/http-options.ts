@@ -64,7 +64,8 @@ export interface HttpOptions<U> {
    * (undefined) is refused with 401, and a Response is sent as it is. Called before the body is read, so `request` has none. `asked` says which message
    * will run. Declare it as a plain parameter: a function with only one required parameter gets only the request.
    *
-   * If it throws, the caller gets 500, and the reason is noted for the operator only. Idempotency keys belong to the user: if you add
+   * If it throws, the caller gets 500, and the reason is noted for the operator only. If the error is that of a call which a node
+   * has refused for the moment, such as MK_HELD_BACK, the caller gets 503. Idempotency keys belong to the user: if you add
    * `authenticate` to a running app, keys from before belong to nobody, and a repetition runs again.
    * @example
    * app({ version: 1 }).http({

@@ -1,5 +1,6 @@
 /** Finds out who sends a request: calls the app's `authenticate`, and checks what it returns. */
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
+import { asksToRepeat } from "../../codec/outcome-bytes.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import type { AskedMessage, HttpOptions } from "../../service/http-options.ts";
@@ -29,6 +30,9 @@ export async function identify(
     if (found !== undefined && found !== null) return { caller: callerOf(found) };
     return refused("MK_UNAUTHENTICATED", "the request has no user who may call");
   } catch (error) {
+    // `authenticate` has called a node that is moving, stopping or overloaded, so the client should try again.
+    if (error instanceof MaceKenError && asksToRepeat(error))
+      return refused("MK_HELD_BACK", "the node cannot find out at the moment who sent the request");
     // The reason is for the operator: it may say more than a stranger should know.
     const code = error instanceof MaceKenError ? { code: error.code } : {};
     const message = `\`authenticate\` failed, and the request got 500: ${nameAndMessageOf(error)}`;
@@ -42,7 +46,7 @@ function isResponse(found: unknown): found is Response {
   return Object.prototype.toString.call(found) === "[object Response]" && (found as Response).status > 0;
 }
 
-function refused(code: "MK_UNAUTHENTICATED" | "MK_HANDLER_FAILED", message: string): Identified {
+function refused(code: "MK_UNAUTHENTICATED" | "MK_HANDLER_FAILED" | "MK_HELD_BACK", message: string): Identified {
   return { refusal: undefined, error: new MaceKenError(code, message) };
 }
 

@@ -117,6 +117,8 @@ export class LiveRequests implements LiveHandler {
     const found = await identify?.(question, `?args=${encodeURIComponent(question.args)}`);
     if (found === undefined || "caller" in found)
       return { subscription: { ...question, caller: found?.caller }, version };
+    // The page repeats a request that gets 503, but would take the refusal of one query as final.
+    if (found.refusal === undefined && found.error.code === "MK_HELD_BACK") throw found.error;
     return {
       subscription: found.refusal ? refusedWith(found.refusal) : liveAnswer(this.#edge.refusal(found.error)),
       version,
