@@ -61,7 +61,7 @@ export type {
 export { startNode } from "./node/start-node.ts";
 export { sharedNode, type SharedNode } from "./node/shared-node.ts";
 export type { MaceNode } from "./node/clients/mace-node.ts";
-export type { NodeOptions } from "./node/running/node-options.ts";
+export type { NodeOptions, ServerOptions } from "./node/running/node-options.ts";
 export { client, type ClientOptions } from "./node/clients/client.ts";
 export { keyUrl } from "./node/clients/service-url.ts";
 export { errorMiddleware, errorResponse } from "./node/clients/call-errors.ts";

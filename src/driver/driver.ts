@@ -25,6 +25,7 @@ import type { TurnLog } from "../log/writing/turn-log.ts";
 import { Callers } from "./callers.ts";
 import type { OutsideRequest } from "./forwarded-frames.ts";
 import { maxRequestNumber, ForwardedRequests } from "./forwarded-requests.ts";
+import { isLongRead } from "./long-read.ts";
 import type { DrivenNode, DriverPorts, Scheduled } from "./ports.ts";
 import { RollingAudit } from "./rolling-audit.ts";
 import { SnapshotSchedule } from "./snapshot-schedule.ts";
@@ -37,9 +38,6 @@ type Answered = (outcome: Outcome<unknown>) => void;
 const markAfterIdleMs = 10;
 const defaultMaxAlarmMs = 10_000;
 const blockReadRetryMs = 1_000;
-/** A shorter read means that the socket is drained, so do not wait for more before flushing. */
-const shortReadFrames = 32;
-const shortReadBytes = 12 * 1024;
 
 export interface Failure {
   readonly error: unknown;
@@ -257,6 +255,11 @@ export class Driver {
     const answer = this.#callers.take(request);
     if (answer === undefined) this.#ports.answerElsewhere?.(request, outcome);
     else answer(outcome);
+  }
+
+  /** Registers the caller of a request that another process runs. Returns the number with which `answer` reaches it. */
+  addCaller(answered: Answered): number {
+    return this.#callers.add(answered);
   }
 
   /** Whether a caller of this process waits for the answer to this request. */
@@ -684,15 +687,4 @@ export class Driver {
 
 function hasStopped(): Outcome<never> {
   return { ok: false, error: new MaceKenError("MK_CLIENT_STOPPED", "the node has stopped") };
-}
-
-/**
- * Whether more frames are probably on their way: the read filled what the system reads at a time (16 KiB with TLS), or
- * it brought many messages.
- */
-function isLongRead(frames: readonly Uint8Array[]): boolean {
-  if (frames.length >= shortReadFrames) return true;
-  let bytes = 0;
-  for (const frame of frames) bytes += frame.length;
-  return bytes >= shortReadBytes;
 }

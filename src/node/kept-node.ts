@@ -2,11 +2,15 @@
  * A node that its program keeps while it is stopped and started again with edited code. Calls that come meanwhile wait,
  * and callers of suspended calls get their answers from the new code. If the new code does not fit the data, calls fail
  * with the reason until an edit corrects it: the old code never answers in its place.
+ *
+ * A node in the program's own server is kept too, because it starts again after a take-over that has failed late. The
+ * server stays open across all these starts.
  */
 import { enterEmptyContext } from "../base/async-context.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { setImmediate } from "../base/timers-node.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
+import { backpressureOutcome } from "../kernel/contract/kernel-input.ts";
 import { parseHostPort, showHostPort } from "../transport/addresses.ts";
 import { clientOrKeys } from "./clients/client-target.ts";
 import type { CallOptions } from "./clients/local-client.ts";
@@ -14,6 +18,8 @@ import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { nodeInternals, standFor } from "./node.ts";
 import { EditedApps, forgetMissingFiles } from "./running/edited-apps.ts";
+import { adoptServer, type Host, hostKey, isUnboundServer } from "./running/hosting.ts";
+import type { Submit } from "./handover/conversation.ts";
 import type { GivenNodeOptions } from "./running/node-options.ts";
 import type { RunningNode } from "./running/running-node.ts";
 import { appOf, startOnce } from "./start-once.ts";
@@ -25,6 +31,9 @@ export type NodeCalls<S> = Pick<MaceNode<S>, "client" | "fetch" | "middleware" |
 
 /** The restarts that are under way, of all nodes in the process. */
 const restarts = new Set<Promise<unknown>>();
+
+/** How long a restart waits for the lock or the lease of a process that has died. */
+const deadOwnerMs = 10_000;
 
 export class KeptNode<S> {
   #options: GivenNodeOptions<S>;
@@ -40,6 +49,7 @@ export class KeptNode<S> {
   #isEdited = false;
   #isStopped = false;
   #handle: MaceNode<S> | undefined;
+  #host: Host | undefined;
 
   constructor(options: GivenNodeOptions<S>) {
     this.#options = options;
@@ -119,7 +129,8 @@ export class KeptNode<S> {
     }
   }
 
-  async #startWith(options: GivenNodeOptions<S>): Promise<void> {
+  /** `once` has options for this start only. */
+  async #startWith(options: GivenNodeOptions<S>, once?: Partial<GivenNodeOptions<S>>): Promise<void> {
     const before = this.#node;
     if (this.#runsWith !== undefined) {
       const running = nodeInternals(before!);
@@ -128,11 +139,58 @@ export class KeptNode<S> {
       this.#earlier = [...this.#earlier, running].filter(({ driver }) => driver.unanswered > 0);
     }
     if (before !== undefined) forgetMissingFiles();
-    const node = await startOnce(before === undefined ? options : onSamePorts(options, before), this.#earlier);
+    const node = await this.#startInServer(
+      before === undefined ? options : { ...onSamePorts(options, before), ...once },
+    );
     this.#node = node;
     this.#runsWith = options;
     this.#handle ??= this.#makeHandle();
     standFor(this.#handle, node);
+  }
+
+  async #startInServer(options: GivenNodeOptions<S>): Promise<MaceNode<S>> {
+    if (options.server !== this.#host?.server.server) {
+      await this.#closeServer();
+      const server = options.http === undefined ? undefined : await adoptServer(options.server);
+      this.#host = server && { server, restart: (storedVersion) => this.#restart(storedVersion) };
+    }
+    const hosted = this.#host === undefined ? options : { ...options, [hostKey]: this.#host };
+    try {
+      const node = await startOnce(hosted, this.#earlier);
+      this.#host?.server.serveSoon();
+      if (options.http === undefined && isUnboundServer(options.server))
+        nodeInternals(node).options.onNote({
+          level: "warn",
+          message: "`server` is ignored, because `http` does not say where it should listen",
+        });
+      return node;
+    } catch (error) {
+      if (this.#node === undefined) await this.#closeServer();
+      throw error;
+    }
+  }
+
+  async #closeServer(): Promise<void> {
+    await this.#host?.server.close(0);
+    this.#host = undefined;
+  }
+
+  /** See `Host.restart`. */
+  async #restart(storedVersion: number): Promise<Submit> {
+    if (this.#isStopped) return (request, answered) => answered(backpressureOutcome(request, "the node has stopped"));
+    const { takenOver } = nodeInternals(this.#node!);
+    const once = { takeOver: false, takeBackFrom: storedVersion, waitForDirectoryMs: deadOwnerMs };
+    this.#starting = this.#startWith(this.#options, once).then(() => this.#node!);
+    try {
+      const running = nodeInternals(await this.#starting);
+      running.takenOver.push(...takenOver);
+      return running.call;
+    } catch (error) {
+      this.#isStopped = true;
+      throw error;
+    } finally {
+      this.#starting = undefined;
+    }
   }
 
   #makeHandle(): MaceNode<S> {

@@ -210,6 +210,7 @@ export async function start<S>(
       atStart: () => clock.atStart(),
       openLog: (known) => lockedLog.find(known),
       listen: () => listenEarly(node),
+      bindPorts: node.server && (() => bindPorts(node)),
       onNote: options.onStartNote,
     }));
   node.isNew = recoveryEffects === undefined;
@@ -302,9 +303,29 @@ async function listenAt({ options, storage, http }: RunningNode, port: HttpPort)
   return storage.old?.addressOf(port, at) ?? loaded.addresses[port] ?? loaded.listen(at, port);
 }
 
+/** Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
+async function bindPorts(node: RunningNode): Promise<HttpAddresses> {
+  try {
+    return { services: await listenAt(node, "services"), operators: await listenAt(node, "operators") };
+  } catch (error) {
+    if (!(error instanceof MaceKenError) || error.code !== "MK_ADDRESS_IN_USE") throw error;
+    const remedy =
+      node.storage.log === undefined
+        ? "Free the port, or choose another one. If the old process has bound it without the option `server`, stop that process first."
+        : "Choose another port: with the log in a database, the old process keeps its ports.";
+    const { message, details, cause } = error;
+    throw new MaceKenError("MK_ADDRESS_IN_USE", `${message}, so the node stays in the old process`, {
+      remedy,
+      details,
+      cause,
+    });
+  }
+}
+
 /** Binds the ports of a standby. Returns undefined if a port is still in use; it becomes free when its process ends. */
 async function listenEarly(node: RunningNode): Promise<HttpAddresses | undefined> {
-  const ports = ["services", "operators"] as const;
+  // The program's server could not answer, because a standby's start has not returned.
+  const ports: readonly HttpPort[] = node.server === undefined ? ["services", "operators"] : ["operators"];
   for (const port of ports)
     await listenAt(node, port).catch((error: unknown) => {
       if (!(error instanceof MaceKenError) || error.code !== "MK_ADDRESS_IN_USE") throw error;

@@ -6,6 +6,7 @@ import { MaceKenError } from "../base/error.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { KeptNode } from "./kept-node.ts";
 import { isInDevelopment } from "./running/edited-apps.ts";
+import { isUnboundServer } from "./running/hosting.ts";
 import type { GivenNodeOptions } from "./running/node-options.ts";
 import { appOf, startOnce } from "./start-once.ts";
 
@@ -26,7 +27,8 @@ import { appOf, startOnce } from "./start-once.ts";
 export async function startNode<S, Read = never>(options: GivenNodeOptions<S, Read>): Promise<MaceNode<S>> {
   try {
     const follows = options?.followEdits ?? isInDevelopment(appOf(options));
-    return await (follows === true ? KeptNode.following(options) : startOnce(options));
+    if (follows === true) return await KeptNode.following(options);
+    return await (isUnboundServer(options.server) ? new KeptNode(options).started() : startOnce(options));
   } catch (error) {
     // The stack shows the program's call, which helps its author more than MaceKen's own frames.
     if (error instanceof MaceKenError) Error.captureStackTrace(error, startNode);

@@ -4,6 +4,8 @@
  * under load. A process "on another machine" has a directory for temporary files of its own.
  */
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -67,6 +69,32 @@ for (const { release, installed } of older)
     assertEachOnce(await stop());
     await third.kill();
   });
+
+const programWithServer = `import { createServer } from "node:http";
+import { startNode } from "maceken";
+import app from "./counter.ts";
+const server = createServer();
+const node = await startNode({ app, name: "counter", data: process.argv[2], http: "127.0.0.1:0", server, takeOver: true });
+server.on("request", node.middleware);
+`;
+
+test("the program's own server inherits the port of the last release and gives it back, and no request fails", async (t) => {
+  const directory = join(data, "server");
+  const start = (...more: string[]): Promise<RunningNode> =>
+    older.at(-1)!.installed.node("counter.ts", "counter", directory, ...more);
+  const first = await start();
+  const stop = load(first);
+  writeFiles(newest.directory, { "main.ts": programWithServer });
+  const args = ["--import", "maceken/register", "main.ts", directory];
+  const second = spawn(process.execPath, args, { cwd: newest.directory, stdio: ["ignore", "ignore", "inherit"] });
+  t.after(() => second.kill("SIGKILL"));
+  const exited = once(second, "exit");
+  assert.equal((await first.process.ended).code, 0);
+  const third = await start("--take-over", "--take-back");
+  assert.deepEqual(await exited, [0, null]);
+  assertEachOnce(await stop());
+  await third.kill();
+});
 
 test("0.1.0 cannot hand a node over: it goes on, and the newest build says what to do", async () => {
   const [first] = releases();

@@ -3,9 +3,10 @@
  * this process, each with a working directory and ports of its own. Clients stay with the first process, as behind a balancer that has not noticed.
  */
 import assert from "node:assert/strict";
+import { createServer } from "node:http";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, startNode, type MaceNode, type NodeOptions } from "#maceken/index.js";
+import { app, startNode, type MaceNode, type NodeOptions, type ServerOptions } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { freePorts } from "../lib/free-ports.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
@@ -13,7 +14,7 @@ import { type Death, dieAt } from "../node/deaths.ts";
 import { UpgradedCounter, upgrade } from "../node/upgraded-counter.ts";
 
 export function testHandOvers(servers: () => PostgresPair): void {
-  const start = async (name: string, version: number, options: Partial<NodeOptions<unknown>> = {}) => {
+  const start = async (name: string, version: number, options: Partial<NodeOptions<unknown>> & ServerOptions = {}) => {
     let left!: () => void;
     const taken = new Promise<void>((resolve) => (left = resolve));
     const notes: string[] = [];
@@ -98,6 +99,30 @@ export function testHandOvers(servers: () => PostgresPair): void {
       ["old", "says ended", "new"],
     ];
     await dieAt(deaths, servers().url, await freePorts(3));
+  });
+
+  test("the program's own server answers through two later versions, and one whose port is taken is refused", async () => {
+    const inServer = async (version: number, http = "127.0.0.1:0") => {
+      const server = createServer();
+      const started = await start("hosted", version, { server, http });
+      server.on("request", started.node.middleware);
+      return started;
+    };
+    const first = await inServer(1);
+    const stop = load(first.url);
+    await assert.rejects(inServer(2, new URL(first.url).host), { code: "MK_ADDRESS_IN_USE" });
+    const slow = post(first.url, "addLater", 1_000);
+    const second = await inServer(2);
+    const third = await inServer(3);
+    const late = [await post(first.url, "add"), await post(third.url, "add")];
+    assertEachOnce([...(await stop()), await slow, ...late]);
+    assert.equal((await first.node.admin(new Request(`${first.url}/readyz`))).status, 503);
+    for (const { node } of [first, second, third]) await node.stop();
+  });
+
+  test("with the program's own server, the old process goes on if the new one dies after its first turn", async () => {
+    const deaths = ["says begun", "has started"].map((step): Death => ["new", step, "old"]);
+    await dieAt(deaths, servers().url, await freePorts(3), "server");
   });
 
   test("an owner ignores what is no question for it, and stops for a process that it cannot reach if that asks again", async () => {

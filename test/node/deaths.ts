@@ -12,13 +12,18 @@ type Side = "old" | "new";
 export type Death = readonly [dies: Side, step: string, isLeft: Side | undefined];
 
 /** `where`: a data directory, or the URL of a database. The processes take the ports in turn, so that one port is for a hand-over on one machine. */
-export async function dieAt(deaths: readonly Death[], where: string, ports: readonly number[]): Promise<void> {
+export async function dieAt(
+  deaths: readonly Death[],
+  where: string,
+  ports: readonly number[],
+  hosting: "server" | "own port" = "own port",
+): Promise<void> {
   const children: ChildProcess[] = [];
   const start = (step = ""): ChildProcess => {
     const port = ports[children.length % ports.length];
     const version = children.length + 1;
     const program = fileURLToPath(new URL("mortal-node.ts", import.meta.url));
-    const child = fork(program, [where, String(port), String(version), step]);
+    const child = fork(program, [where, String(port), String(version), step, hosting]);
     children.push(child);
     return child;
   };

@@ -1,8 +1,9 @@
 /**
  * A node for deaths.ts, in a process of its own that kills itself at a step of a hand-over: before it says something to the other process, or when it has
  * released or taken the lock of the directory, or the log in a database. Or it suspends itself there. Arguments: the directory or the URL, a port, the
- * app's version, and perhaps the step; a message names a later one.
+ * app's version, perhaps the step, and "server" for a node in the program's own server. A message names a later step.
  */
+import { createServer } from "node:http";
 import { OwnedLog } from "#maceken/database/owned-log.js";
 import { startNode } from "#maceken/index.js";
 import { HandleChannel } from "#maceken/node/handover/handle-channel.js";
@@ -10,7 +11,7 @@ import { LineChannel } from "#maceken/node/handover/line-channel.js";
 import { RenewableLock } from "#maceken/node/process/renewable-lock.js";
 import { appOf, Recorder } from "../lib/services.ts";
 
-const [, , where = "", port = "", version = "", firstStep = ""] = process.argv;
+const [, , where = "", port = "", version = "", firstStep = "", hosting = ""] = process.argv;
 let last = firstStep;
 process.on("message", (step: string) => (last = step));
 
@@ -50,5 +51,18 @@ OwnedLog.prototype.letGo = async function () {
 
 const list = appOf({ list: Recorder }, Number(version));
 const storage = where.startsWith("postgres:") ? { log: where } : { data: where };
-await startNode({ app: list, name: "list", ...storage, http: `127.0.0.1:${port}`, takeOver: true, onNote() {} });
+const server = hosting === "server" ? createServer() : undefined;
+const node = await startNode({
+  app: list,
+  name: server === undefined ? "list" : "hosted-list",
+  ...storage,
+  server,
+  http: `127.0.0.1:${port}`,
+  takeOver: true,
+  onNote() {},
+});
+reach("has started");
+server?.on("request", node.middleware);
 process.send!("ready");
+// Like a program without a parent, this one is kept alive only by its node.
+process.channel!.unref();

@@ -9,7 +9,8 @@ import { test } from "node:test";
 import { setImmediate as nextRound } from "node:timers/promises";
 import { BodyMemory } from "#maceken/node/http/http-body.js";
 import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
-import { type HttpServer, type SendConnection, startHttpServer } from "#maceken/node/server/http-server.js";
+import { type HttpServer, startHttpServer } from "#maceken/node/server/http-server.js";
+import type { SendConnection } from "#maceken/node/server/paused-connections.js";
 import { interceptConnections, type SocketHandle } from "#maceken/node/server/socket-internals.js";
 import type { HostPort } from "#maceken/transport/transport.js";
 

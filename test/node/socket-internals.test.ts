@@ -16,9 +16,12 @@ import {
   idleConnections,
   injectConnection,
   interceptConnections,
+  isAboutToListen,
+  isUpgraded,
   listenWithoutPort,
   onHandleReceived,
   openHandleSender,
+  responseOf,
   setPauseOnConnect,
   type SocketHandle,
   startReading,
@@ -109,6 +112,28 @@ describe("Node still has", () => {
       [true, false],
     );
     assert.ok(sockets.every((socket) => !socket.destroyed));
+  });
+
+  test("_httpMessage of a socket, and a parser that is null after an upgrade", options, async (t) => {
+    const server = await listening(t, createHttpServer());
+    const client = dial(t, server);
+    const socket = await accepted(t, server);
+    client.write("GET / HTTP/1.1\r\nhost: here\r\n\r\n");
+    const [, response] = await once(server, "request");
+    assert.equal(responseOf(socket), response);
+    await once(response.end(), "close");
+    assert.deepEqual([responseOf(socket), isUpgraded(socket)], [undefined, false]);
+    client.write("GET / HTTP/1.1\r\nhost: here\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n");
+    await once(server, "upgrade");
+    assert.ok(isUpgraded(socket));
+  });
+
+  test("_listeningId of a server", options, async (t) => {
+    const server = createServer();
+    assert.ok(!isAboutToListen(server));
+    const bound = listening(t, server);
+    assert.ok(isAboutToListen(server));
+    await bound;
   });
 
   test("_listen2 of a server, which accepts a stand-in for its handle", options, async () => {

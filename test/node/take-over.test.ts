@@ -3,14 +3,18 @@
  * process cannot go on, the old one does. Method: both nodes in this process, with real sockets, under load.
  */
 import assert from "node:assert/strict";
+import { fork } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { Agent, request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
 import { app, startNode, type MaceNode, type NodeOptions } from "#maceken/index.js";
 import { beginHandOver } from "#maceken/node/handover/old-same-machine.js";
+import { freePorts } from "../lib/free-ports.ts";
 import { UpgradedCounter, upgrade } from "./upgraded-counter.ts";
 
 const root = mkdtempSync(join(tmpdir(), "maceken-take-over-"));
@@ -117,6 +121,43 @@ describe("A node that another process takes over", { skip: process.platform === 
     assertEachOnce(await clients.stop());
     await old.taken;
     await next.node.stop();
+  });
+
+  it("resets no connection if nothing but the node keeps the old process alive", async (context) => {
+    const [port] = await freePorts(1);
+    const run = async () => {
+      const program = fileURLToPath(new URL("mortal-node.ts", import.meta.url));
+      const child = fork(program, [join(root, "processes"), String(port), "1"]);
+      context.after(() => child.kill("SIGKILL"));
+      await once(child, "message");
+      return child;
+    };
+    const agent = new Agent({ keepAlive: true });
+    context.after(() => agent.destroy());
+    const isReused = async (): Promise<boolean> => {
+      const asked = request({ host: "127.0.0.1", port, path: "/livez", agent }).end();
+      const [response] = await once(asked, "response");
+      await once(response.resume(), "end");
+      return asked.reusedSocket;
+    };
+    const askAll = (): Promise<boolean[]> => Promise.all(Array.from({ length: 20 }, isReused));
+    const exited = once(await run(), "exit");
+    await askAll();
+    await run();
+    assert.deepEqual(await exited, [0, null]);
+    assert.deepEqual(await askAll(), new Array(20).fill(true));
+  });
+
+  it("answers 503, and not 500, if `authenticate` calls it after it has gone", async () => {
+    const authenticate = async (): Promise<string> => {
+      const next = await start("login", 1, { takeOver: true });
+      await next.node.stop();
+      return String(await node.client("counter").add());
+    };
+    const { node } = await start("login", 1, { app: version(1).http({ authenticate }) as never });
+    const response = await node.fetch(new Request("http://localhost/counter/add", { method: "POST" }));
+    assert.equal(response.status, 503);
+    assert.match(await response.text(), /MK_HELD_BACK/);
   });
 
   it("starts as usual if no process runs it", async () => {

@@ -1,21 +1,30 @@
+import { createServer } from "node:http";
 import { fileURLToPath } from "node:url";
 import express from "express";
 import { startNode } from "maceken";
 import shop from "./shop.ts";
 
-const node = await startNode({ app: shop, name: "shop", data: process.env["SHOP_DATA"] ?? "data", awakeMemoryBytes: "32MB" });
-const server = express();
-// For the page's button, under `npm run dev`.
-if (process.env["MAY_BE_KILLED"]) server.delete("/api", () => void process.kill(process.pid, "SIGKILL"));
-server.use(node.middleware); // POST /api/customers/ann/place, and all other messages
+const web = express();
+const host = process.env["HOST"] ?? "127.0.0.1";
+const node = await startNode({
+  app: shop,
+  name: "shop",
+  data: process.env["SHOP_DATA"] ?? "data",
+  awakeMemoryBytes: "32MB",
+  // The node opens the port, so that a second `npm start` can take over without a failed request.
+  server: createServer(web),
+  http: `${host.includes(":") ? `[${host}]` : host}:${process.env["PORT"] ?? 3000}`,
+  takeOver: process.platform !== "win32" && process.env["NODE_ENV"] !== "development",
+});
+// Requests arrive from the next `await` on, so add all routes before it.
 
-server.use(express.static("public"));
+// For the page's button, under `npm run dev`.
+if (process.env["MAY_BE_KILLED"]) web.delete("/api", () => void process.kill(process.pid, "SIGKILL"));
+web.use(node.middleware); // POST /api/customers/ann/place, and all other messages
+
+web.use(express.static("public"));
 // The page has no bundler, so it loads the client as it is.
 const client = fileURLToPath(import.meta.resolve("maceken/browser"));
-server.get("/maceken/browser.js", (_request, response) => response.sendFile(client, { dotfiles: "allow" }));
+web.get("/maceken/browser.js", (_request, response) => response.sendFile(client, { dotfiles: "allow" }));
 
-const port = Number(process.env["PORT"] ?? 3000);
-server.listen(port, process.env["HOST"] ?? "127.0.0.1", (error) => {
-  if (error) throw error;
-  console.log(`Open http://localhost:${port}`);
-});
+console.log(`Open http://localhost:${node.address.http?.port}`);

@@ -13,6 +13,10 @@
  * 5. "begun": its first record is durable. The old process gives it the listeners and connections, or passes requests
  *    on to the other machine, and ends when its last client has an "answer".
  *
+ * A node in the program's own server (server/program-server.ts) has a further step before the connections move:
+ * "serving" says that the new program has come up. If it dies before that, the old process starts the node again from the
+ * log (way-back.ts). The old server finishes its open requests, and sends each of their calls as a "request".
+ *
  * The parts of a node go through these steps together (deployment-gate.ts). So an old part may be left with a "request"
  * for another part that was already paused, and gives it to its new process.
  */
@@ -25,19 +29,34 @@ import type { AppDefinition } from "../../service/app.ts";
 import type { AcceptsAnswer } from "../../turn/contract/turn-input.ts";
 import { encodeAnswer } from "../../turn/state/kept-answers.ts";
 import { copiedBytes, copyValue, unreadable } from "../../turn/state/payload.ts";
+import { lostInJson } from "../http/http-answer.ts";
+import { defaultHttpLimits } from "../http/http-limits.ts";
 import type { HttpAddresses, HttpPort } from "../server/node-http.ts";
 import type { SentError } from "../operators/control-socket.ts";
 
 export type FromNew =
   /**
    * The new process is ready. Its checks and upgrade took `rehearsedMs`, and will take that long again. `http` is where
-   * it will answer requests, if it is on another machine.
+   * it will answer requests, if it is on another machine. `reversibleVersion` is the version of its app, if the old code
+   * can go on after its first turn.
    */
-  | { readonly say: "end"; readonly rehearsedMs: number; readonly http?: HttpAddresses }
+  | {
+      readonly say: "end";
+      readonly rehearsedMs: number;
+      readonly http?: HttpAddresses;
+      readonly reversibleVersion?: number | undefined;
+    }
   /**
    * The new process's first record is durable. `http` is where it answers the requests that the old process forwards.
    */
-  | { readonly say: "begun"; readonly http: HttpAddresses; readonly takesRequests?: true }
+  | {
+      readonly say: "begun";
+      readonly http: HttpAddresses;
+      readonly takesRequests?: true;
+      readonly saysServing?: boolean;
+    }
+  /** The program's server reads requests. It is sent if both processes have such a server. */
+  | { readonly say: "serving" }
   | { readonly say: "received" }
   /** Answers a request that came to the old process. `outcome` is encoded like a stored answer, in base64. */
   | { readonly say: "answer"; readonly request: number; readonly outcome: string };
@@ -55,6 +74,8 @@ export type FromOld =
       readonly bytes: number;
       readonly http: HttpAddresses;
       readonly takenOver: readonly number[];
+      /** Whether the node runs in the program's own server. */
+      readonly hasServer?: boolean;
     }
   /** The lock is free, or the log in a database may be claimed. `turn` is the last turn of the old process. */
   | { readonly say: "ended"; readonly turn: number }
@@ -79,12 +100,24 @@ export function requestMessage(request: number, asked: OutsideRequest, app: AppD
   return { say: "request", request, bytes: Buffer.from(writer.copy()).toString("base64") };
 }
 
+/** Says "begun", and later "serving" if the old process waits for that. */
+export function sayBegun(
+  send: (message: FromNew) => void,
+  http: HttpAddresses,
+  serving: Promise<void> | undefined,
+): void {
+  send({ say: "begun", http, takesRequests: true, saysServing: serving !== undefined });
+  void serving?.then(() => send({ say: "serving" }));
+}
+
+const acceptsJson: AcceptsAnswer = (value) => lostInJson(value, defaultHttpLimits.maxDepth);
+
 /** Runs a request of the old process in the new one, and resolves with the message that answers it. */
 export async function answerHanded({ request, bytes }: HandedRequest, node: RequestTaker): Promise<FromNew> {
   const { app } = node.kernel.view.options;
   let received: ReceivedRequest;
   try {
-    received = readRequest(new Reader(Buffer.from(bytes, "base64")), request, node.parts?.acceptsJson, app);
+    received = readRequest(new Reader(Buffer.from(bytes, "base64")), request, acceptsJson, app);
   } catch (error) {
     if (!(error instanceof ExcessError)) throw error;
     return answerMessage(request, { ok: false, error: unreadable("the request", error) });
@@ -94,9 +127,12 @@ export async function answerHanded({ request, bytes }: HandedRequest, node: Requ
   return answerMessage(request, await node.submit(received.request));
 }
 
+export type Submit = (request: OutsideRequest, answered: (outcome: Outcome<unknown>) => void) => void;
+
 export interface RequestTaker {
   readonly kernel: { readonly view: { readonly options: { readonly app: AppDefinition } } };
-  readonly parts: { readonly acceptsJson: AcceptsAnswer } | undefined;
+  /** Resolves when the program's own server reads requests; undefined if the node has no such server. */
+  readonly serving: Promise<void> | undefined;
   submit(request: OutsideRequest): Promise<Outcome<unknown>>;
 }
 

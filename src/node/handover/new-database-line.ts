@@ -11,7 +11,14 @@ import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { type DirectServer, listenDirectly, type MeetingPoint } from "./direct-connection.ts";
 import { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
-import { answerHanded, answerMessage, type FromNew, type FromOld, type RequestTaker } from "./conversation.ts";
+import {
+  answerHanded,
+  answerMessage,
+  type FromNew,
+  type FromOld,
+  type RequestTaker,
+  sayBegun,
+} from "./conversation.ts";
 
 /** A connection that stays silent for this time is closed, because the owner tries several addresses and uses one. */
 const silentMs = 5_000;
@@ -29,6 +36,7 @@ export class OwnerLine {
   #phase: "nothing" | "read" | "end" | "ended" | "begun" = "nothing";
   /** Set when this process has begun, which means that its first record is durable. */
   #node: RequestTaker | undefined;
+  #ownerHasServer = false;
   #refusal: MaceKenError | undefined;
   #wake: () => void = () => {};
 
@@ -78,6 +86,7 @@ export class OwnerLine {
       this.#channel = channel;
       this.#phase = "read";
       this.takenOver = message.takenOver;
+      this.#ownerHasServer = message.hasServer === true;
     } else if (message.say === "ended") this.#phase = "ended";
     else if (message.say === "request") void answerHanded(message, this.#node!).then((answer) => channel.send(answer));
     else if (message.say === "busy") {
@@ -111,10 +120,10 @@ export class OwnerLine {
    * Asks the owner to end, if it is connected. Call this when this process has caught up. `http` is where this process
    * will answer requests.
    */
-  isReady(rehearsedMs: number, http: HttpAddresses): void {
+  isReady(rehearsedMs: number, http: HttpAddresses, reversibleVersion?: number): void {
     if (this.#channel === undefined || this.#phase !== "read") return;
     this.#phase = "end";
-    this.#channel.send({ say: "end", rehearsedMs, http });
+    this.#channel.send({ say: "end", rehearsedMs, http, reversibleVersion });
   }
 
   /** Resolves after this time, or when the owner has sent a message. Errors: MK_TAKE_OVER_REFUSED. */
@@ -137,7 +146,7 @@ export class OwnerLine {
     this.#node = node;
     this.#phase = "begun";
     this.takenOver = [...this.takenOver, wallMs()];
-    this.#channel?.send({ say: "begun", http, takesRequests: true });
+    sayBegun((message) => this.#channel?.send(message), http, this.#ownerHasServer ? node.serving : undefined);
     void this.#server?.then((server) => server?.close());
   }
 

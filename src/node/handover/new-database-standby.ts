@@ -12,7 +12,7 @@ import { type FollowedLog, HistoryChanged } from "../../database/followed-log.ts
 import type { FoundDatabase, OwnedLog } from "../../database/owned-log.ts";
 import type { DatabasePorts } from "../../database/ports.ts";
 import type { FollowerMemory } from "../../driver/follower-memory.ts";
-import { KernelFollower, rehearse } from "../../driver/kernel-follower.ts";
+import { KernelFollower } from "../../driver/kernel-follower.ts";
 import { backpressureOutcome } from "../../kernel/contract/kernel-input.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
@@ -26,6 +26,7 @@ import type { RequestTaker } from "./conversation.ts";
 import type { DeploymentGate } from "./deployment-gate.ts";
 import type { OwnerLine } from "./new-database-line.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
+import { type Rehearsal, rehearseHandOver } from "./way-back.ts";
 
 /**
  * Volatile fields and the values of `persistent` are rebuilt after new turns. The next update waits this many times as
@@ -155,14 +156,14 @@ export class Standby implements Predecessor {
   }
 
   async take(node: Successor): Promise<TakenNode> {
-    const { kernel, makeCopy, atStart, openLog, listen } = node;
-    const { found: database, followed, log, gate } = this.#options;
+    const { kernel, makeCopy, atStart, openLog, listen, bindPorts } = node;
+    const { found: database, followed, log, gate, asks } = this.#options;
     const { directory } = database;
     const { disk } = this.#ports;
     const { salt } = readManifest(disk, directory)!;
     const load = (into: Kernel): KernelFollower => new KernelFollower(into, disk, directory, salt);
-    const http = await listen();
-    const line = http === undefined ? undefined : this.#options.line;
+    let http = await listen();
+    const line = http === undefined && bindPorts === undefined ? undefined : this.#options.line;
     // The heartbeat thread is started early, because that takes some time.
     if (line !== undefined) followed.prepare(log);
     const control = await this.#options
@@ -170,18 +171,24 @@ export class Standby implements Predecessor {
       .catch(() => undefined);
     const follower = load(kernel);
     const isOther = this.#changesVersion(kernel, follower);
-    const rehearsedMs = isOther ? rehearse(load(makeCopy()), atStart(), () => this.#ports.nowMs()) : 0;
+    const { rehearsedMs, reversibleVersion }: Rehearsal = isOther
+      ? rehearseHandOver(load(makeCopy()), kernel.view.options.app, atStart(), () => this.#ports.nowMs())
+      : { rehearsedMs: 0 };
     // Garbage is collected now, or the engine would do it while clients wait.
     this.#options.collectGarbage();
     const caughtUp = (): void => {
       gate?.loaded(rehearsedMs);
-      if (line?.isOpen === true && followed.prepare(log)) line.isReady(gate?.firstTurnsMs ?? rehearsedMs, http!);
+      if (line?.isOpen === true && followed.prepare(log))
+        line.isReady(gate?.firstTurnsMs ?? rehearsedMs, http ?? {}, reversibleVersion);
     };
-    await this.#wait(node, follower, line, caughtUp)
-      .catch((error: unknown) => {
-        throw isOutdated(error) ? this.#again() : error;
-      })
-      .finally(() => control?.close());
+    try {
+      if (isOther && asks && bindPorts !== undefined) http = await bindPorts();
+      await this.#wait(node, follower, line, caughtUp);
+    } catch (error) {
+      throw isOutdated(error) ? this.#again() : error;
+    } finally {
+      await control?.close();
+    }
     this.#owner = undefined;
     this.#reads = undefined;
     const found = openLog(this.#known);
@@ -369,6 +376,10 @@ export class Standby implements Predecessor {
   async close(): Promise<void> {
     this.#options.line?.close();
     this.#options.followed.close();
+  }
+
+  get isConnected(): boolean {
+    return this.#options.line?.isOpen === true;
   }
 
   get takenOver(): readonly number[] {

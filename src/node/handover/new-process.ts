@@ -2,6 +2,7 @@
  * The new process's side of a handover or failover: the interface that its start (node.ts) uses, whichever way the node
  * comes. conversation.ts has the steps in order.
  */
+import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { FoundLog } from "../../driver/node-log.ts";
 import type { TimeOfStep } from "../../kernel/contract/kernel-input.ts";
@@ -29,6 +30,11 @@ export interface Successor {
    * is ready.
    */
   listen(): Promise<HttpAddresses | undefined>;
+  /**
+   * Present if the node runs in the program's own server. Binds the ports that this process does not inherit, before it
+   * disturbs the other one. Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED.
+   */
+  readonly bindPorts?: (() => Promise<HttpAddresses>) | undefined;
   onNote(note: Note): void;
 }
 
@@ -40,6 +46,8 @@ export interface TakenNode {
 export interface Predecessor {
   /** The times of this node's recent handovers, including this one, in ms since 1970. */
   readonly takenOver: readonly number[];
+  /** Whether the other process is still there, and may send requests or wait for answers. */
+  readonly isConnected: boolean;
   /** Why requests are refused while this process waits. */
   readonly unavailableReason?: string;
   /** Whether this process answers messages that only read while it waits. */
@@ -69,6 +77,13 @@ export interface Predecessor {
    * finds it.
    */
   close(): Promise<void>;
+}
+
+/** The error of an old process that cannot go on, because the new one has written to the log before it died. */
+export function endedAfterFirstTurn(): MaceKenError {
+  return new MaceKenError("MK_TAKE_OVER_FAILED", "the process that took over the node has ended after its first turn", {
+    remedy: "Start the node again: nothing is lost.",
+  });
 }
 
 /** Thrown if the other process has changed since the start found it. The start then begins again with these options. */

@@ -10,7 +10,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { clearTimeout, delay, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { FollowerMemory } from "../../driver/follower-memory.ts";
-import { KernelFollower, rehearse } from "../../driver/kernel-follower.ts";
+import { KernelFollower } from "../../driver/kernel-follower.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
@@ -22,11 +22,19 @@ import { connectWithHandles, HandleChannel } from "./handle-channel.ts";
 import type { SocketHandle } from "../server/socket-internals.ts";
 import { controlLine, controlPaths, untilReached, errorOfNode } from "../operators/control-socket.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
-import { answerHanded, answerMessage, type FromNew, type FromOld, type RequestTaker } from "./conversation.ts";
+import {
+  answerHanded,
+  answerMessage,
+  type FromNew,
+  type FromOld,
+  type RequestTaker,
+  sayBegun,
+} from "./conversation.ts";
 import { type DeploymentGate, gatePollMs } from "./deployment-gate.ts";
 import { collectGarbage, engineHeap } from "../process/engine-heap.ts";
 import { memoryLimits } from "../process/memory-limits.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
+import { rehearseHandOver } from "./way-back.ts";
 import type { RenewableLock } from "../process/renewable-lock.ts";
 import { waitUntil } from "../process/node-time.ts";
 import type { HostPort } from "../../transport/transport.ts";
@@ -146,7 +154,9 @@ export class TakeOver implements Predecessor {
   #onMessage(message: FromOld, handle: SocketHandle | undefined): void {
     if ("say" in message && message.say === "connection") {
       this.#channel.send({ say: "received" });
-      const accept = (http: NodeHttp): void => void http.accept(message.port, message.listener, handle!);
+      const accept = (http: NodeHttp): void => {
+        if (!http.accept(message.port, message.listener, handle!)) handle!.close();
+      };
       if (this.#http === undefined) this.#early.push(accept);
       else accept(this.#http);
       return;
@@ -188,12 +198,16 @@ export class TakeOver implements Predecessor {
     return new StartAgain(this.#gate === undefined ? { takeOver: false, waitForDirectoryMs: endedMs } : {});
   }
 
+  get isConnected(): boolean {
+    return this.#channel.isOpen;
+  }
+
   read<T>(action: () => T): Promise<T> {
     return whileRunning(this.#directory, action, async () => true);
   }
 
   /** Errors: those of a start, MK_TAKE_OVER_FAILED. */
-  async take({ kernel, makeCopy, atStart, openLog, onNote }: Successor): Promise<TakenNode> {
+  async take({ kernel, makeCopy, atStart, openLog, bindPorts, onNote }: Successor): Promise<TakenNode> {
     const { salt } = readManifest(this.#disk, this.#directory)!;
     const load = (into: Kernel): KernelFollower => new KernelFollower(into, this.#disk, this.#directory, salt);
     const { bytes } = this.#old!;
@@ -202,7 +216,10 @@ export class TakeOver implements Predecessor {
         level: "info",
         message: `this process loads ${Math.round(bytes / 1e6)} MB, and tries its version on a copy: the node goes on meanwhile`,
       });
-    const rehearsedMs = await this.read(() => rehearse(load(makeCopy()), atStart(), () => performance.now()));
+    const { rehearsedMs, reversibleVersion } = await this.read(() =>
+      rehearseHandOver(load(makeCopy()), kernel.view.options.app, atStart(), () => performance.now()),
+    );
+    await bindPorts?.();
     if (rehearsedMs > noticeableMs)
       onNote({
         level: "info",
@@ -223,7 +240,7 @@ export class TakeOver implements Predecessor {
       if (!this.#channel.isOpen) throw this.#again();
       await catchUp(follower, memory);
     }
-    this.#channel.send({ say: "end", rehearsedMs: gate?.firstTurnsMs ?? rehearsedMs });
+    this.#channel.send({ say: "end", rehearsedMs: gate?.firstTurnsMs ?? rehearsedMs, reversibleVersion });
     const { turn } = await this.#next("ended", answerMs);
     this.#hasEnded = true;
     await this.#lock.take(lockWaitMs);
@@ -245,7 +262,7 @@ export class TakeOver implements Predecessor {
     this.#node = node;
     this.#hasEnded = false;
     this.takenOver = [...this.#old!.takenOver, wallMs()];
-    this.#channel.send({ say: "begun", http: addresses, takesRequests: true });
+    sayBegun((message) => this.#channel.send(message), addresses, this.#old!.hasServer ? node.serving : undefined);
     try {
       await this.#next("listen", answerMs);
     } catch (error) {

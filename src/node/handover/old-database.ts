@@ -70,7 +70,8 @@ class NewProcessElsewhere implements NewProcess {
 
   async whyUnavailable(http: HttpAddresses = {}): Promise<string | undefined> {
     const { services: ours } = (await this.#node.http.loaded)?.addresses ?? {};
-    if (ours === undefined) return undefined;
+    // The program's own server relays no requests. Their calls go through the channel.
+    if (ours === undefined || this.#node.server !== undefined) return undefined;
     const { services } = this.#seenFromHere(http);
     if (services === undefined) return "it answers no HTTP requests from here";
     return (await canConnect(services)) ? undefined : `${showHostPort(services)} cannot be reached from here`;
@@ -85,10 +86,13 @@ class NewProcessElsewhere implements NewProcess {
   /** Nothing has to be killed: this process claims the log again, which fences the other one. */
   async end(): Promise<void> {}
 
+  /** Listeners cannot move to another machine. */
+  async shareListeners(): Promise<void> {}
+
   async give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
     if (http === undefined) return;
     http.forward(this.#seenFromHere(successor));
     await delay(forwardingMs, undefined, { ref: false });
-    await http.close(lastRequestsMs);
+    await Promise.all([http.close(lastRequestsMs), this.#node.server?.finish()]);
   }
 }

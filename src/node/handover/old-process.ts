@@ -9,11 +9,16 @@ import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout, wal
 import { decodeAnswer } from "../../turn/state/kept-answers.ts";
 import type { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
-import { type FromNew, type FromOld, requestMessage } from "./conversation.ts";
+import { backpressureOutcome } from "../../kernel/contract/kernel-input.ts";
+import { type FromNew, type FromOld, requestMessage, type Submit } from "./conversation.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
+import type { OutsideRequest } from "../../driver/forwarded-frames.ts";
+import type { ProgramServer } from "../server/program-server.ts";
+import { endedAfterFirstTurn } from "./new-process.ts";
+import { wouldUpgradeAgain } from "./way-back.ts";
 import { waitUntil } from "../process/node-time.ts";
 
 const maxHandOversPerMinute = 10;
@@ -24,6 +29,10 @@ const drainTimeoutMs = 5_000;
 const arrivalRounds = 5;
 /** How long the new process may take for its first record, in addition to the time that it needed in the rehearsal. */
 const firstRecordTimeoutMs = 5_000;
+/** How long the new program may take to serve after its node has begun. */
+const servingTimeoutMs = 15_000;
+/** How long the channel may stay open after the new process was killed. */
+const killTimeoutMs = 5_000;
 /** How long clients of this process may wait for answers of the new one. */
 const answerTimeoutMs = 60_000;
 /**
@@ -44,12 +53,17 @@ export interface OldNode {
   readonly options: { onNote(note: Note): void };
   readonly directory: string;
   readonly isFollowable: boolean;
-  readonly storage: { readonly log: OwnedLog | undefined };
+  readonly storage: {
+    readonly log: OwnedLog | undefined;
+    readonly old?: { readonly isConnected: boolean } | undefined;
+  };
+  readonly server: ProgramServer | undefined;
   readonly takenOver: number[];
   postpone(until: Promise<void> | undefined): void;
   letGo(): Promise<void>;
   takeBack(): Promise<void>;
-  moved(): void;
+  restart(storedVersion: number): Promise<void>;
+  moved(forward: Submit | undefined): void;
   leave(): Promise<void>;
   giveWay(why: string): Promise<void>;
 }
@@ -63,6 +77,8 @@ export interface NewProcess {
   whyUnavailable(http: HttpAddresses | undefined): Promise<string | undefined>;
   /** Ends a new process that hangs. Nothing that it has made durable is lost. */
   end(): Promise<void>;
+  /** Lets the new process, which has begun, accept connections beside this one. */
+  shareListeners(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
   /** Gives the clients to the new process, which has begun. Resolves when they no longer need this process. */
   give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
 }
@@ -93,6 +109,8 @@ export class HandOver {
   #pollTimer: NodeJS.Timeout | undefined;
   /** Called when it is certain which process has the node. */
   #decided = (): void => {};
+  #reversibleVersion: number | undefined;
+  #isOtherServing = false;
 
   constructor(node: OldNode, connect: (onMessage: (message: FromNew) => void) => NewProcess) {
     this.#node = node;
@@ -119,6 +137,7 @@ export class HandOver {
       bytes: driver.logBytes + snapshotBytes,
       http: (await http.loaded)?.addresses ?? {},
       takenOver: recentOf(this.#node),
+      hasServer: this.#node.server !== undefined,
     });
   }
 
@@ -140,14 +159,17 @@ export class HandOver {
   async #onMessage(message: FromNew): Promise<void> {
     switch (message.say) {
       case "end": {
+        this.#reversibleVersion = message.reversibleVersion;
         const unavailableReason = await this.#other.whyUnavailable(message.http);
         if (unavailableReason === undefined) return this.#end(message.rehearsedMs);
         this.#channel.close();
         return this.#node.giveWay(unavailableReason);
       }
       case "begun":
-        if (message.takesRequests === true) this.#handRequests();
-        return this.#give(message.http);
+        return this.#give(message);
+      case "serving":
+        this.#isOtherServing = true;
+        return;
       case "answer":
         return this.#node.driver.answer(message.request, decodeAnswer(Buffer.from(message.outcome, "base64")));
     }
@@ -180,14 +202,7 @@ export class HandOver {
         why: `${kernel.view.waitingRequests} requests still wait for their turns`,
       });
     }
-    this.#node.postpone(
-      new Promise((resolve) => {
-        this.#decided = () => {
-          this.#node.postpone(undefined);
-          resolve();
-        };
-      }),
-    );
+    this.#postponeCalls();
     driver.end();
     while (kernel.view.durable < kernel.view.executed && driver.failure === undefined) await this.#nextRound(http);
     if (driver.failure === undefined) await this.#stopSnapshot();
@@ -199,6 +214,18 @@ export class HandOver {
     if (!this.#channel.isOpen) return this.#onOtherGone();
     this.#timeoutTimer = setTimeout(() => void this.#endOther(), firstRecordTimeoutMs + 4 * rehearsedMs);
     this.#channel.send({ say: "ended", turn: kernel.view.executed });
+  }
+
+  /** Makes the calls of this process wait until `#decided` is called. */
+  #postponeCalls(): void {
+    this.#node.postpone(
+      new Promise((resolve) => {
+        this.#decided = () => {
+          this.#node.postpone(undefined);
+          resolve();
+        };
+      }),
+    );
   }
 
   /** Waits for one round of the event loop, and then pauses the connections whose answers have left in it. */
@@ -225,7 +252,12 @@ export class HandOver {
     this.#phase = "returning";
     // A failed handover counts too, because a supervisor may keep starting a version that dies in its first turn.
     this.#node.takenOver.push(wallMs());
-    await this.#node.takeBack();
+    try {
+      await this.#node.takeBack();
+    } catch (error) {
+      if (!(error instanceof MaceKenError) || error.code !== "MK_TAKE_OVER_FAILED") throw error;
+      return this.#restartOrThrow(error);
+    }
     this.#endHandOver();
     this.#decided();
     (await this.#node.http.loaded)?.resume();
@@ -240,30 +272,81 @@ export class HandOver {
     underWay.delete(this.#node);
   }
 
-  #handRequests(): void {
+  #mayRestart(): boolean {
+    const { server, kernel } = this.#node;
+    const version = this.#reversibleVersion;
+    return server !== undefined && version !== undefined && !wouldUpgradeAgain(kernel.view, version);
+  }
+
+  /** The new process has died after its first record, so the state in this process's memory is outdated. */
+  async #restartOrThrow(failure: MaceKenError): Promise<void> {
+    if (!this.#mayRestart()) throw failure;
+    await this.#node.restart(this.#reversibleVersion!);
+    this.#decided();
+    // An answer may have been lost with the other process.
+    setTimeout(() => this.#node.driver.stop(), answerTimeoutMs).unref();
+  }
+
+  #handRequest(number: number, request: OutsideRequest): void {
     const { driver, kernel } = this.#node;
-    for (const [number, request] of driver.takeForwarded()) {
-      try {
-        this.#channel.send(requestMessage(number, request, kernel.view.options.app));
-      } catch (error) {
-        if (!(error instanceof MaceKenError)) throw error;
-        driver.answer(number, { ok: false, error });
-      }
+    try {
+      this.#channel.send(requestMessage(number, request, kernel.view.options.app));
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      driver.answer(number, { ok: false, error });
     }
   }
 
-  async #give(successor: HttpAddresses): Promise<void> {
-    const { driver } = this.#node;
+  readonly #forward: Submit = (request, answered) => {
+    if (this.#channel.isOpen) this.#handRequest(this.#node.driver.addCaller(answered), request);
+    else answered(backpressureOutcome(request, "the process that took over the node has ended"));
+  };
+
+  async #give({ http: successor, takesRequests, saysServing }: Extract<FromNew, { say: "begun" }>): Promise<void> {
+    const { driver, server, takenOver } = this.#node;
     clearTimeout(this.#timeoutTimer);
     this.#phase = "begun";
-    this.#node.moved();
+    if (takesRequests === true)
+      for (const [number, request] of driver.takeForwarded()) this.#handRequest(number, request);
+    this.#node.moved(takesRequests === true && server !== undefined ? this.#forward : undefined);
+    const http = await this.#node.http.loaded;
+    await this.#other.shareListeners(http, successor);
+    if (saysServing === true && (await this.#diesBeforeServing())) {
+      takenOver.push(wallMs());
+      return this.#restartOrThrow(endedAfterFirstTurn());
+    }
     this.#decided();
-    const given = this.#other.give(await this.#node.http.loaded, successor);
+    const given = this.#other.give(http, successor);
+    if (server !== undefined) await this.#forwardUntil(given);
     await waitUntil(() => driver.unanswered === 0 || !this.#channel.isOpen, answerTimeoutMs);
     // The remaining callers get an error, because no more answers come and their connections would keep this process
     // alive.
     if (driver.unanswered > 0) driver.stop();
     await given;
+    this.#channel.close();
     await this.#node.leave();
+    this.#decided();
+  }
+
+  /** A program that hangs is killed, if this process can go on in its place. Otherwise it gets the clients anyway. */
+  async #diesBeforeServing(): Promise<boolean> {
+    await waitUntil(() => this.#isOtherServing || !this.#channel.isOpen, servingTimeoutMs, 1);
+    if (this.#isOtherServing) return false;
+    if (this.#channel.isOpen && this.#mayRestart()) {
+      this.#node.options.onNote({ level: "error", message: "the program that is taking over does not serve" });
+      await this.#other.end();
+      await waitUntil(() => !this.#channel.isOpen, killTimeoutMs);
+    }
+    return !this.#channel.isOpen;
+  }
+
+  /** Passes calls on until the program's server has answered its last request, and so has the process before this one. */
+  async #forwardUntil(given: Promise<void>): Promise<void> {
+    const { driver, storage } = this.#node;
+    this.#channel.onClose(() => driver.stop());
+    await given;
+    await waitUntil(() => storage.old?.isConnected !== true, answerTimeoutMs);
+    // A program may call from a timer for ever. An error now could end its process before the last answers have come.
+    this.#postponeCalls();
   }
 }

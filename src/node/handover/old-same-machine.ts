@@ -32,10 +32,12 @@ export function beginHandOver(node: OldNode): Conversation {
 class NewProcessHere implements NewProcess {
   readonly channel: HandleChannel<FromOld, FromNew>;
   readonly #node: OldNode;
+  readonly #socket: Socket;
   #onTheirWay = 0;
 
   constructor(node: OldNode, socket: Socket, onMessage: (message: FromNew) => void) {
     this.#node = node;
+    this.#socket = socket;
     this.channel = new HandleChannel(socket, (message) => {
       if (message.say === "received") this.#onTheirWay--;
       else onMessage(message);
@@ -68,10 +70,18 @@ class NewProcessHere implements NewProcess {
     }
   }
 
-  async give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
+  async shareListeners(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
+    // Once the listeners are closed, nothing else may keep this process alive, and its exit would reset the connections
+    // that are on their way.
+    this.#socket.ref();
+    // A new program without the option `server` binds the port by itself, as soon as its node has started.
+    if (successor.services === undefined) this.#node.server?.stopListening();
     for (const [port, listener] of http?.listeners() ?? [])
       if (successor[port] !== undefined) await this.channel.sendHandle({ say: "listener", port }, listener);
     this.channel.send({ say: "listen" });
+  }
+
+  async give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
     await http?.give(successor, async (port, listener, connection) => {
       await this.channel.sendHandle({ say: "connection", port, listener }, connection);
       this.#onTheirWay++;

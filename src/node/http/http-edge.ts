@@ -73,6 +73,8 @@ export interface EdgeOptions {
   knownKeys?(): ((key: string) => boolean) | undefined;
   /** The reason why requests get 503, while the node starts, stops or applies backpressure; undefined otherwise. */
   notReady(): string | undefined;
+  /** Whether messages are accepted despite `notReady`, because `submit` passes them to the process that has the node. */
+  forwards?(): boolean;
   /** On a standby that answers reads, the age of its state; undefined elsewhere. */
   ageMs?(): number | undefined;
   /**
@@ -191,7 +193,7 @@ export class HttpEdge implements HttpHandler {
     const fault = mount && exchange.fault;
     if (fault !== undefined) return exchange.answer(faultAnswer(fault, exchange.headers), true);
     if (isPage) return this.#withLive(exchange, (live) => live.page(exchange, this.#identifier(exchange, mount)));
-    const why = this.#options.notReady();
+    const why = this.#options.forwards?.() === true ? undefined : this.#options.notReady();
     const isStandbyRead = why !== undefined && this.#options.ageMs?.() !== undefined;
     if (why !== undefined && !isStandbyRead)
       return exchange.answer(
@@ -216,7 +218,7 @@ export class HttpEdge implements HttpHandler {
     void this.#identify(exchange, mount, target, () => exchange.head).then((found) => {
       if ("caller" in found) this.#message(exchange, { ...head, caller: found.caller });
       else if (found.refusal !== undefined) exchange.answer(this.#counted(found.refusal));
-      else this.#refuse(exchange, found.error, format);
+      else exchange.answer(orComeAgain(exchange, this.#refusal(found.error, format, mayRepeat(exchange.headers))));
     });
   }
 
@@ -404,9 +406,7 @@ export class HttpEdge implements HttpHandler {
       let answer = this.#counted(outcomeAnswer(outcome, this.#optionsFor(outcome, format)));
       if (caller !== undefined && key !== undefined && isPageKey(key)) answer = withUserTag(answer, caller);
       if (isStandbyRead) return exchange.answer(withAge(answer, this.#options.ageMs!()));
-      exchange.answer(
-        mustRead ? withNoStore(answer) : key === undefined ? answer : withTurn(answer, this.#options.live),
-      );
+      exchange.answer(mustRead ? withNoStore(answer) : key === undefined ? answer : withTurn(answer, this.#options));
     };
     this.#options.submit(request, boundTo(context, answered));
   }
@@ -457,9 +457,9 @@ function withAge(answer: HttpAnswer, ageMs: number | undefined): HttpAnswer {
   return withNoStore({ ...answer, headers: [...answer.headers, ...headers] });
 }
 
-function withTurn(answer: HttpAnswer, node: LiveNode | undefined): HttpAnswer {
+function withTurn(answer: HttpAnswer, { live: node, forwards }: EdgeOptions): HttpAnswer {
   if (node === undefined) return answer;
-  const turn = node.parts === undefined ? String(node.turn()) : "-1";
+  const turn = node.parts === undefined && forwards?.() !== true ? String(node.turn()) : "-1";
   return { status: answer.status, headers: [...answer.headers, turnHeader, turn], body: answer.body };
 }
 

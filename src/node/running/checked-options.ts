@@ -23,6 +23,7 @@ import { isLoopback, parseHostPort, parsePeerAddress } from "../../transport/add
 import type { HttpLimits } from "../http/http-limits.ts";
 import { awakeBudget, memoryLimits } from "../process/memory-limits.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
+import { type Host, hostKey } from "./hosting.ts";
 import type { GivenNodeOptions } from "./node-options.ts";
 import type { StartAgain } from "../handover/new-process.ts";
 import type { StorageOptions } from "./storage.ts";
@@ -41,6 +42,8 @@ export interface CheckedOptions {
   /** Connections to peers are not encrypted. */
   readonly isPlain: boolean;
   readonly http: HttpAddresses;
+  /** Set if the program's own server listens at `http.services`. */
+  readonly host: Host | undefined;
   readonly httpLimits: Partial<HttpLimits>;
   /** Who may use the dashboard; undefined if it has no port. */
   readonly access: AdminAccess | undefined;
@@ -58,7 +61,8 @@ export interface CheckedOptions {
 
 /** Errors: MK_USAGE. */
 export function checkedOptions(
-  options: GivenNodeOptions<unknown> & Pick<StartAgain["options"], "hasSeenOwner"> & { readonly dev?: DevAccess },
+  options: GivenNodeOptions<unknown> &
+    Pick<StartAgain["options"], "hasSeenOwner"> & { readonly dev?: DevAccess; readonly [hostKey]?: Host | undefined },
   app: AppDefinition,
 ): CheckedOptions {
   const { takeOver = false, standbyReads = false, signal } = options;
@@ -128,6 +132,8 @@ export function checkedOptions(
     listen,
     isPlain,
     http,
+    // Of several parts in one process, only the first has `http`.
+    host: http.services && options[hostKey],
     httpLimits: keepAliveMs === undefined ? {} : { keepAliveMs },
     access,
     awakeBudgetBytes,

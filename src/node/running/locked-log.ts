@@ -2,7 +2,6 @@
  * The log of a node. Its owner is the process that has locked the directory, or that the database names. The log is
  * opened at the start, closed for a process that takes over, and opened again if that process fails.
  */
-import { MaceKenError } from "../../base/error.ts";
 import type { Driver } from "../../driver/driver.ts";
 import { findLog, type FoundLog } from "../../driver/node-log.ts";
 import { SpaceWatch } from "../../driver/space-watch.ts";
@@ -13,6 +12,7 @@ import type { KnownSegments } from "../../log/format/scan.ts";
 import type { HistoryQuota } from "../../log/writing/history.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import { identityName } from "../../transport/identity-node.ts";
+import { endedAfterFirstTurn } from "../handover/new-process.ts";
 import { crashNoteName } from "../process/crash-note-file.ts";
 import { nodeScheduler } from "../process/node-time.ts";
 import { randomUint32 } from "../process/random-name.ts";
@@ -98,11 +98,7 @@ export class LockedLog {
     else await log.takeBack(() => find().lastTurn === kernel.executed);
     const found = find();
     if (found.lastTurn === kernel.executed) return this.begin(found, kernel);
-    throw new MaceKenError(
-      "MK_TAKE_OVER_FAILED",
-      "the process that took over the node has ended after its first turn",
-      { remedy: "Start the node again: nothing is lost." },
-    );
+    throw endedAfterFirstTurn();
   }
 }
 

@@ -119,7 +119,7 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   /**
    * True takes the node over from the process that runs it on this data directory, without a gap: requests wait for a moment, and none fails. If
    * this process cannot go on with the data, the start fails and the old process continues. If no process runs, this is a usual start.
-   * Only the node's own ports are handed over, not those of a framework.
+   * The port of a framework is handed over only with the option `server` (`ServerOptions`).
    *
    * Moved classes hardly lengthen the wait, nor do new fields that start as a constant or an empty collection. Differing values, `#private`
    * collections and moved classes with `#private` fields are written object by object. For a million objects that takes seconds, and a note says so.
@@ -177,5 +177,31 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   readonly onFatal?: ((error: unknown) => void) | undefined;
 }
 
+/**
+ * The option of `startNode` for a node inside the program's own web server. It is not in `NodeOptions`, which programs combine with a `server` of their own.
+ * @example
+ * const { createServer } = await import("node:http");
+ * const server = createServer();
+ * const node = await startNode({
+ *   app,
+ *   name: "shop",
+ *   data: "./data",
+ *   http: "127.0.0.1:8080",
+ *   server,
+ *   takeOver: true,
+ * });
+ * server.on("request", node.middleware);
+ */
+export interface ServerOptions {
+  /**
+   * A server of `node:http` or `node:https` that is not listening yet. The node makes it listen at `http`, in place of its own server, and closes it when it
+   * stops. With `takeOver`, it gets the port and the connections of the old process, and no request fails. Any other value is ignored, and so is a server without `http`.
+   *
+   * Requests wait until `startNode` has returned and the server has a handler. Add your routes before the next `await`, or attach the handler last.
+   */
+  readonly server?: unknown;
+}
+
 /** The options as a node takes them: durations and sizes may also be texts, such as `"5 s"` and `"1GB"`. */
-export type GivenNodeOptions<S, Read = never> = NodeOptions<S, Widened<DurationLike, Read>, Widened<Size, Read>>;
+export type GivenNodeOptions<S, Read = never> = NodeOptions<S, Widened<DurationLike, Read>, Widened<Size, Read>> &
+  ServerOptions;

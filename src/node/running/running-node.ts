@@ -12,6 +12,7 @@ import { delay } from "../../base/timers-node.ts";
 import { BackupNames } from "../../driver/backup-names.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { MemoryGuard } from "../../driver/memory-guard.ts";
+import { LiveRead } from "../../turn/state/live-reads.ts";
 import { quotedKeys } from "../../turn/state/request-keys.ts";
 import { backpressureOutcome, type Operation } from "../../kernel/contract/kernel-input.ts";
 import type { ControlTarget } from "../operators/control-commands.ts";
@@ -33,11 +34,15 @@ import type { NodeStorage } from "./storage.ts";
 import type { Tracer } from "../watching/tracer.ts";
 import type { TurnStopwatch } from "../watching/turn-stopwatch.ts";
 import { loadedSoon } from "./loaded-soon.ts";
+import type { Submit } from "../handover/conversation.ts";
+import type { ProgramServer } from "../server/program-server.ts";
 import { hasParent } from "../server/parent-ports.ts";
 import { KeepAlive } from "../process/keep-alive.ts";
 import { waitUntil } from "../process/node-time.ts";
 
 const maxShrinkMs = 60_000;
+/** How long a stop waits for the open requests of the program's server. */
+const serverGraceMs = 5_000;
 const hasMoved = "another process has taken over the node";
 
 type Commands = (request: unknown) => Promise<unknown>;
@@ -80,6 +85,8 @@ export class RunningNode {
   #phase: "starting" | "ready" | "moved" | "stopping" = "starting";
   /** Set while another process takes over, and may fail. */
   #undecided: Promise<void> | undefined;
+  /** Takes the calls of a program with its own server, once the node has moved. */
+  #forward: Submit | undefined;
   #isKeyQuoted: ReturnType<typeof quotedKeys>;
   #commands: Promise<Commands> | undefined;
   #control: Promise<() => Promise<void>> | undefined;
@@ -119,6 +126,8 @@ export class RunningNode {
         if (this.#phase === "moved") return hasMoved;
         return this.isReady ? driver.heldBack : (old?.unavailableReason ?? "the node is not ready");
       },
+      forwards: () => this.server !== undefined && (this.#undecided ?? this.#forward) !== undefined,
+      programServer: this.server,
       isStandby: () => this.#phase === "starting" && old?.isClose === true,
       ageMs: () => (old?.answersReads === true ? old.ageMs : undefined),
       figures: () => ({
@@ -172,6 +181,7 @@ export class RunningNode {
   #ask(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void, more: boolean): void {
     const { old } = this.storage;
     if (this.#undecided !== undefined) return void this.#undecided.then(() => this.#ask(request, answered, more));
+    if (this.#forward !== undefined && !(request.mustRead instanceof LiveRead)) return this.#forward(request, answered);
     if (this.#phase === "moved") return answered(backpressureOutcome(request, hasMoved));
     if (old?.answersReads !== true) return this.driver.submit(request, answered, more);
     this.#components.watch.stepBegins(performance.now());
@@ -232,6 +242,15 @@ export class RunningNode {
     const close = await this.#control;
     this.#control = undefined;
     await close?.();
+  }
+
+  /** The program's own web server, if the node runs in it. */
+  get server(): ProgramServer | undefined {
+    return this.options.host?.server;
+  }
+
+  get serving(): Promise<void> | undefined {
+    return this.server?.serving;
   }
 
   get directory(): string {
@@ -297,8 +316,24 @@ export class RunningNode {
     this.openControl();
   }
 
-  /** The node is in another process, and this one only passes requests on. */
-  moved(): void {
+  /** Replaces this node by a new start from the log, to which it passes its remaining calls. Needs the program's server. */
+  async restart(storedVersion: number): Promise<void> {
+    const message = "the process that was taking over has ended after its first turn: this one starts the node again";
+    this.options.onNote({ level: "warn", message });
+    (await this.http.loaded)?.resume();
+    try {
+      this.#forward = await this.options.host!.restart(storedVersion);
+    } catch (error) {
+      this.#forward = undefined;
+      this.driver.stop();
+      // Without `onFatal` this throws, which has to end the process.
+      process.nextTick(() => this.failed(error));
+    }
+  }
+
+  /** The node is in another process. Calls go to `forward`, or are refused without it. */
+  moved(forward: Submit | undefined): void {
+    this.#forward = forward;
     this.#phase = "moved";
     this.driver.stopForwarding();
     this.#components.transport.stop();
@@ -333,10 +368,16 @@ export class RunningNode {
    */
   async stop(keepsCallers = false): Promise<void> {
     const { kernel, driver } = this;
+    if (this.server !== undefined && !keepsCallers) {
+      // The node still runs meanwhile, because the program's open requests may call it.
+      (await this.http.loaded)?.endListeners();
+      await this.server.close(serverGraceMs);
+    }
     // The other process still answers clients that are connected here.
-    if (this.#phase === "moved") await waitUntil(() => driver.unanswered === 0, 8_000, 2);
+    if (this.#phase === "moved" && !keepsCallers) await waitUntil(() => driver.unanswered === 0, 8_000, 2);
     if (this.#isShrinking) await this.#finishShrinking();
     this.#phase = "stopping";
+    this.#forward = undefined;
     driver.leave();
     kernel.stop();
     await this.http.close(1_000);
@@ -382,6 +423,7 @@ export class RunningNode {
   /** The node is in another process, and nobody needs this one any more. */
   async leave(): Promise<void> {
     this.#phase = "stopping";
+    this.#forward = undefined;
     this.driver.stop();
     await this.#components.opened.close();
     this.options.onTakenOver();

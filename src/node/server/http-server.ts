@@ -15,8 +15,14 @@ import type { BodyMemory } from "../http/http-body.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
 import { faultOf } from "./http-head.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
-import { PausedConnections } from "./paused-connections.ts";
-import { handleOf, injectConnection, listenWithoutPort, type SocketHandle } from "./socket-internals.ts";
+import { PausedConnections, type SendConnection } from "./paused-connections.ts";
+import {
+  handleOf,
+  idleConnections,
+  injectConnection,
+  listenWithoutPort,
+  type SocketHandle,
+} from "./socket-internals.ts";
 import { answerFormat, mayRepeat } from "../http/http-request.ts";
 import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
 import { FastPathConnections } from "./fast-path-connection.ts";
@@ -27,12 +33,6 @@ export interface HttpServerOptions {
   /** The memory budget in which long answers count until their clients have read them. */
   readonly memory: BodyMemory;
 }
-
-/**
- * Sends a connection of the listener with this number to another process. Resolves when this process may close its own
- * copy.
- */
-export type SendConnection = (listener: number, connection: SocketHandle) => Promise<void>;
 
 const allMethods = "GET, HEAD, OPTIONS, POST";
 const closeListener = NetServer.prototype.close;
@@ -121,7 +121,8 @@ export class HttpServer {
         server.off("error", reject).on("error", () => {});
         this.#servers.push(server);
         this.#fastPaths.push(fastPath);
-        this.#paused.push(new PausedConnections(server, open, fastPath));
+        const withoutRequest = (): Socket[] => [...fastPath.withoutRequest(), ...idleConnections(server, open)];
+        this.#paused.push(new PausedConnections(server, open, withoutRequest));
         resolve((server.address() as AddressInfo).port);
       });
       begin(server);
@@ -253,9 +254,11 @@ export class HttpServer {
     this.#successor?.resolve(successor);
     // The `close` of an HTTP server would also close idle connections, so that of its base class is used.
     for (const server of this.#servers) closeListener.call(server);
-    await giveConnections();
-    // The remaining connections are closed after their answers.
-    await waitUntil(() => this.#paused.every(({ count }) => count === 0), this.#limits.requestTimeoutMs);
+    // The remaining connections are closed after their answers, or become idle when a long answer has been sent.
+    await waitUntil(async () => {
+      await giveConnections();
+      return this.#paused.every(({ count }) => count === 0);
+    }, this.#limits.requestTimeoutMs);
   }
 
   /** Accepts a connection that another process has passed on. Returns false if this server no longer listens. */

@@ -12,7 +12,9 @@ import { isDev, type AdminAccess } from "../http/admin-access.ts";
 import { AdminPages, type AdminOptions } from "../http/http-admin.ts";
 import { HttpEdge, type EdgeOptions } from "../http/http-edge.ts";
 import type { HttpHandler } from "../http/http-exchange.ts";
-import { startHttpServer, type SendConnection, HttpServer } from "./http-server.ts";
+import { startHttpServer, HttpServer } from "./http-server.ts";
+import type { SendConnection } from "./paused-connections.ts";
+import type { ProgramServer } from "./program-server.ts";
 import { parentAt, type ParentPorts } from "./parent-ports.ts";
 import type { SocketHandle } from "./socket-internals.ts";
 import { MountedExchange, type FrameworkRequest, type FrameworkResponse } from "./mounted-exchange.ts";
@@ -22,6 +24,8 @@ export interface NodeHttpOptions extends Omit<EdgeOptions, "admin">, AdminOption
   readonly access?: AdminAccess | undefined;
   /** Absent in a simulated node, whose answers need no event loop. */
   readonly keepAlive?: KeepAlive;
+  /** Takes the place of the node's own server for the services. */
+  readonly programServer?: ProgramServer | undefined;
   onRefused(error: MaceKenError): void;
 }
 
@@ -35,7 +39,7 @@ export class NodeHttp {
   readonly #edge: HttpEdge;
   readonly #admin: AdminPages;
   readonly #options: NodeHttpOptions;
-  readonly #servers = new Map<HttpPort, HttpServer>();
+  readonly #servers = new Map<HttpPort, HttpServer | ProgramServer>();
   #parent: ParentPorts | undefined;
 
   constructor(options: NodeHttpOptions) {
@@ -48,14 +52,24 @@ export class NodeHttp {
 
   /** Errors: MK_ADDRESS_IN_USE, MK_LISTEN_FAILED. */
   async listen(at: HostPort, to: HttpPort): Promise<HostPort> {
-    const { limits, memory } = this.#edge;
-    const { onRefused, live } = this.#options;
-    const parent = parentAt(at, to);
-    const server = await (parent === undefined
-      ? startHttpServer(this.#handler(to), { ...at, limits, memory, onRefused, isShared: live?.parts !== undefined })
-      : this.#listenThrough(parent, to));
+    const server = await this.#bind(at, to);
     this.#servers.set(to, server);
     return server.address;
+  }
+
+  #bind(at: HostPort, to: HttpPort): Promise<HttpServer | ProgramServer> {
+    const { limits, memory } = this.#edge;
+    const { onRefused, live } = this.#options;
+    const isShared = live?.parts !== undefined;
+    const programServer = this.#programServerAt(to);
+    if (programServer !== undefined) return programServer.bind(at, isShared, onRefused);
+    const parent = parentAt(at, to);
+    if (parent !== undefined) return this.#listenThrough(parent, to);
+    return startHttpServer(this.#handler(to), { ...at, limits, memory, onRefused, isShared });
+  }
+
+  #programServerAt(port: HttpPort): ProgramServer | undefined {
+    return port === "services" ? this.#options.programServer : undefined;
   }
 
   async #listenThrough(parent: ParentPorts, to: HttpPort): Promise<HttpServer> {
@@ -74,7 +88,7 @@ export class NodeHttp {
 
   /** Listens with the sockets that another process has passed on. */
   async continue(to: HttpPort, listeners: readonly SocketHandle[]): Promise<void> {
-    const server = new HttpServer(this.#handler(to), this.#edge);
+    const server = this.#programServerAt(to) ?? new HttpServer(this.#handler(to), this.#edge);
     for (const listener of listeners) await server.listen(listener);
     this.#servers.set(to, server);
   }
@@ -113,7 +127,8 @@ export class NodeHttp {
     await Promise.all(
       Array.from(this.#servers, ([port, server]) => {
         const at = successor[port];
-        return at === undefined ? server.close(0) : server.give(at, (...what) => send(port, ...what));
+        if (at !== undefined) return server.give(at, (...what) => send(port, ...what));
+        return server instanceof HttpServer ? server.close(0) : server.finish();
       }),
     );
   }
@@ -126,7 +141,8 @@ export class NodeHttp {
     this.#parent?.moved(true);
     this.#edge.endListeners();
     for (const [port, server] of this.#servers)
-      if (port === "services" && services !== undefined) server.forward(services);
+      if (!(server instanceof HttpServer)) server.forward();
+      else if (port === "services" && services !== undefined) server.forward(services);
       else server.resume();
   }
 
@@ -134,9 +150,16 @@ export class NodeHttp {
     return this.#edge.liveFigures;
   }
 
+  /** Ends the streams of live queries, whose clients then reconnect. */
+  endListeners(): void {
+    this.#edge.endListeners();
+  }
+
+  /** Closes the node's own servers. That of the program stays open, because the node may start again. */
   async close(graceMs: number): Promise<void> {
     this.#edge.endListeners();
-    await Promise.all(Array.from(this.#servers.values(), (server) => server.close(graceMs)));
+    const own = [...this.#servers.values()].filter((server) => server instanceof HttpServer);
+    await Promise.all(own.map((server) => server.close(graceMs)));
   }
 
   /**

@@ -4,34 +4,34 @@
  */
 import type { Socket } from "node:net";
 import type { Server } from "node:http";
-import type { FastPathConnections } from "./fast-path-connection.ts";
-import {
-  handleOf,
-  idleConnections,
-  setPauseOnConnect,
-  type SocketHandle,
-  startReading,
-  stopReading,
-} from "./socket-internals.ts";
+import { handleOf, setPauseOnConnect, type SocketHandle, startReading, stopReading } from "./socket-internals.ts";
 
-type Listener = (socket: Socket) => void;
+/**
+ * Sends a connection of the listener with this number to another process. Resolves when this process may close its own
+ * copy.
+ */
+export type SendConnection = (listener: number, connection: SocketHandle) => Promise<void>;
 
 export class PausedConnections {
   readonly #server: Server;
   readonly #open: ReadonlySet<Socket>;
   /** The connections that were opened since `pause`. The server has not seen them. */
   readonly #fresh = new Set<Socket>();
-  readonly #idle = new Set<Socket>();
+  /** The idle connections, with the timeouts that they had. */
+  readonly #idle = new Map<Socket, number>();
   readonly #given = new WeakSet<Socket>();
-  readonly #fastPaths: FastPathConnections;
-  /** The server's own listeners for "connection". They are kept here while the server is paused. */
-  #usual: Listener[] | undefined;
+  readonly #withoutRequest: () => readonly Socket[];
+  /** Set while the server is paused. */
+  #stopIntercepting: (() => void) | undefined;
 
-  /** `open` has the connections that the server has seen, and `fastPath` those of them that are on the fast path. */
-  constructor(server: Server, open: ReadonlySet<Socket>, fastPath: FastPathConnections) {
+  /**
+   * `open` has the connections that the server has seen. `withoutRequest` returns those of them on which no part of a
+   * request has arrived since the last answer.
+   */
+  constructor(server: Server, open: ReadonlySet<Socket>, withoutRequest: () => readonly Socket[]) {
     this.#server = server;
     this.#open = open;
-    this.#fastPaths = fastPath;
+    this.#withoutRequest = withoutRequest;
   }
 
   /** How many connections are open here. */
@@ -41,37 +41,34 @@ export class PausedConnections {
 
   /** Stops reading from idle connections. Call this again when more requests may have been answered. */
   pause(): void {
-    if (this.#usual === undefined) {
-      this.#usual = this.#server.listeners("connection") as Listener[];
-      this.#server.removeAllListeners("connection");
-      setPauseOnConnect(this.#server, true);
-      this.#server.on("connection", (socket: Socket) => {
-        this.#fresh.add(socket);
-        socket.once("close", () => this.#fresh.delete(socket));
-      });
-    }
+    this.#stopIntercepting ??= interceptSockets(this.#server, (socket) => {
+      this.#fresh.add(socket);
+      socket.once("close", () => this.#fresh.delete(socket));
+    });
     for (const socket of this.#withoutRequest()) {
-      if (this.#idle.has(socket)) continue;
+      if (socket.destroyed || socket.writableLength > 0 || this.#idle.has(socket)) continue;
       stopReading(socket);
-      this.#idle.add(socket);
+      this.#idle.set(socket, socket.timeout ?? 0);
+      // The keep-alive timeout would close the connection although a request waits in it.
+      socket.setTimeout(0);
       socket.once("close", () => this.#idle.delete(socket));
     }
   }
 
-  /** Returns the connections on which no part of a request has arrived since the last answer. */
-  #withoutRequest(): Socket[] {
-    const found = [...this.#fastPaths.withoutRequest(), ...idleConnections(this.#server, this.#open)];
-    return found.filter((socket) => !socket.destroyed);
+  /** Closes the connections that the server has not seen. */
+  drop(): void {
+    for (const socket of this.#fresh) socket.destroy();
+    this.#fresh.clear();
   }
 
   /** Lets this process read from the connections again. */
   resume(): void {
-    if (this.#usual === undefined) return;
-    this.#server.removeAllListeners("connection");
-    setPauseOnConnect(this.#server, false);
-    for (const listener of this.#usual) this.#server.on("connection", listener);
-    this.#usual = undefined;
-    for (const socket of this.#idle) startReading(socket);
+    this.#stopIntercepting?.();
+    this.#stopIntercepting = undefined;
+    for (const [socket, timeoutMs] of this.#idle) {
+      socket.setTimeout(timeoutMs);
+      startReading(socket);
+    }
     this.#idle.clear();
     for (const socket of this.#fresh) {
       this.#server.emit("connection", socket);
@@ -83,7 +80,7 @@ export class PausedConnections {
   /** Gives the connections away: `send` passes each one on, and resolves when this process may close its own copy. */
   async give(send: (handle: SocketHandle) => Promise<void>): Promise<void> {
     this.pause();
-    for (const socket of [...this.#idle, ...this.#fresh]) {
+    for (const socket of [...this.#idle.keys(), ...this.#fresh]) {
       const handle = handleOf(socket);
       // A part that stops during its handover gives connections to its parent and to its successor at the same time.
       if (handle === null || this.#given.has(socket)) continue;
@@ -92,4 +89,29 @@ export class PausedConnections {
       socket.destroy();
     }
   }
+}
+
+/**
+ * Passes new connections to `take`, unread, until the returned function is called. It wraps `emit`, because a program may
+ * add listeners to its server at any time.
+ */
+function interceptSockets(server: Server, take: (socket: Socket) => void): () => void {
+  const emit = server.emit as (event: string, ...args: unknown[]) => boolean;
+  const wasWrapped = Object.hasOwn(server, "emit");
+  let isOver = false;
+  const intercept: typeof emit = (event, ...args) => {
+    if (isOver || event !== "connection") return emit.call(server, event, ...args);
+    take(args[0] as Socket);
+    return true;
+  };
+  server.emit = intercept;
+  setPauseOnConnect(server, true);
+  return () => {
+    isOver = true;
+    setPauseOnConnect(server, false);
+    // Tools for tracing wrap `emit` too.
+    if (server.emit !== intercept) return;
+    if (wasWrapped) server.emit = emit;
+    else delete (server as Partial<Server>).emit;
+  };
 }

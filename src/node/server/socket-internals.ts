@@ -2,7 +2,7 @@
  * Every use of Node's private socket interfaces. Node has no public way to pass open sockets between unrelated processes, or to accept a
  * connection without reading from it. `test/node/socket-internals.test.ts` names each interface that a new version of Node lacks.
  */
-import type { Server as HttpServer } from "node:http";
+import type { Server as HttpServer, ServerResponse } from "node:http";
 import { type Server, Socket } from "node:net";
 import type { HostPort } from "../../transport/transport.ts";
 
@@ -64,7 +64,28 @@ export function idleConnections(server: HttpServer, open: ReadonlySet<Socket>): 
     };
   server.closeIdleConnections();
   for (const socket of open) delete (socket as Partial<Socket>).destroy;
-  return idle;
+  // Node counts a connection as idle while the end of a long answer is still in its buffer.
+  return idle.filter((socket) => responseOf(socket) === undefined);
+}
+
+interface HttpSocket {
+  readonly _httpMessage?: ServerResponse | null;
+  readonly parser?: object | null;
+}
+
+/** Returns the response that the connection has not sent completely, if there is one. */
+export function responseOf(socket: Socket): ServerResponse | undefined {
+  return (socket as HttpSocket)._httpMessage ?? undefined;
+}
+
+/** Whether the connection has left HTTP for another protocol, such as WebSocket. */
+export function isUpgraded(socket: Socket): boolean {
+  return (socket as HttpSocket).parser === null;
+}
+
+/** Whether the first `listen` of the server still waits for the address of its host name. Node counts the calls of `listen` and `close` from 1. */
+export function isAboutToListen(server: Server): boolean {
+  return !server.listening && (server as { readonly _listeningId?: number })._listeningId === 2;
 }
 
 /** Passes each connection of a listening server to `take`, unread and without a `Socket`. A connection that cannot be accepted is dropped. */

@@ -1,0 +1,359 @@
+/**
+ * Goal: a node in the program's own web server is taken over without a failed request, and a take-over that fails leaves the old program serving.
+ * Method: old and new programs in this process, with real sockets and clients that never retry. hand-over-deaths.long.test.ts kills real processes.
+ */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import {
+  Agent,
+  type ClientRequest,
+  createServer,
+  type IncomingMessage,
+  request,
+  type RequestOptions,
+  type Server,
+} from "node:http";
+import * as https from "node:https";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { after, describe, it, type TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { app, type MaceNode, type Messages, type NodeOptions, partOf, sharedNode, startNode } from "#maceken/index.js";
+import { nodeInternals } from "#maceken/node/node.js";
+import { openIdentity } from "#maceken/transport/identity-node.js";
+import { freePorts } from "../lib/free-ports.ts";
+import { appOf, Counter } from "../lib/services.ts";
+import { until } from "../lib/until.ts";
+import { UpgradedCounter, upgrade } from "./upgraded-counter.ts";
+
+const root = mkdtempSync(join(tmpdir(), "maceken-server-"));
+after(() => rmSync(root, { recursive: true, force: true }));
+
+class ReadCounter extends Counter {
+  static override readonly messages: Messages<ReadCounter> = { ...Counter.messages, read: { readOnly: true } };
+  read(): number {
+    return this.count;
+  }
+}
+
+const longAnswerBytes = 16 * 1024 * 1024;
+
+interface Program {
+  readonly node: MaceNode<{ counter: Counter }>;
+  readonly server: Server;
+  readonly port: number;
+  readonly taken: Promise<void>;
+}
+type Options = Partial<NodeOptions<any>> & { readonly server?: Server | undefined; readonly hasRoutes?: boolean };
+
+/** Returns the function that starts a version of the program on one data directory. Its login and its own routes call the node. */
+function programs(t: TestContext, Class: new () => Counter = ReadCounter) {
+  const data = mkdtempSync(join(root, "data-"));
+  return async (version: number, options: Options = {}): Promise<Program> => {
+    const { server = createServer(), hasRoutes = true } = options;
+    let onTakenOver!: () => void;
+    const taken = new Promise<void>((resolve) => (onTakenOver = resolve));
+    const authenticate = async (): Promise<string> => typeof (await node.client("counter").add(0));
+    const usual = { name: "shop", data, http: "127.0.0.1:0", takeOver: true, server, onTakenOver, onNote() {} };
+    const shop = appOf({ counter: Class }, version).http({ authenticate });
+    const node: Program["node"] = (await startNode<any>({ app: shop, ...usual, ...options } as never)) as never;
+    t.after(() => node.stop());
+    if (hasRoutes)
+      server.on("request", (asked, response) =>
+        node.middleware(asked, response, async () => {
+          if (asked.url === "/version") return response.end(String(version));
+          if (asked.url === "/long") return response.end(Buffer.alloc(longAnswerBytes));
+          if (asked.url === "/events") return response.write("data: 1\n\n");
+          await text(asked);
+          return response.end(String(await node.client("counter").add()));
+        }),
+      );
+    return { node, server, taken, port: node.address.http?.port ?? 0 };
+  };
+}
+
+function open(port: number, path: string, options: RequestOptions = {}): ClientRequest {
+  const send = options.agent instanceof https.Agent ? https.request : request;
+  const headers = { "content-type": "application/json" };
+  return send({ host: "127.0.0.1", port, path, method: "POST", agent: false, headers, ...options });
+}
+
+async function responseTo(asked: ClientRequest): Promise<IncomingMessage> {
+  const [response] = (await once(asked, "response")) as [IncomingMessage];
+  if (response.statusCode !== 200) assert.fail(await text(response));
+  return response;
+}
+
+const answerTo = async (asked: ClientRequest): Promise<number> => Number(await text(await responseTo(asked)));
+const ask = (port: number, path: string, options?: RequestOptions): Promise<number> =>
+  answerTo(open(port, path, options).end("[]"));
+const asEventSource = { method: "GET", headers: { accept: "text/event-stream" } };
+
+/** Calls the node and the program's route, with and without keep-alive. The returned function ends that, and checks that each call ran once. */
+function load(t: TestContext, port: number, makeAgent = (keepAlive: boolean): Agent => new Agent({ keepAlive })) {
+  let isOver = false;
+  t.after(() => (isOver = true));
+  const answers: number[] = [];
+  const clients = Array.from({ length: 4 }, async (_, i) => {
+    const agent = makeAgent(i < 2);
+    for (; !isOver; await delay(2)) answers.push(await ask(port, i % 2 === 0 ? "/own" : "/counter/add", { agent }));
+    agent.destroy();
+  });
+  return async (...others: number[]): Promise<void> => {
+    const { length } = answers;
+    await Promise.race([...clients, until("more answers", () => isOver || answers.length > length + 8)]);
+    isOver = true;
+    await Promise.all(clients);
+    const all = [...answers, ...others].sort((a, b) => a - b);
+    assert.deepEqual(
+      all,
+      Array.from(all, (_, i) => i + 1),
+    );
+  };
+}
+
+async function listening(t: TestContext, server: Server, port = 0): Promise<number> {
+  t.after(() => void server.close());
+  await once(server.listen(port, "127.0.0.1"), "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+/** Ends a program that has the node but does not serve yet, without a word to the old one. */
+async function crash({ node, server }: Program): Promise<void> {
+  server.close();
+  await nodeInternals(node).stop(true);
+}
+
+describe("A take-over in the program's server", { skip: process.platform === "win32" }, () => {
+  it("fails no request in three take-overs, nor an upload, a download or a suspended call that outlasts them", async (t) => {
+    const start = programs(t);
+    const first = await start(1);
+    const uploads = [open(first.port, "/own"), open(first.port, "/counter/add")];
+    for (const upload of uploads) {
+      upload.write("[");
+      await once(first.server, "request");
+    }
+    const download = await responseTo(open(first.port, "/long", { agent: new Agent({ keepAlive: true }) }).end());
+    const suspended = answerTo(open(first.port, "/counter/addLater").end("[1000]"));
+    const finish = load(t, first.port);
+    const replaced = [first, await start(2), await start(3)];
+    await start(2, { takeBackFrom: 3 });
+    const fromOld = await first.node.client("counter").add();
+    const uploaded = await Promise.all(uploads.map((upload) => answerTo(upload.end("]"))));
+    assert.equal((await text(download)).length, longAnswerBytes);
+    await Promise.all(replaced.map(({ taken }) => taken));
+    await finish(fromOld, await suspended, ...uploaded);
+    assert.equal(await ask(first.port, "/version"), 2);
+    await assert.rejects(first.node.client("counter").add(), { status: 503 });
+  });
+
+  it("keeps an idle connection through two take-overs", async (t) => {
+    const start = programs(t);
+    const agent = new Agent({ keepAlive: true });
+    const first = await start(1, { server: createServer({ keepAliveTimeout: 60_000 }) });
+    await ask(first.port, "/version", { agent });
+    const second = await start(2);
+    await first.taken;
+    await start(3);
+    await second.taken;
+    const asked = open(first.port, "/version", { agent }).end();
+    assert.deepEqual([await answerTo(asked), asked.reusedSocket], [3, true]);
+  });
+
+  it("lets requests wait for a handler that comes late, also beyond the keep-alive timeout", async (t) => {
+    const start = programs(t);
+    const old = await start(1);
+    const agent = new Agent({ keepAlive: true });
+    const [[socket]] = await Promise.all([once(old.server, "connection"), ask(old.port, "/version", { agent })]);
+    const { server } = await start(2, { hasRoutes: false });
+    assert.equal(socket.timeout, 0);
+    let connections = 0;
+    server.on("connection", () => connections++);
+    const answers = Promise.all([ask(old.port, "/version", { agent }), ask(old.port, "/version")]);
+    await delay(50);
+    server.on("request", (_, response) => response.end("2"));
+    assert.deepEqual([await answers, connections], [[2, 2], 2]);
+  });
+
+  it("fails no request over TLS, and closes live queries, event streams, WebSockets and idle TLS connections", async (t) => {
+    const start = programs(t);
+    const { keyPem: key, certificatePem: cert } = await openIdentity(mkdtempSync(join(root, "key-")), undefined);
+    const makeAgent = (keepAlive = true): Agent => new https.Agent({ keepAlive, rejectUnauthorized: false });
+    const old = await start(1, { server: https.createServer({ key, cert, keepAliveTimeout: 600_000 }) });
+    old.server.on("upgrade", (_, socket) =>
+      socket.write("HTTP/1.1 101 OK\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n"),
+    );
+    const upgrading = { agent: makeAgent(), method: "GET", headers: { connection: "upgrade", upgrade: "echo" } };
+    const [, socket] = await once(open(old.port, "/", upgrading).end(), "upgrade");
+    const stream = (path: string) => responseTo(open(old.port, path, { ...asEventSource, agent: makeAgent() }).end());
+    const ends = [
+      once(socket.resume(), "close"),
+      text(await stream("/counter/read")),
+      assert.rejects(text(await stream("/events"))),
+    ];
+    await ask(old.port, "/version", { agent: makeAgent() });
+    const finish = load(t, old.port, makeAgent);
+    await start(2, { server: https.createServer({ key, cert }) });
+    await finish();
+    await Promise.all([...ends, old.taken]);
+    assert.equal(await ask(old.port, "/version", { agent: makeAgent() }), 2);
+  });
+
+  it("leaves the old program serving if the new code is refused, or its port is taken", async (t) => {
+    const start = programs(t, UpgradedCounter);
+    const old = await start(2);
+    const finish = load(t, old.port);
+    const server = createServer();
+    const taken = `127.0.0.1:${await listening(t, createServer())}`;
+    await assert.rejects(start(3, { server, http: taken }), { code: "MK_ADDRESS_IN_USE" });
+    assert.deepEqual(nodeInternals(old.node).takenOver, [], "no request has had to wait");
+    await assert.rejects(start(1, { server }), { code: "MK_VERSION_LOWER" });
+    t.after(() => (upgrade.does = () => {}));
+    for (const failing of [1, 2]) {
+      upgrade.runs = 0;
+      upgrade.does = (run) => assert.notEqual(run, failing);
+      await assert.rejects(start(3, { server, http: `127.0.0.1:${await freePorts(1)}` }), {
+        code: "MK_UPGRADE_FAILED",
+      });
+      assert.deepEqual([server.listening, await ask(old.port, "/version")], [false, 2]);
+    }
+    await start(3, { server });
+    await finish();
+  });
+
+  it("starts the node again in the old program if the new one ends before it serves", async (t) => {
+    const start = programs(t);
+    const old = await start(1);
+    const counter = old.node.client("counter");
+    const agent = new Agent({ keepAlive: true });
+    for (const version of [1, 2]) {
+      const count = await ask(old.port, "/own", { agent });
+      const next = await start(version, { hasRoutes: false });
+      const waiting = Promise.all([counter.add(), ask(old.port, "/counter/add", { agent })]);
+      await crash(next);
+      assert.deepEqual((await waiting).sort(), [count + 1, count + 2]);
+    }
+    await start(2);
+    await old.taken;
+    assert.equal(await ask(old.port, "/own", { agent }), 7);
+  });
+
+  for (const [from, to] of [
+    [1, 2],
+    [2, 1],
+  ] as const)
+    it(`does not go back from version ${to} to ${from} by itself, since \`upgraded\` would run twice`, async (t) => {
+      const start = programs(t, UpgradedCounter);
+      const failures: unknown[] = [];
+      await start(from, { onFatal: (error) => failures.push((error as { code: string }).code) });
+      await crash(await start(to, { hasRoutes: false, takeBack: true }));
+      await until("the failure", () => failures.length > 0);
+      assert.deepEqual(failures, ["MK_TAKE_OVER_FAILED"]);
+    });
+
+  it("fails no request to a key of another part, while each part is taken over", async (t) => {
+    const start = programs(t);
+    const startPart = (index: number): Promise<Program> =>
+      start(1, { app: app({ version: 1 }).keyed(() => new Counter()), part: `${index}/2` });
+    const old = [await startPart(0), await startPart(1)];
+    const { port } = old[1 - partOf("counter", 2)]!;
+    const finish = load(t, port);
+    for (const [index, { taken }] of old.entries()) await Promise.all([startPart(index), taken]);
+    await finish();
+  });
+
+  it("frees the port for a program that listens by itself, and is refused by such a program", async (t) => {
+    const start = programs(t);
+    const { port, taken } = await start(1);
+    const plain = await start(2, { server: undefined, http: undefined });
+    await listening(t, plain.server, port);
+    await taken;
+    await assert.rejects(start(3, { http: `127.0.0.1:${port}` }), { code: "MK_ADDRESS_IN_USE" });
+    assert.equal(await ask(port, "/own"), 1);
+  });
+
+  it("inherits the node's own port with all its addresses, and moves to another port", async (t) => {
+    const start = programs(t);
+    const first = await start(1, { server: undefined, http: "localhost:0" });
+    const second = await start(2, { http: "localhost:0" });
+    await first.taken;
+    assert.equal(await ask(first.port, "/version"), 2);
+    const third = await start(3, { http: `127.0.0.1:${await freePorts(1)}` });
+    await second.taken;
+    assert.equal(await ask(third.port, "/version"), 3);
+    await assert.rejects(ask(first.port, "/version"), { code: "ECONNREFUSED" });
+  });
+});
+
+describe("The option `server`", () => {
+  it("is ignored unless it is a server that does not listen, and programs may give it another type", async (t) => {
+    interface Named extends NodeOptions<{ counter: Counter }> {
+      readonly server: string;
+    }
+    interface Combined extends NodeOptions<{ counter: Counter }>, Record<"server", { listening: boolean }> {}
+    const usual = { app: appOf({ counter: Counter }), name: "shop", data: join(root, "ignored"), http: "127.0.0.1:0" };
+    const bound = createServer();
+    t.after(() => void bound.close());
+    const options = [
+      (): Named => ({ ...usual, server: "eu-1" }),
+      (): Combined => ({ ...usual, server: { listening: false } }),
+      () => ({ ...usual, server: null }),
+      () => ({ ...usual, server: bound.listen(0, "localhost") }),
+      () => ({ ...usual, server: bound }),
+    ];
+    for (const [i, make] of options.entries()) {
+      await using node = await startNode(make());
+      assert.equal(await ask(node.address.http!.port, "/counter/add"), i + 1);
+    }
+    assert.ok(bound.listening);
+  });
+
+  it("is ignored with a warning if there is no `http`", async (t) => {
+    const notes: string[] = [];
+    const { server } = await programs(t)(1, {
+      http: undefined,
+      takeOver: false,
+      onNote: ({ message }) => notes.push(message),
+    });
+    assert.match(notes.join(), /`server` is ignored/);
+    assert.equal(await ask(await listening(t, server), "/own"), 1);
+  });
+
+  it("makes a stop finish the open requests and close the server, which can then be used again", async (t) => {
+    const start = programs(t);
+    const { node, server, port } = await start(1, { takeOver: false });
+    const upload = open(port, "/own");
+    upload.write("[");
+    await once(server, "request");
+    const stopped = Promise.all([node.stop(), once(server, "close")]);
+    await until("the port is closed", () => !server.listening);
+    assert.equal(await answerTo(upload.end()), 1);
+    await stopped;
+    const next = await start(1, { takeOver: false, server: server.removeAllListeners("request") });
+    assert.equal(await ask(next.port, "/own"), 2);
+  });
+
+  it("serves all parts of a node, and stays open while edited code starts", async (t) => {
+    const server = createServer();
+    const usual = {
+      name: "parted",
+      data: join(root, "parted"),
+      parts: 2,
+      http: "127.0.0.1:0",
+      server,
+      followEdits: true,
+    };
+    const edit = () => sharedNode({ ...usual, app: app({ version: 1 }).keyed(() => new Counter()) });
+    const node = edit();
+    t.after(node.stop);
+    server.on("request", node.middleware);
+    const { port } = (await node.started()).address.http!;
+    const addToAll = () => Promise.all(["a", "b", "c", "d"].map((key) => ask(port, `/${key}/add`)));
+    assert.deepEqual(await addToAll(), [1, 1, 1, 1]);
+    edit();
+    assert.deepEqual(await addToAll(), [2, 2, 2, 2]);
+  });
+});
