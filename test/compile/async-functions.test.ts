@@ -158,7 +158,8 @@ test("every line of the text leads back to the line it came from", () => {
               : `mark${n}();`,
   ).join("\n");
   const compiled = compile(code);
-  const lines = compiled.code.split("\n");
+  // The strings that describe the function have its names too, but are not code.
+  const lines = compiled.code.replace(/\["\{.*?\}"\]/, (flow) => " ".repeat(flow.length)).split("\n");
   const { mappings } = remapping(compiled.map as never, () => null, { decodedMappings: true }) as unknown as {
     mappings: number[][][];
   };
