@@ -6,7 +6,7 @@
  * This map leaves a deleted key in its place, without a value, and removes it only when many others have followed. It has no order.
  */
 
-/** A key is really deleted at most once in this many deletions. */
+/** A small map defers fewer, so that an empty one holds nothing. */
 const maxDeferredDeletions = 1_024;
 
 export class ChurnMap<K, V> {
@@ -26,9 +26,9 @@ export class ChurnMap<K, V> {
   }
 
   delete(key: K): void {
-    if (this.#deferred.length === maxDeferredDeletions) this.#removeVacant();
     this.#entries.set(key, undefined);
     this.#deferred.push(key);
+    if (this.#deferred.length >= Math.min(maxDeferredDeletions, this.#entries.size / 8)) this.#removeVacant();
   }
 
   #removeVacant(): void {
