@@ -191,6 +191,7 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
  *   takeOver: true,
  * });
  * server.on("request", node.middleware);
+ * await node.stop(); // when the program shuts down
  */
 export interface ServerOptions {
   /**
