@@ -107,7 +107,11 @@ const tinyLimits: Readonly<Record<string, readonly number[]>> = {
 };
 
 export function drawProgram(seed: number): Program {
-  return withOverload(new Drawing(seed).program(), new Random(seed + 2 ** 30));
+  const program = withOverload(new Drawing(seed).program(), new Random(seed + 2 ** 30));
+  const random = new Random(seed + 2 ** 29);
+  if (random.chance(75)) return program;
+  const at = random.below(program.history.length + 1);
+  return { ...program, history: program.history.toSpliced(at, 0, ...readsDuringRebuild(random)) };
 }
 
 /** Draws `fair`, a tiny budget for waiting work, pauses and backlogs. */
@@ -124,6 +128,24 @@ function withOverload(program: Program, random: Random): Program {
   for (let pauses = random.below(3); pauses > 0; pauses--)
     insert({ op: "pause", mayFinish: random.chance(75), gap: random.below(12) });
   return { ...program, fair, limits: { ...program.limits, ...budget }, history };
+}
+
+/** A rebuild of so few keys is over before a request from outside arrives, so the upgrade itself sends the readers. */
+function readsDuringRebuild(random: Random): Event[] {
+  const task = "orgs/a/tasks/1";
+  const change = (): Step => ({
+    op: "tryDirect",
+    callee: "/tasks/1",
+    body: [{ op: "write" }, { op: random.from(["read", "refuse", "end"] as const) }],
+  });
+  const readers = ["orgs/a", task].map(
+    (to): Step => ({ op: "tell", to, via: "plain", body: [{ op: "write" }, { op: "read" }, change(), { op: "read" }] }),
+  );
+  return [
+    { op: "request", client: "key", to: task, via: "plain", body: [{ op: "write" }] },
+    { op: "request", client: "key", to: "hub", via: "plain", body: [{ op: "onUpgrade", body: readers }] },
+    { op: "upgrade", isClean: random.chance(30) },
+  ];
 }
 
 class Drawing {
