@@ -119,6 +119,8 @@ export interface SliceStamp {
   readonly properties: readonly string[];
   /** It passes on the service or calls a method of the program, and so may read any field. */
   readonly readsAll: boolean;
+  /** The values that it reads from outside, and that a bundler may write into it. They are "unknown" in a bundle without our plugin. */
+  readonly outerValues?: readonly (() => unknown)[] | "unknown";
 }
 
 /** What the compiler says about the function of a list (compile/lists/list-stamps.ts). */
@@ -191,7 +193,7 @@ export function list<T, R, const G extends readonly Sortable[] = [], O extends O
     });
   }
   // biome-ignore lint/complexity/noArguments: only the compiler passes a stamp, so it is not part of the signature
-  const stamp = arguments[2] as ListStamp | undefined;
+  const stamp = (arguments[2] ?? Reflect.get(entry, "__macekenStamp")) as ListStamp | undefined;
   const definition: ListDefinition = {
     entry: entry as (service: object) => unknown,
     isGlobal: options.global === true,

@@ -16,7 +16,7 @@ const iteratingMethods = wordsOf(
   "every filter find findIndex findLast findLastIndex flatMap forEach map reduce some toSorted",
 );
 const changingMethods = wordsOf("add clear delete fill pop push reverse set shift sort splice unshift");
-const readingGlobals =
+export const readingGlobals: ReadonlySet<string> =
   wordsOf(`Array BigInt Boolean Date Error JSON Map Math Number Set String isFinite isNaN parseFloat
   parseInt structuredClone`);
 
@@ -37,9 +37,15 @@ export function effectOfCall(tree: FunctionTree, node: Node): CallEffect | undef
     const callback: Node | undefined = node["arguments"][method === "from" ? 1 : 0];
     return callback === undefined || isFunction(bare(callback)) || isReadingGlobal(callback) ? "reads" : "changes";
   }
-  if (describingMethods.has(method) || selectingMethods.has(method)) return "reads";
+  // Nobody drops the result of the built-in `trim()`, so such a call is one of the program's methods.
+  if ((describingMethods.has(method) || selectingMethods.has(method)) && !isDropped(tree, node)) return "reads";
   if (callee.type === "MemberExpression" && isReadingGlobal(bare(callee["object"]))) return "reads";
   return changingMethods.has(method) || tree.isFree(chainStart(callee)) ? "changes" : "unknown";
+}
+
+function isDropped(tree: FunctionTree, value: Node): boolean {
+  const parent = tree.parentOf(value);
+  return parent.type === "ChainExpression" ? isDropped(tree, parent) : parent.type === "ExpressionStatement";
 }
 
 /** Whether the result of a method of this name contains no object of its receiver. */

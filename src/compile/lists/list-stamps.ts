@@ -5,15 +5,63 @@
 import { bare, called, isFunction, type Node, rootOf } from "../text/ast.ts";
 import { importsOf, isCallOf } from "../text/maceken-imports.ts";
 import { type Scope, Scopes } from "../text/scopes.ts";
-import { FunctionTree, propertyNameOf } from "./function-tree.ts";
+import { FunctionTree, propertyNameOf, someNode } from "./function-tree.ts";
 import { ListSlices } from "./list-slices.ts";
 import { ModuleValues } from "./module-values.ts";
-import { SliceHasher } from "./slice-hashes.ts";
+import { type HashedSlice, SliceHasher } from "./slice-hashes.ts";
 
 export interface ListCall {
   readonly call: Node;
   /** Whether a function or block around the call declares this name. */
   isCaptured(name: string): boolean;
+}
+
+export interface CompiledStamp extends Readonly<Record<"group" | "order" | "row", HashedSlice>> {
+  readonly shortWords: readonly string[];
+}
+
+type StampInsertion = [at: number, text: string];
+
+/** Where to insert which texts into a module, so that its lists get their stamps. `isOwn`: whether it belongs to the program. */
+export function stampInsertionsOf(program: Node, code: string, isOwn: boolean): StampInsertion[] {
+  const stamps = [...stampsOf(program, code)];
+  const ofCalls = stamps.flatMap(([call, stamp]) => (stamp ? [stampInsertion(call, textOfStamp(stamp, true))] : []));
+  if (!isOwn || !/\brow\b/.test(code)) return ofCalls;
+  const listed = stamps.map(([call]): string | undefined => bare(call["arguments"][0])["name"]);
+  return [...ofCalls, ...stampsForOtherModules(program, code, listed)];
+}
+
+/** Another module may pass a function to `list`. So each one that makes entries, and is not `listed` here, gets its stamp as a property. */
+function* stampsForOtherModules(
+  program: Node,
+  code: string,
+  listed: readonly (string | undefined)[],
+): Iterable<StampInsertion> {
+  const module = new ModuleValues(program);
+  for (const [name, entry] of module.definitions) {
+    if (listed.includes(name) || !someNode(entry, isEntryOfList)) continue;
+    const stamp = stampOfFunction(entry, module, code, () => false);
+    if (stamp === undefined) continue;
+    const statement = (program["body"] as Node[]).find(({ end }) => end >= entry.end)!;
+    const descriptor = `{value:${textOfStamp(stamp, true)}}`;
+    yield [statement.end, `;globalThis.Reflect.defineProperty(${name},"__macekenStamp",${descriptor});`];
+  }
+}
+
+function isEntryOfList(node: Node): boolean {
+  if (node.type !== "ObjectExpression") return false;
+  const names = (node["properties"] as Node[]).map(propertyNameOf);
+  return names.includes("row") && names.every((name) => name === "group" || name === "order" || name === "row");
+}
+
+/** The stamp as an expression. `hasNames` is false in a finished bundle, where the names of the source no longer exist. */
+export function textOfStamp({ shortWords, ...slices }: CompiledStamp, hasNames: boolean): string {
+  const members = Object.entries(slices).map(([name, { outerValues, ...slice }]) => {
+    const values = hasNames ? `[${outerValues.map((value) => `()=>${value}`)}]` : '"unknown"';
+    const last = outerValues.length === 0 ? "" : `,"outerValues":${values}`;
+    return `"${name}":${JSON.stringify(slice).slice(0, -1)}${last}}`;
+  });
+  return `{${members},"shortWords":${JSON.stringify(shortWords)}}`;
 }
 
 /** The calls that have room for a stamp, in the order of the text. The module may still have its types. */
@@ -37,8 +85,8 @@ function hasRoom(given: readonly Node[]): boolean {
   return (given.length === 1 || given.length === 2) && given.every(({ type }) => type !== "SpreadElement");
 }
 
-/** The stamp of each call as JSON. It is undefined unless the function is written in the call, or at the top level of the module. */
-export function stampsOf(program: Node, code: string): Map<Node, string | undefined> {
+/** The stamp of each call. It is undefined unless the function is written in the call, or at the top level of the module. */
+export function stampsOf(program: Node, code: string): Map<Node, CompiledStamp | undefined> {
   const calls = findListCalls(program);
   if (calls.length === 0) return new Map();
   const module = new ModuleValues(program);
@@ -46,24 +94,33 @@ export function stampsOf(program: Node, code: string): Map<Node, string | undefi
 }
 
 /** Where to insert which text, so that the call gets the stamp. */
-export function stampInsertion(call: Node, stamp: string): [at: number, text: string] {
+export function stampInsertion(call: Node, stamp: string): StampInsertion {
   const given: readonly Node[] = call["arguments"];
   return [given.at(-1)!.end, `${given.length === 1 ? ",void 0" : ""},${stamp}`];
 }
 
-function stampOf({ call, isCaptured }: ListCall, module: ModuleValues, code: string): string | undefined {
+function stampOf({ call, isCaptured }: ListCall, module: ModuleValues, code: string): CompiledStamp | undefined {
   const given = bare(call["arguments"][0]);
   const isNamed = given.type === "Identifier" && !isCaptured(given["name"]);
   const entry = isNamed ? module.definitions.get(given["name"]) : given;
-  if (entry === undefined || !isFunction(entry) || entry["params"].length > 1) return undefined;
+  return entry && stampOfFunction(entry, module, code, (name) => !isNamed && isCaptured(name));
+}
+
+function stampOfFunction(
+  entry: Node,
+  module: ModuleValues,
+  code: string,
+  isCaptured: ListCall["isCaptured"],
+): CompiledStamp | undefined {
+  if (!isFunction(entry) || entry["params"].length > 1) return undefined;
   const tree = new FunctionTree(entry);
   if (tree.nodes.some(hidesVariables)) return undefined;
   const slices = new ListSlices(tree);
-  const hasher = new SliceHasher(slices, module, (name) => !isNamed && isCaptured(name));
+  const hasher = new SliceHasher(slices, module, isCaptured);
   const group = hasher.hash([entry]);
   const order = hasher.hash(slices.results.map((values) => values.get("order")));
   const row = hasher.hash(slices.results.map((values) => values.get("row")));
-  return JSON.stringify({ group, order, row, shortWords: shortWordsOf(tree, code) });
+  return { group, order, row, shortWords: shortWordsOf(tree, code) };
 }
 
 /** Whether the node can use a variable without naming it. */

@@ -9,6 +9,7 @@ import { effectOfCall } from "./call-effects.ts";
 import { FunctionTree, propertyNameOf, someNode } from "./function-tree.ts";
 import type { ListSlices } from "./list-slices.ts";
 import type { ModuleValues } from "./module-values.ts";
+import { outerValueAt } from "./outer-values.ts";
 
 /** It is `SliceStamp` in service/list.ts, which describes the members. */
 export interface HashedSlice {
@@ -16,6 +17,8 @@ export interface HashedSlice {
   readonly fields: readonly string[];
   readonly properties: readonly string[];
   readonly readsAll: boolean;
+  /** The expressions of `outerValues`. */
+  readonly outerValues: readonly string[];
 }
 
 const layoutFields: ReadonlySet<string> = new Set(["start", "end", "range", "loc", "parent", "raw"]);
@@ -32,6 +35,7 @@ export class SliceHasher {
   #fields: string[] = [];
   #properties = new Set<string>();
   #readsAll = false;
+  #outerValues = new Set<string>();
 
   /** `isCaptured`: whether code around the function declares a name, which then hides that of the module. */
   constructor(slices: ListSlices, module: ModuleValues, isCaptured: (name: string) => boolean) {
@@ -45,8 +49,15 @@ export class SliceHasher {
     this.#fields = [];
     this.#properties = new Set();
     this.#readsAll = false;
+    this.#outerValues = new Set();
     const hash = contentHash(this.#text(code)).slice(0, 16);
-    return { hash, fields: this.#fields, properties: [...this.#properties], readsAll: this.#readsAll };
+    return {
+      hash,
+      fields: this.#fields,
+      properties: [...this.#properties],
+      readsAll: this.#readsAll,
+      outerValues: [...this.#outerValues],
+    };
   }
 
   #text(value: unknown): string {
@@ -59,7 +70,15 @@ export class SliceHasher {
     const isOwn = this.#tree === this.#slices.tree;
     if (isOwn && this.#slices.extracted.has(node)) return "";
     if (effectOfCall(this.#tree, node) === "unknown") this.#readsAll = true;
+    if (isOwn) this.#noteOuterValue(node);
     return this.#normalised(node) ?? this.#asWritten(node);
+  }
+
+  #noteOuterValue(node: Node): void {
+    const { name, meta } = node;
+    const isUnknown = this.#tree.isFree(node) && (this.#isCaptured(name) || !this.#module.definitions.has(name));
+    const value = isUnknown || meta?.name === "import" ? outerValueAt(this.#tree, node) : undefined;
+    if (value !== undefined) this.#outerValues.add(value);
   }
 
   #asWritten(node: Node): string {

@@ -8,7 +8,7 @@ import type { Node } from "../text/ast.ts";
 import { Lines } from "../text/lines.ts";
 import { isTypeScript } from "../text/module-format.ts";
 import { stripTypes } from "../text/strip-types.ts";
-import { findListCalls, type ListCall, stampsOf } from "./list-stamps.ts";
+import { findListCalls, type ListCall, stampsOf, textOfStamp } from "./list-stamps.ts";
 
 export class SourceStamps {
   readonly #lines: Lines;
@@ -20,7 +20,8 @@ export class SourceStamps {
     this.#calls = findListCalls(parse(filename, text));
     const script = withoutTypes(filename, text);
     const stamps = [...stampsOf(parse("script.jsx", script), script).values()];
-    this.#stamps = stamps.length === this.#calls.length ? stamps : [];
+    this.#stamps =
+      stamps.length === this.#calls.length ? stamps.map((stamp) => stamp && textOfStamp(stamp, false)) : [];
   }
 
   /** The stamp of the call around this position. */

@@ -20,11 +20,11 @@ export function upgradedAccessesOf(definition: Node, program: Node): UpgradedAcc
   if (hook?.["kind"] !== "method") return undefined;
   const found = new Map<string, UpgradedAccess>();
   const add = (access: UpgradedAccess): void => void found.set(JSON.stringify(access), access);
-  for (const access of new MethodAccesses(hook["value"], program).all) add(access);
+  for (const access of new MethodAccesses(hook["value"], definition, program).all) add(access);
   // A call of another method may change anything. What that method reads still matters for the note about deleted fields.
   for (const { kind, name, upTo } of found.values())
     for (const method of kind === "read" ? methodsOf(definition, name!) : [])
-      for (const access of new MethodAccesses(method["value"], program).all)
+      for (const access of new MethodAccesses(method["value"], definition, program).all)
         if (access.kind === "read") add({ ...access, upTo });
   return [...found.values()];
 }
@@ -35,18 +35,29 @@ function methodsOf(definition: Node, name: string): Node[] {
   );
 }
 
+/** The fields whose initialiser is a number, a string or a boolean. */
+function primitiveFieldsOf(definition: Node): Set<string | undefined> {
+  const fields = (definition["body"].body as Node[]).filter(
+    (member) => member.type === "PropertyDefinition" && member["static"] !== true && member["computed"] !== true,
+  );
+  const primitives = fields.filter(({ value }) => ["number", "string", "boolean"].includes(typeof value?.value));
+  return new Set(primitives.map(({ key }) => (key.type === "PrivateIdentifier" ? `#${key.name}` : keyName(key))));
+}
+
 class MethodAccesses {
   readonly all: UpgradedAccess[] = [];
   readonly #tree: FunctionTree;
   readonly #ref: MacekenImports;
-  /** The reads that may pass on an object. They count as writes if the method changes any object but the service. */
+  readonly #primitives: ReadonlySet<string | undefined>;
+  /** The reads that may pass on an object. They count as mutations if the method changes any object but the service. */
   readonly #passed: UpgradedAccess[] = [];
   /** The places that may change such an object. */
   readonly #changes: Node[] = [];
   /** The nodes that were dealt with as part of a larger one. */
   readonly #handled = new Set<Node>();
 
-  constructor(method: Node, program: Node) {
+  constructor(method: Node, definition: Node, program: Node) {
+    this.#primitives = primitiveFieldsOf(definition);
     const tree = new FunctionTree(method);
     this.#tree = tree;
     this.#ref = importsOf(program, "ref");
@@ -54,7 +65,7 @@ class MethodAccesses {
     if (this.#changes.length === 0) return;
     const lastChanged = Math.max(...this.#changes.map((node) => versionBoundOf(tree, node)));
     for (const { name, upTo = Infinity } of this.#passed)
-      this.all.push(accessOf("write", name, Math.min(upTo, lastChanged)));
+      this.all.push(accessOf("mutate", name, Math.min(upTo, lastChanged)));
   }
 
   #add(kind: UpgradedAccess["kind"], node: Node, name?: string): UpgradedAccess {
@@ -112,7 +123,11 @@ class MethodAccesses {
       if ([undefined, "=", "delete"].includes(parent["operator"])) return;
     }
     const read = this.#add("read", member, name);
-    if (!this.#isConsumed(member)) this.#passed.push(read);
+    // A field that starts as a primitive is taken to stay one, unless the code looks into it or keeps it in a variable.
+    const isArgument = ["CallExpression", "NewExpression", "Property", "ArrayExpression"].includes(parent.type);
+    const isStored = tree.isIn("right", member) && parent["left"].type === "MemberExpression";
+    const isPrimitive = this.#primitives.has(name) && (isArgument || isStored);
+    if (!isPrimitive && !tree.isIn("property", member) && !this.#isConsumed(member)) this.#passed.push(read);
   }
 
   /** Whether the code around a value only computes a primitive from it. */

@@ -9,7 +9,7 @@ import { parseSync } from "oxc-parser";
 import { makeDurable } from "../awaits/async-functions.ts";
 import { restoreNames } from "../classes/restore-names.ts";
 import { retireModule } from "../classes/retired-module.ts";
-import { stampInsertion, stampsOf } from "../lists/list-stamps.ts";
+import { stampInsertionsOf } from "../lists/list-stamps.ts";
 import type { Node, TextRange } from "../text/ast.ts";
 import { compileError, Refusal } from "../text/compile-error.ts";
 import type { Decorators } from "../text/decorators.ts";
@@ -146,8 +146,7 @@ export function compileModule({
   const load =
     file !== undefined && (owner === "program" || isRestored) ? moduleLoad(text, format, isServed) : undefined;
   const announced = { load: load?.value, file: load && `{file:${file},load:${load.value}}` };
-  for (const [call, stamp] of stampsOf(parsed.program, script))
-    if (stamp !== undefined) edits.close(...stampInsertion(call, stamp));
+  for (const insertion of stampInsertionsOf(parsed.program, script, owner === "program")) edits.close(...insertion);
   const stepError = durable?.stepError;
   const barrier = refusing("MK_COMPILE_FAILED", filename, text, offsetInScript, () =>
     writeBarrier({ code: script, format, classPath, owner, ...announced, layerModule, stepError, ...parsed }, edits),

@@ -25,7 +25,7 @@ export type ValueKind = "array" | "Map" | "Set" | "record" | "function";
 
 /** One thing that `upgraded(from)` may do. It is `UpgradedAccess` in compile/writes/barrier-contract.ts. */
 export interface HookAccess {
-  readonly kind: "read" | "write" | "nested" | "super" | "any";
+  readonly kind: "read" | "write" | "mutate" | "nested" | "super" | "any";
   readonly name?: string | undefined;
   readonly upTo?: number | undefined;
 }

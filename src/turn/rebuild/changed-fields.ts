@@ -18,7 +18,9 @@ export interface KeyChanges {
   readonly renames: ReadonlyMap<string, string>;
   /** What `upgraded` may change. Undefined if no key has to run it. */
   readonly byUpgraded: ChangedNames | undefined;
-  /** Otherwise only those keys run `upgraded` that have slept through an earlier start. */
+  /** The fields whose objects it may change in place. */
+  readonly mutated: readonly string[];
+  /** Whether the app's version rises. If not, only keys that have slept through an earlier start run `upgraded`. */
   readonly isNewVersion: boolean;
 }
 
@@ -26,6 +28,7 @@ export const noKeyChanges: KeyChanges = {
   byClasses: [],
   renames: new Map(),
   byUpgraded: undefined,
+  mutated: [],
   isNewVersion: false,
 };
 

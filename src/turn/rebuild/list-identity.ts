@@ -2,24 +2,28 @@
  * Tells whether the function of a list is the one that has computed the stored rows. All releases store a hash of its text, the *source*.
  * Since 0.6.0 the compiler's *stamp* is stored beside it, which survives formatters and minifiers, and shows which slice has changed.
  */
-import { hash53 } from "../../base/hash.ts";
+import { contentHash, hash53 } from "../../base/hash.ts";
 import { Writer } from "../../codec/writer.ts";
-import { type ListDefinition, type ListStamp, type Slice, slices, type SliceStamp } from "../../service/list.ts";
+import { type ListDefinition, type Slice, slices, type SliceStamp } from "../../service/list.ts";
 import type { StoredList } from "../state/key-tables.ts";
 import { hasRenamingWithHash } from "./minified-renaming.ts";
 
+type SliceIdentity = Pick<SliceStamp, "hash" | "fields">;
+
+type SliceIdentities = Readonly<Record<Slice, SliceIdentity>>;
+
 /** `StoredList.stamp` has this as JSON. */
-interface StoredStamp extends Readonly<Record<Slice, Pick<SliceStamp, "hash" | "fields">>> {
+interface StoredStamp extends SliceIdentities {
   /** An earlier release changes the list's source without its stamp, which then no longer counts. */
   readonly source: string;
   readonly isUnique: boolean;
 }
 
 export interface FunctionChange {
-  /** The first slice that differs. With `isSameText`, only a helper in the same module has changed. */
+  /** The first slice that differs. With `isSameText`, only an outer value or a helper in the same module has changed. */
   readonly slice: Slice | undefined;
   readonly isSameText: boolean;
-  /** It means nothing if the function has changed. */
+  /** Whether the stored list was unique. It is only known if the function is unchanged. */
   readonly wasUnique: boolean;
   /** The fields that the former function has read under their former names. */
   readonly followed: readonly string[];
@@ -45,8 +49,43 @@ function hashedBytes(text: string, isUnique: boolean): Uint8Array {
 /** Undefined for a function that the compiler has not stamped. */
 export function stampToStore(definition: ListDefinition): string | undefined {
   const { stamp, isUnique } = definition;
-  const members = ["source", "isUnique", ...slices, "hash", "fields"];
-  return stamp && JSON.stringify({ ...stamp, source: hashOfFunction(definition), isUnique }, members);
+  return stamp && JSON.stringify({ source: hashOfFunction(definition), isUnique, ...identitiesOf(definition) });
+}
+
+/** The slices of a stamped function, with their outer values in their hashes. If those are unknown, the function's text stands for them. */
+function identitiesOf({ stamp, entry }: ListDefinition): SliceIdentities {
+  const identify = ({ hash, fields, outerValues }: SliceStamp): SliceIdentity => {
+    if (outerValues === undefined) return { hash, fields };
+    const values =
+      outerValues === "unknown"
+        ? withNumberedNames(Function.prototype.toString.call(entry))
+        : outerValues.map(textOfOuterValue);
+    return { hash: contentHash(JSON.stringify([hash, values])), fields };
+  };
+  return { group: identify(stamp!.group), order: identify(stamp!.order), row: identify(stamp!.row) };
+}
+
+/** Strings, regular expressions and properties, which stay as they are, or a name that a minifier may have chosen. */
+const literalOrShortName = /(["'`/])(?:\\.|(?!\1)[^\\])*\1|\.\.\.|\.[\w$]+|(?<![\w$])([A-Za-z_$][\w$]{0,2})(?![\w$])/gs;
+
+function withNumberedNames(text: string): string {
+  const names: string[] = [];
+  return text.replace(literalOrShortName, (match: string, _quote: string, name: string | undefined): string => {
+    if (name === undefined) return match;
+    if (!names.includes(name)) names.push(name);
+    return `$${names.indexOf(name)}`;
+  });
+}
+
+function textOfOuterValue(read: () => unknown): string | undefined {
+  try {
+    const value = read();
+    const hasNoJson = typeof value === "bigint" || typeof value === "number" || value instanceof RegExp;
+    return hasNoJson ? String(value) : JSON.stringify(value);
+  } catch {
+    // A value that does not exist, or has a cycle, is nothing that a bundler could have written.
+    return undefined;
+  }
 }
 
 /** `renames`: the new names that this start gives to fields of all keys of the kind. */
@@ -57,14 +96,18 @@ export function compareFunction(
 ): FunctionChange {
   const { stamp, isUnique } = definition;
   const before = stored.stamp === undefined ? undefined : (JSON.parse(stored.stamp) as StoredStamp);
-  const sameText = [true, false].find((each) => hashOfFunction({ ...definition, isUnique: each }) === stored.source);
+  const hasSourceWith = (unique: boolean): boolean =>
+    hashOfFunction({ ...definition, isUnique: unique }) === stored.source;
+  const isToggled = hasSourceWith(!isUnique);
+  const isSameText = isToggled || hasSourceWith(isUnique);
   if (stamp === undefined || before?.source !== stored.source) {
-    const isSameText = sameText !== undefined || wasMinifiedOtherwise(definition, stored.source);
-    return { slice: isSameText ? undefined : "group", isSameText, wasUnique: sameText ?? isUnique, followed: [] };
+    const isSame = isSameText || wasMinifiedOtherwise(definition, stored.source);
+    const wasUnique = isToggled ? !isUnique : isUnique;
+    return { slice: isSame ? undefined : "group", isSameText: isSame, wasUnique, followed: [] };
   }
   return {
-    slice: firstDifference(before, stamp, renames),
-    isSameText: sameText !== undefined,
+    slice: firstDifference(before, identitiesOf(definition), renames),
+    isSameText,
     wasUnique: before.isUnique,
     followed: slices.flatMap((slice) => before[slice].fields.flatMap((field) => renames.get(field) ?? [])),
   };
@@ -75,8 +118,8 @@ export function haveSameStamp(a: ListDefinition, b: ListDefinition): boolean {
 }
 
 function firstDifference(
-  before: Pick<StoredStamp, Slice>,
-  now: ListStamp,
+  before: SliceIdentities,
+  now: SliceIdentities,
   renames: ReadonlyMap<string, string>,
 ): Slice | undefined {
   return slices.find((slice) => {

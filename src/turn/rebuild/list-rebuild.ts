@@ -22,9 +22,9 @@ import {
   sendToFirstPart,
   startWithEmptyCopies,
 } from "../rows/global-rows.ts";
-import { firstSliceReading, type KeyChanges } from "./changed-fields.ts";
+import { firstSliceReading, type KeyChanges, noKeyChanges } from "./changed-fields.ts";
 import { compareFunction, hashOfFunction, stampToStore } from "./list-identity.ts";
-import { findChangedLists } from "./list-samples.ts";
+import { findChangedLists, findSharingFields } from "./list-samples.ts";
 import { listTopic } from "../rows/batches.ts";
 import { RebuildBatch } from "./rebuild-batch.ts";
 import { newTable, tablesOf } from "../rows/row-entries.ts";
@@ -36,8 +36,8 @@ export class ListRebuild {
   readonly #wanted = new Map<DeclaredList, Set<string>>();
   /** The lists whose function is new in this process. */
   readonly #edited = new Set<DeclaredList>();
-  /** The kinds whose awake keys run `upgraded` in the first turn. */
-  readonly #upgraded = new Set<KindDefinition>();
+  /** During the first turn: the kinds that have keys which run `upgraded`, at once or when they wake. */
+  readonly #upgraded = new Map<KindDefinition, KeyChanges>();
 
   constructor(lists: StoredLists) {
     this.#lists = lists;
@@ -86,7 +86,7 @@ export class ListRebuild {
 
   /** Starts a rebuild if the new program may outdate the rows of a stored list. */
   #review(turn: ActiveTurn, list: DeclaredList, stored: StoredList, changes: KeyChanges): void {
-    const { byUpgraded, byClasses, renames, isNewVersion } = changes;
+    const { byUpgraded, byClasses, renames } = changes;
     const { slice, isSameText, wasUnique, followed } = compareFunction(list.definition, stored, renames);
     const isEdited = slice !== undefined && !isSameText;
     const ofUpgraded = firstSliceReading(list, byUpgraded ?? []);
@@ -94,13 +94,12 @@ export class ListRebuild {
     const ofCode = firstOf([slice, firstSliceReading(list, otherFields)]);
     const outdated = firstOf([ofUpgraded, ofCode]);
     const pending = pendingSlice(stored);
-    const isUnderWay = !isNewVersion && firstOf([pending, ofUpgraded]) === pending;
     if (isEdited) this.#edited.add(list);
-    if (byUpgraded !== undefined && isNewVersion) this.#upgraded.add(list.kind);
+    if (byUpgraded !== undefined) this.#upgraded.set(list.kind, changes);
 
     if (isEdited) this.begin(turn, list, "its function has changed", outdated);
     else if (stored.hasFailed === true) this.begin(turn, list, "its last rebuild failed for some keys");
-    else if (ofUpgraded !== undefined && !isUnderWay)
+    else if (needsRebuildForUpgrade(stored, ofUpgraded, changes.isNewVersion))
       this.begin(turn, list, "its class has `upgraded`", outdated, slice === undefined);
     // Outside of upgrades and rebuilds, it is left to the sample whether new fields and changed helpers matter.
     else if (ofCode !== undefined && (byUpgraded !== undefined || pending !== undefined))
@@ -122,7 +121,14 @@ export class ListRebuild {
   checkSamples(turn: ActiveTurn): void {
     for (const kind of this.#lists.kinds.all.values()) {
       if (kind.lists.length === 0) continue;
-      for (const list of findChangedLists(turn, this.#lists, kind, this.#edited, this.#upgraded.has(kind)))
+      const { mutated, isNewVersion } = this.#upgraded.get(kind) ?? noKeyChanges;
+      const sharing = findSharingFields(turn, this.#lists, kind, mutated);
+      for (const list of kind.lists) {
+        const slice = firstSliceReading(list, sharing);
+        if (needsRebuildForUpgrade(storedList(turn.state, list.id), slice, isNewVersion))
+          this.begin(turn, list, "`upgraded` may change an object that it reads through another field", slice, true);
+      }
+      for (const list of findChangedLists(turn, this.#lists, kind, this.#edited, isNewVersion))
         this.begin(turn, list, "its function returns other rows than are stored");
     }
     this.#upgraded.clear();
@@ -234,6 +240,12 @@ function reviewDuplicates({ definition }: DeclaredList, stored: StoredList): voi
 function doneUpTo({ after, ahead }: Rebuild, prefix: string): string {
   const afterOfOwner = ahead.get(prefix) ?? "";
   return afterOfOwner > after ? afterOfOwner : after;
+}
+
+/** `slice`: the first that `upgraded` may change. At a restart of the same version, an unfinished rebuild may cover it already. */
+function needsRebuildForUpgrade(stored: StoredList, slice: Slice | undefined, isNewVersion: boolean): boolean {
+  const pending = pendingSlice(stored);
+  return slice !== undefined && (isNewVersion || firstOf([pending, slice]) !== pending);
 }
 
 function firstOf(candidates: readonly (Slice | undefined)[]): Slice | undefined {

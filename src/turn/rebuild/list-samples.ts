@@ -6,6 +6,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import type { DeclaredList, KindDefinition } from "../../service/kinds.ts";
 import { isExpected } from "./moved-rows.ts";
+import { fieldsSharingObjects } from "./shared-objects.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { spacesOf } from "../sorted/all-key-names.ts";
 import { awaitsUpgrade } from "../sorted/code-tags.ts";
@@ -57,6 +58,20 @@ export function findChangedLists(
       if (!isAllOutdated) changed.add(list);
     }
   return kind.lists.filter((list) => changed.has(list));
+}
+
+/** The other listed fields that `upgraded` may change in sleepers when it changes the objects in the fields `mutated`. */
+export function findSharingFields(
+  turn: ActiveTurn,
+  lists: StoredLists,
+  kind: KindDefinition,
+  mutated: readonly string[],
+): string[] {
+  if (mutated.length === 0 || lists.names.count(kind) === lists.names.awake.count(kind)) return [];
+  const found = new Set<string>();
+  for (const { key } of sampleOf(turn, lists, kind, false))
+    for (const field of fieldsSharingObjects(turn.state, kind, key.service, mutated)) found.add(field);
+  return [...found];
 }
 
 function* sampleOf(

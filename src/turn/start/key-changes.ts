@@ -33,10 +33,12 @@ export class ChangesOfStart {
     // Nothing says which keys hold objects of the classes that are no services.
     const others = this.#changes.filter(({ name }) => !this.#services.has(name));
     const from = this.#lowestFrom(type.prototype);
+    const accesses = from === undefined ? [] : accessesOfUpgraded(type.prototype, from);
     return {
       byClasses: [...own, ...others].flatMap(changedFieldsOf),
       renames: commonRenames(own),
       byUpgraded: from === undefined ? undefined : changedByUpgraded(type, from),
+      mutated: accesses.flatMap(({ kind, name }) => (kind === "mutate" ? name! : [])),
       isNewVersion: this.#from !== undefined,
     };
   }

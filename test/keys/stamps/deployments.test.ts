@@ -40,8 +40,11 @@ const unique: Edit = [", {})", ", { unique: true })"];
 const undivided: Edit = ["app({", "app({ parts: false,"];
 
 function appWith(edits: readonly Edit[], changed?: (code: string) => string): any {
-  const text = edits.reduce((each, [from, to]) => each.replace(from, to), base);
-  return programVersion(text, changed);
+  return programVersion(edited(base, edits), changed);
+}
+
+function edited(text: string, edits: readonly Edit[]): string {
+  return edits.reduce((each, [from, to]) => each.replace(from, to), text);
 }
 
 function minified(code: string): string {
@@ -62,7 +65,11 @@ class Shop extends KernelOnFiles {
 
   /** Runs only the first turn, and returns what is outdated then. */
   deploy(...given: Parameters<typeof appWith>): string {
-    this.restart(appWith(...given), { settles: false });
+    return this.deployApp(appWith(...given));
+  }
+
+  deployApp(app: any): string {
+    this.restart(app, { settles: false });
     const { rebuild } = this.kernel.state.lists!.get("orders.byDay")!;
     return rebuild === undefined ? "nothing" : (rebuild.outdated ?? "group");
   }
@@ -156,6 +163,53 @@ test("a change that `upgraded` makes through an alias is found in an awake key o
   node.settle();
   node.restart(appWith([...alias, ...upgraded("if (this.slot === 1001) this.same.push(1)")]));
   assert.match(String(node.call("desk.day", [0])), /^0,1,0,/);
+});
+
+test("the rows of sleepers are not trusted if `upgraded` changes an object that a list reads through another field", () => {
+  const cart = "class Cart { constructor(order) { this.owner = order; } add() { this.owner.name = 1; } }";
+  const sharing = [
+    ["names = []; same = this.names;", "order.names.length", "this.same.push(1)", "row", "1,1"],
+    ["#all = [{ n: 0 }]; one = this.#all[0];", "Object.values(order.one)", "this.#all[0].n++", "row", "1,1"],
+    ["cart = new Cart(this);", "order.name", "this.cart.add()", "group", "1,1"],
+    ["names = []; other = [];", "order.names.length", "this.other.push(1)", "nothing", "0,0"],
+  ] as const;
+  for (const [fields, row, hook, outdated, rows] of sharing) {
+    const edits: Edit[] = [member(fields), ["order.name", row], ["class Order", `${cart} class Order`]];
+    const shop = new Shop(true, appWith(edits));
+    assert.equal(shop.deploy([...edits, ...upgraded(hook)]), outdated, hook);
+    assert.equal(shop.rows, rows);
+  }
+});
+
+test("a value that a bundler writes into the function counts, even if no sampled key shows it", () => {
+  for (const name of ["LAST_SLOT", "process.env.LAST_SLOT"]) {
+    const edits: Edit[] = [["order.slot", `Math.min(order.slot, ${name})`]];
+    const defining = (value: number, minify: boolean) => (code: string) =>
+      transformSync(`(() => { ${code} })()`, { minify, define: { [name]: `${value}` } }).code;
+    const shop = new Shop(true, appWith(edits, defining(1_000, false)));
+    assert.equal(shop.deploy(edits, defining(1_000, true)), "nothing");
+    assert.equal(shop.deploy(edits, defining(2_000, true)), "order");
+  }
+});
+
+test("the text of the function stands for outer values that are unknown", () => {
+  const edits: Edit[] = [["order.name", "order.name || LANGUAGE"]];
+  const bundled = (language: string, variable: string) => (code: string) =>
+    code.replace("[()=>LANGUAGE]", '"unknown"').replace("LANGUAGE", language).replace(renamedVariable[0], variable);
+  const shop = new Shop(true, appWith(edits, bundled('"de-AT"', "e")));
+  assert.equal(shop.deploy(edits, bundled('"de-AT"', "t")), "nothing");
+  assert.equal(shop.deploy(edits, bundled('"de-CH"', "t")), "row");
+});
+
+test("a function from another module has a stamp", () => {
+  const entry = /(?<=list\().*(?=, \{\}\))/;
+  const rows = `const bucket = (day) => day; const byDay = ${entry.exec(base)}\n exports.byDay = byDay`;
+  const twoModules = (edits: readonly Edit[]): any =>
+    programVersion({ "shop/rows": edited(rows, edits), "shop/bank": edited(base, [[entry, "byDay"], ...edits]) });
+  const shop = new Shop(true, twoModules([]));
+  assert.equal(shop.deployApp(twoModules([renamedVariable, ...upgraded("this.cents++")])), "nothing");
+  assert.equal(shop.deployApp(twoModules([newRow, ...upgraded("this.cents++")])), "row");
+  assert.equal(shop.rows, "n1!,n2!");
 });
 
 test("a minified function is recognised, also without a stored stamp and under other names", () => {
