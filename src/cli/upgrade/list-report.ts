@@ -31,7 +31,7 @@ export function listWaitRows({ rebuiltLists, listWaits }: UpgradeTrial): string[
     listWaits.some(({ list }) => list === name) ? reason : [],
   );
   if (reasons.some((reason) => reason.includes("`upgraded`")))
-    rows.push("Let `upgraded` set new fields for that list, and call no method of its key.");
+    rows.push("Let `upgraded` set new fields for that list, and pass its key to no other code.");
   if (listWaits.some(({ includesWriters }) => includesWriters))
     rows.push("Add `unique: true` only in the next deployment too. That rebuilds nothing.");
   return rows;

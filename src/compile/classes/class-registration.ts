@@ -8,7 +8,7 @@
  * compiler keeps a private field (side-tables.ts). A class's *note* has its original names, if it is in a bundle
  * (restore-names.ts).
  */
-import { upgradedAccessesOf } from "../lists/upgraded-accesses.ts";
+import { upgradedInfoOf } from "../lists/upgraded-accesses.ts";
 import { bare, isFunction, keyName, type Node, privateMembers, type TextRange } from "../text/ast.ts";
 import { FlatText } from "../text/flat-text.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
@@ -94,9 +94,8 @@ export class ClassRegistration {
     const name = note.name ?? `${this.#classPath}#${names.name}`;
     const pieces = infoPieces(state, contents, repeat, isLocal);
     if (this.#constants !== undefined) pieces.push(...kindPieces(contents.fields));
-    const accesses = upgradedAccessesOf(definition, state.functions[0]!.node);
-    if (accesses !== undefined)
-      pieces.push(`upgraded:{method:this.prototype.upgraded,accesses:${JSON.stringify(accesses)}}`);
+    const upgraded = upgradedInfoOf(definition, state.functions[0]!.node);
+    if (upgraded !== undefined) pieces.push(`upgraded:${upgraded}`);
     const info = withNote(pieces, note, contents.tables.renamed, name, `${this.#classPath}#${names.former}`);
     const path = JSON.stringify(name.slice(0, name.lastIndexOf("#")));
     const source = JSON.stringify(`bundled:${note.source}`);

@@ -14,64 +14,103 @@ const harmless: readonly string[] = [
   ...["now", "random", "choose", "restoredAt", "sender", "self", "log", "event", "outside"],
 ];
 
-/** Undefined if the class declares no such method. */
-export function upgradedAccessesOf(definition: Node, program: Node): UpgradedAccess[] | undefined {
-  const hook = methodsOf(definition, "upgraded").at(-1);
+/** The expression for `ClassInfo.upgraded`, in a static block of the class. Undefined if the class declares no such method. */
+export function upgradedInfoOf(definition: Node, program: Node): string | undefined {
+  const hook = methodOf(definition, "upgraded");
   if (hook?.["kind"] !== "method") return undefined;
-  const found = new Map<string, UpgradedAccess>();
-  const add = (access: UpgradedAccess): void => void found.set(JSON.stringify(access), access);
-  for (const access of new MethodAccesses(hook["value"], definition, program).all) add(access);
-  // A call of another method may change anything. What that method reads still matters for the note about deleted fields.
-  for (const { kind, name, upTo } of found.values())
-    for (const method of kind === "read" ? methodsOf(definition, name!) : [])
-      for (const access of new MethodAccesses(method["value"], definition, program).all)
-        if (access.kind === "read") add({ ...access, upTo });
-  return [...found.values()];
+  const analysis: Analysis = {
+    definition,
+    ref: importsOf(program, "ref"),
+    primitives: primitiveFieldsOf(definition),
+    accesses: [],
+    passed: [],
+    changes: [],
+    followed: new Map(),
+  };
+  new MethodVisitor(analysis, hook["value"], undefined).visitAll();
+  const { accesses, passed, changes, followed } = analysis;
+  for (const { name, upTo = Infinity } of changes.length === 0 ? [] : passed)
+    accesses.push(accessOf("mutate", name, Math.min(upTo, Math.max(...changes))));
+  const isPublicMethod = (name: string): boolean =>
+    !name.startsWith("#") && methodOf(definition, name)!["kind"] === "method";
+  const quoted = [...followed.keys()].filter(isPublicMethod).map((name) => JSON.stringify(name));
+  const callees = quoted.map((name) => `${name}:this.prototype[${name}]`);
+  const distinct = new Set(accesses.map((access) => JSON.stringify(access)));
+  return `{method:this.prototype.upgraded,callees:{${callees}},accesses:[${[...distinct]}]}`;
 }
 
-function methodsOf(definition: Node, name: string): Node[] {
-  return (definition["body"].body as Node[]).filter(
-    (member) => member.type === "MethodDefinition" && member["static"] !== true && keyName(member["key"]) === name,
-  );
+/** What the visits of `upgraded`, and of the methods that it uses, have in common. A *bound* is the highest `from` for which code runs. */
+interface Analysis {
+  readonly definition: Node;
+  readonly ref: MacekenImports;
+  readonly primitives: ReadonlySet<string | undefined>;
+  readonly accesses: UpgradedAccess[];
+  /** The reads that may pass on an object. They count as mutations if the code changes any object but the service. */
+  readonly passed: UpgradedAccess[];
+  /** The bounds of the places that may change such an object. */
+  readonly changes: number[];
+  /** The methods and getters that were visited, with their bounds. */
+  readonly followed: Map<string, number>;
+}
+
+/** The class's own method or getter of this name. */
+function methodOf(definition: Node, name: string): Node | undefined {
+  const methods = membersOf(definition, "MethodDefinition").filter(({ kind }) => kind === "method" || kind === "get");
+  return methods.findLast((method) => nameOfInstanceMember(method) === name);
+}
+
+function membersOf(definition: Node, type: string): Node[] {
+  const members: readonly Node[] = definition["body"].body;
+  return members.filter((member) => member.type === type && member["static"] !== true && member["computed"] !== true);
+}
+
+function nameOfInstanceMember({ key }: Node): string | undefined {
+  return key.type === "PrivateIdentifier" ? `#${key.name}` : keyName(key);
 }
 
 /** The fields whose initialiser is a number, a string or a boolean. */
 function primitiveFieldsOf(definition: Node): Set<string | undefined> {
-  const fields = (definition["body"].body as Node[]).filter(
-    (member) => member.type === "PropertyDefinition" && member["static"] !== true && member["computed"] !== true,
-  );
+  const fields = membersOf(definition, "PropertyDefinition");
   const primitives = fields.filter(({ value }) => ["number", "string", "boolean"].includes(typeof value?.value));
-  return new Set(primitives.map(({ key }) => (key.type === "PrivateIdentifier" ? `#${key.name}` : keyName(key))));
+  return new Set(primitives.map(nameOfInstanceMember));
 }
 
-class MethodAccesses {
-  readonly all: UpgradedAccess[] = [];
+class MethodVisitor {
+  readonly #analysis: Analysis;
   readonly #tree: FunctionTree;
-  readonly #ref: MacekenImports;
-  readonly #primitives: ReadonlySet<string | undefined>;
-  /** The reads that may pass on an object. They count as mutations if the method changes any object but the service. */
-  readonly #passed: UpgradedAccess[] = [];
-  /** The places that may change such an object. */
-  readonly #changes: Node[] = [];
+  /** The bound of the place that uses the method. Undefined for `upgraded` itself, whose conditions decide. */
+  readonly #callerBound: number | undefined;
   /** The nodes that were dealt with as part of a larger one. */
   readonly #handled = new Set<Node>();
 
-  constructor(method: Node, definition: Node, program: Node) {
-    this.#primitives = primitiveFieldsOf(definition);
-    const tree = new FunctionTree(method);
-    this.#tree = tree;
-    this.#ref = importsOf(program, "ref");
-    for (const node of tree.nodes) if (!this.#handled.has(node)) this.#visit(node);
-    if (this.#changes.length === 0) return;
-    const lastChanged = Math.max(...this.#changes.map((node) => versionBoundOf(tree, node)));
-    for (const { name, upTo = Infinity } of this.#passed)
-      this.all.push(accessOf("mutate", name, Math.min(upTo, lastChanged)));
+  constructor(analysis: Analysis, method: Node, callerBound: number | undefined) {
+    this.#analysis = analysis;
+    this.#tree = new FunctionTree(method);
+    this.#callerBound = callerBound;
+  }
+
+  visitAll(): void {
+    for (const node of this.#tree.nodes) if (!this.#handled.has(node)) this.#visit(node);
+  }
+
+  #boundOf(node: Node): number {
+    return this.#callerBound ?? versionBoundOf(this.#tree, node);
   }
 
   #add(kind: UpgradedAccess["kind"], node: Node, name?: string): UpgradedAccess {
-    const access = accessOf(kind, name, versionBoundOf(this.#tree, node));
-    this.all.push(access);
+    const access = accessOf(kind, name, this.#boundOf(node));
+    this.#analysis.accesses.push(access);
     return access;
+  }
+
+  /** Visits the method or getter that `use` names, if the class declares it. */
+  #follow(name: string, use: Node): void {
+    const { definition, followed } = this.#analysis;
+    const method = methodOf(definition, name);
+    const bound = this.#boundOf(use);
+    if (method === undefined || bound <= (followed.get(name) ?? -Infinity)) return;
+    followed.set(name, bound);
+    new MethodVisitor(this.#analysis, method["value"], bound).visitAll();
   }
 
   #visit(node: Node): void {
@@ -80,7 +119,7 @@ class MethodAccesses {
     else if (node.type === "Super" || node["name"] === "eval") this.#add("any", node);
     else if (effectOfCall(tree, node) !== undefined) this.#visitCall(node);
     else if (node.type === "MemberExpression" && tree.isWritten(node) && !this.#isService(node["object"])) {
-      this.#changes.push(node);
+      this.#analysis.changes.push(this.#boundOf(node));
       const name = propertyNameOf(node);
       if (name !== undefined) this.#add("nested", node, name);
     }
@@ -122,12 +161,14 @@ class MethodAccesses {
       this.#add("write", member, name);
       if ([undefined, "=", "delete"].includes(parent["operator"])) return;
     }
+    // A getter counts as all fields, but what it reads matters for the note about deleted fields.
+    this.#follow(name, member);
     const read = this.#add("read", member, name);
     // A field that starts as a primitive is taken to stay one, unless the code looks into it or keeps it in a variable.
     const isArgument = ["CallExpression", "NewExpression", "Property", "ArrayExpression"].includes(parent.type);
     const isStored = tree.isIn("right", member) && parent["left"].type === "MemberExpression";
-    const isPrimitive = this.#primitives.has(name) && (isArgument || isStored);
-    if (!isPrimitive && !tree.isIn("property", member) && !this.#isConsumed(member)) this.#passed.push(read);
+    const isPrimitive = this.#analysis.primitives.has(name) && (isArgument || isStored);
+    if (!isPrimitive && !tree.isIn("property", member) && !this.#isConsumed(member)) this.#analysis.passed.push(read);
   }
 
   /** Whether the code around a value only computes a primitive from it. */
@@ -146,25 +187,31 @@ class MethodAccesses {
     if (call.type === "CallExpression" && this.#visitKnownCall(call)) return;
     const effect = effectOfCall(this.#tree, call);
     if (effect === "unknown") this.#add("any", call);
-    else if (effect === "changes") this.#changes.push(call);
+    else if (effect === "changes") this.#analysis.changes.push(this.#boundOf(call));
   }
 
-  /** Handles messages, `super.upgraded(from)` and the methods of `this.turn`. Returns false for other calls. */
+  /** Handles messages, the class's own methods, `super.upgraded(from)` and the methods of `this.turn`. Returns false for other calls. */
   #visitKnownCall(call: Node): boolean {
     const callee = called(call);
     const [first] = call["arguments"] as Node[];
-    if (isCallOf("ref", call, this.#ref)) return true;
+    if (isCallOf("ref", call, this.#analysis.ref)) return true;
     if (callee.type !== "MemberExpression") return false;
     const receiver = bare(callee["object"]);
-    if (receiver.type === "Super" && propertyNameOf(callee) === "upgraded" && isVersion(this.#tree, first)) {
+    const name = propertyNameOf(callee) ?? "";
+    if (this.#isService(receiver) && methodOf(this.#analysis.definition, name)?.["kind"] === "method") {
+      this.#handled.add(receiver);
+      this.#follow(name, call);
+      return true;
+    }
+    const passesVersion = this.#callerBound === undefined && isVersion(this.#tree, first);
+    if (receiver.type === "Super" && name === "upgraded" && passesVersion) {
       this.#handled.add(receiver);
       this.#add("super", call);
       return true;
     }
-    if (this.#isTurn(receiver) && postponing.includes(propertyNameOf(callee) ?? "") && first !== undefined)
-      this.#skipContinuation(bare(first));
+    if (this.#isTurn(receiver) && postponing.includes(name) && first !== undefined) this.#skipContinuation(bare(first));
     const isLog = propertyNameOf(receiver) === "log" && this.#isTurn(receiver["object"]);
-    return isLog || this.#isTurn(receiver) || isCallOf("ref", receiver, this.#ref);
+    return isLog || this.#isTurn(receiver) || isCallOf("ref", receiver, this.#analysis.ref);
   }
 
   #isTurn(node: Node): boolean {

@@ -80,7 +80,11 @@ export interface ClassMembers {
   /** Further fields that methods set, by the method's name. */
   readonly sets?: Readonly<Record<string, readonly string[]>>;
   /** The class's own method `upgraded`, and what it does. */
-  readonly upgraded?: { readonly method: unknown; readonly accesses: readonly HookAccess[] };
+  readonly upgraded?: {
+    readonly method: unknown;
+    readonly callees: Readonly<Record<string, unknown>>;
+    readonly accesses: readonly HookAccess[];
+  };
   readonly tables?: () => readonly TableEntry[];
   /** Adds the private members that are in tables and hold no state (side-tables.ts). */
   readonly revive?: (object: object) => void;

@@ -36,14 +36,17 @@ interface WithPrototype {
   readonly prototype: object;
 }
 
-/** What `upgraded(from)` does in objects with this prototype, including the methods that it calls with `super`. */
-export function accessesOfUpgraded(prototype: object | null, from: number): HookAccess[] {
-  if (prototype === null) return [];
-  const inherited = (): HookAccess[] => accessesOfUpgraded(Object.getPrototypeOf(prototype) as object | null, from);
-  if (!Object.hasOwn(prototype, "upgraded")) return inherited();
-  const compiled = classOf({ prototype })?.info?.upgraded;
-  // A decorator or a mixin may have replaced the method.
-  if (compiled === undefined || compiled.method !== Reflect.get(prototype, "upgraded")) return [{ kind: "any" }];
+/** What `upgraded(from)` does in objects with this prototype. `holder`: the prototype at which the search for the method begins. */
+export function accessesOfUpgraded(prototype: object, from: number, holder: object | null = prototype): HookAccess[] {
+  if (holder === null) return [];
+  const inherited = (): HookAccess[] =>
+    accessesOfUpgraded(prototype, from, Object.getPrototypeOf(holder) as object | null);
+  if (!Object.hasOwn(holder, "upgraded")) return inherited();
+  const compiled = classOf({ prototype: holder })?.info?.upgraded;
+  // A decorator or a mixin may have replaced a method, and a subclass may override one.
+  if (compiled === undefined || compiled.method !== Reflect.get(holder, "upgraded")) return [{ kind: "any" }];
+  if (Object.entries(compiled.callees).some(([name, method]) => Reflect.get(prototype, name) !== method))
+    return [{ kind: "any" }];
   const accesses = compiled.accesses.filter(({ upTo = Infinity }) => from <= upTo);
   return accesses.flatMap((access) => (access.kind === "super" ? inherited() : access));
 }

@@ -38,6 +38,7 @@ export class ComputedPage {
   /** `storedSources` returns the stored rows below those that the turn has staged. Undefined if the reader has to wait. */
   sources(storedSources: () => readonly RowSource[]): PageSources | undefined {
     const keepsPositions = this.#stored.rebuild!.outdated === "row";
+    // The upgrade of a key stages rows, so the page is read again until it needs no upgrade.
     for (;;) {
       const { upgradeCount } = this.#fresh;
       const page = keepsPositions ? this.#withNewValues(storedSources()) : this.#inNewOrder(storedSources());
@@ -76,13 +77,14 @@ export class ComputedPage {
     return { sources: [index], computedIn: hasMoves ? orderOf(this.#stored.rebuild) : undefined };
   }
 
-  /** The rows of a group with their keys. Undefined if there are too many, which the first rows show unless keys have several. */
+  /** The rows of a group with their keys. Undefined if there are too many. */
   #readGroup(sources: readonly RowSource[], group: string): Map<string, KeyOfRow> | undefined {
     const count = sources.reduce((sum, source) => sum + source.count(group), 0);
     this.#fresh.sortedRows += count;
     if (this.#fresh.sortedRows > maxSorted.rows) return undefined;
     const rows = new Map<string, KeyOfRow>();
     const names = new Set<string>();
+    // The first rows of a large group show that it has too many keys. All rows are read only if keys have several.
     for (const limit of count > maxSorted.keys ? [maxSorted.keys + 1, count] : [maxSorted.keys])
       for (const row of sources.flatMap((source) => source.first(limit, group, group + afterAll))) {
         const key = this.#keyAt(positionOfRow(row, group));

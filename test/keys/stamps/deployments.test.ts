@@ -92,6 +92,18 @@ const cases: [title: string, edits: readonly Edit[], outdated: string, rows: str
   ["a renamed field", [...renamedField, member("static renamedFields = { slot: 'place' };")], "nothing", "n1,n2"],
   ["a replaced field", renamedField, "order", "n1,n2"],
   ["an unrelated upgrade", upgraded("this.cents *= 100"), "nothing", "n1,n2"],
+  [
+    "an unrelated upgrade in a method",
+    [member("add(n) { this.cents += n; }"), ...upgraded("this.add(this.day)")],
+    "nothing",
+    "n1,n2",
+  ],
+  [
+    "an upgrade in an async method",
+    [member("async move() { await 0; this.day++; }"), ...upgraded("void this.move()")],
+    "group",
+    "",
+  ],
   ["an upgrade of the row", upgraded("this.name += from"), "row", "n11,n21"],
   ["an upgrade that ends a key", upgraded("if (this.slot === 2) this.turn.end()"), "group", "n1"],
   ["a new row, and an upgrade of the order", [newRow, ...upgraded("this.slot *= -1")], "order", "n2!,n1!"],

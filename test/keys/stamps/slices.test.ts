@@ -27,6 +27,8 @@ function program(entry: string, upgraded = ""): string {
       set sum(n) { this.a = n; }
       get #e() { return this.b; }
       size() { return this.tags.length; }
+      #empty(array) { if (array.pop()) this.#empty(array); }
+      step(from) { if (from < 2) this.b++; }
       bump() { this.c++; }
       upgraded(from) { ${upgraded} }
       static rows = list(${entry});
@@ -90,6 +92,10 @@ test("`upgraded` concerns the first slice that reads what it may write", () => {
     [undefined, "this.tags.push(this.a, { b: this.b }); this.x = twice(this.#d); this.y[this.a] = this.c"],
     ["row", "twice(this.current)"],
     ["group", "this.current?.normalize()"],
+    [undefined, "this.x = this.size(); this.#empty(this.tags)"],
+    ["row", "this.#empty(this.current)"],
+    ["row", "if (from < 2) this.bump(); this.bump()"],
+    ["order", "this.step(1)"],
     ["row", "this.#d++"],
     ["row", "for (const item of this.items) item.price++"],
     ["order", "super.upgraded(from)"],
@@ -99,6 +105,9 @@ test("`upgraded` concerns the first slice that reads what it may write", () => {
   ];
   for (const [slice, hook] of hooks) assert.equal(upgradedSlice(compiled(entry, hook)), slice, hook);
   assert.equal(upgradedSlice(compiled("k => ({ row: k.cache })", "this.a++")), "row");
+  const { definition, kind } = compiled(entry, "this.bump()");
+  const subclass = { prototype: Object.create(kind.type.prototype, { bump: { value() {} } }) };
+  assert.equal(firstSliceReading({ definition, kind } as DeclaredList, changedByUpgraded(subclass, 2)), "group");
   const replaced = compiled(entry);
   Object.assign(replaced.kind.type.prototype, { upgraded() {} });
   assert.equal(upgradedSlice(replaced), "group");
@@ -141,6 +150,7 @@ const localValues = [...values, ..."x x y y z.length z.length x++ z.pop() drain(
 const guards = ["", "", "if (from < 2)", "if (from <= 2)", "if (from > 2) return;", "if (from === 1) {} else"];
 const steps =
   `this.a++; [this.b] = [9]; ({ n: this.c } = { n: 9 }); delete this.c; this.#d += 5; this.sum = 9; this.bump();
+  this.step(1); this.#empty(this.tags);
   this.tags.pop(); drain(this.tags); (this.x = this.tags).length = 0; this.items[0].price++; super.upgraded(from);
   Object.assign(this, { a: 9 }); Object.assign(this.current, { price: 9 }); this["ab"[1]]++; this.x = this.a`.split(
     ";",
