@@ -282,8 +282,9 @@ class Reader extends Service {
   }
 }
 
+/** The versions give a key different numbers of rows, so a count has to wait for the rebuild. */
 function rows(version: number) {
-  Row.lists = { all: version % 2 === 1 ? list((_: Row) => ({ row: 1 })) : list((_: Row) => ({ row: 2 })) };
+  Row.lists = { all: version % 2 === 1 ? list((_: Row) => ({ row: 1 })) : list((_: Row) => [{ row: 1 }, { row: 2 }]) };
   return app({ version })
     .service("reader", () => new Reader())
     .keyed("rows/:id", Row, { sleep: false });
