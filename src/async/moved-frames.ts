@@ -97,7 +97,7 @@ function propertyOf(variable: string): string {
 }
 
 /** Returns the frame's values, keyed by the new code's description of their content. */
-function keptBy(frame: Fields, { before, contents, initial = [] }: SameSite): Map<string, Kept> {
+function keptBy(frame: Fields, { before, contents, initial = [], counters = [] }: SameSite): Map<string, Kept> {
   const [, , , ...fields] = before;
   const renamed = (content: string): string => contents?.get(content) ?? content;
   const kept = new Map<string, Kept>();
@@ -120,7 +120,8 @@ function keptBy(frame: Fields, { before, contents, initial = [] }: SameSite): Ma
   // A variable that the call has had, but not kept, may have had another value.
   const old = new Set([...kept.keys(), ...fields.map((field) => renamed(parseField(field).content))]);
   for (const { content, value } of initial)
-    if (!old.has(content)) kept.set(content, { value: Array.isArray(value) ? [] : value, home: undefined });
+    if (!old.has(content) || counters.includes(content))
+      kept.set(content, { value: Array.isArray(value) ? [...value] : value, home: undefined });
   return kept;
 }
 

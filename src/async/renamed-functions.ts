@@ -47,6 +47,11 @@ function functionsLike({ compiledName }: StandInRecord, ending: RegExp): Current
 /** Returns the function with its inner functions, or says why there is none. */
 export function findFunctions(record: StandInRecord, stored: StoredAwaits): readonly CurrentFunction[] | string {
   const named = functionsLike(record, frameClassEnding);
+  // The name of an anonymous `durable` function is its position in the module, which another one may have taken.
+  if (/^durable\d+$/.test(parseFunctionName(record.compiledName).name)) {
+    const holders = newHoldersOfText(record, stored);
+    if (new Set(holders.map(({ name }) => name)).size === 1) return holders;
+  }
   return named.length > 0 ? named : findRenamed(record, stored, renamesBeside(record));
 }
 
@@ -54,6 +59,14 @@ export function findFunctions(record: StandInRecord, stored: StoredAwaits): read
 export function newHoldersOfText(record: StandInRecord, { flow }: StoredAwaits): readonly CurrentFunction[] {
   const { hash } = parseFunctionName(record.compiledName);
   return functionsLike(record, functionEnding).filter((each) => each.hash === hash && !flow?.twins.includes(each.name));
+}
+
+/** Whether the function has gone back to a text in which calls had waited before any waited in the stored one. */
+export function isReverted(record: StandInRecord): boolean {
+  const stem = record.name.replace(frameClassEnding, "");
+  const names = [...record.allNames].filter((name) => name.replace(frameClassEnding, "") === stem);
+  const earlier = new Set(names.slice(0, names.indexOf(record.name)).map((name) => parseFunctionName(name).hash));
+  return functionsLike(record, frameClassEnding).some(({ hash }) => earlier.has(hash));
 }
 
 /** Undefined if the function never waits, or if a release before 0.6.0 has compiled it. */

@@ -21,6 +21,7 @@ import {
   type CurrentFunction,
   findFunctions,
   currentFlowOf,
+  isReverted,
   recoverFlow,
   newHoldersOfText,
   parseFunctionName,
@@ -53,7 +54,7 @@ export function findSameSite(frame: CallFrame): SiteVerdict {
   const isOlder = own.stored.flow === undefined;
   // The log may have a better description of the same text, from a later call.
   const verdict = (isOlder ? storedFunctionOf(record, record.notes) : own).verdictAt(frame.$at);
-  return isOlder || rolledBack.has(record) ? verdict : { same: verdict.same };
+  return isOlder || own.isReverted || rolledBack.has(record) ? verdict : { same: verdict.same };
 }
 
 /** The stored description of the await at which an outdated frame waits. */
@@ -72,6 +73,8 @@ function storedFunctionOf(record: StandInRecord, notes: readonly string[]): Stor
 
 class StoredFunction {
   readonly stored: StoredAwaits;
+  /** True in a rollback that needs no option, because the version of the app was not raised. */
+  readonly isReverted: boolean;
   readonly #record: StandInRecord;
   readonly #verdicts = new Map<number, SiteVerdict>();
   #edit: FunctionEdit | undefined;
@@ -79,6 +82,7 @@ class StoredFunction {
   constructor(record: StandInRecord, stored: StoredAwaits) {
     this.#record = record;
     this.stored = stored;
+    this.isReverted = isReverted(record);
   }
 
   verdictAt(at: number): SiteVerdict {

@@ -66,7 +66,7 @@ export interface FunctionFlow {
   readonly names: readonly string[];
   readonly points: readonly FlowPoint[];
   readonly awaits: readonly FlowAwait[];
-  /** The hashes of the methods of its class that it calls. */
+  /** The hashes of the methods of its class, and of the functions of its module, that it calls. */
   readonly callees: Readonly<Record<string, string>>;
   /** The other async methods of its class, and those of them that have the same text. */
   readonly siblings: readonly string[];
@@ -76,13 +76,24 @@ export interface FunctionFlow {
 /** An await, a simple statement or a condition. */
 export interface FlowPoint {
   /**
-   * A `step` is a statement with an effect. A `given` point sets a variable to a value that does not depend on the
-   * moment: an argument, a caught error or a literal. Any other statement is a `value`.
+   * A `step` is a statement with an effect. A `call` keeps the result of a method, which may have an effect too. A
+   * `given` point sets a variable to a value that does not depend on the moment: an argument, a caught error or a
+   * literal. A `result` keeps what an await has returned. Any other statement is a `value`.
    */
-  readonly kind: "await" | "step" | "given" | "value" | "test" | "loop";
+  readonly kind: "await" | "step" | "call" | "result" | "given" | "value" | "test" | "loop";
   readonly term: CodeTerm;
-  /** The points that can run before it without repeating a loop, as ranges: first, end, first, end and so on. */
-  readonly before: readonly number[];
+  /**
+   * Which points can run before it without repeating a loop. To keep the size linear, this lists only those for which the
+   * answer differs from that of the previous point, as ranges: first, end, first, end and so on.
+   */
+  readonly delta: readonly number[];
+  /**
+   * The last test or `catch` clause that every way here has passed, whose own `guard` leads to the earlier ones. A test
+   * that was false has the complement of its index.
+   */
+  readonly guard?: number;
+  /** For a test that compares something with a literal, what it compares. */
+  readonly subject?: CodeTerm;
   /** The variables that it declares or assigns to. */
   readonly writes?: readonly number[];
   /** The first point of the innermost `catch` block around it. */
@@ -101,8 +112,6 @@ export interface FlowAwait {
   readonly limited?: CodeTerm;
   /** The blocks around it, outermost first. Sites refer to them by position, as in `iterator 0`. */
   readonly blocks: readonly FlowBlock[];
-  /** The tests and `catch` clauses that lead to it. A test that was false has the complement of its index. */
-  readonly conditions: readonly number[];
   /** The variables in scope, innermost first. One that has no value yet has the complement of its index. */
   readonly variables: readonly number[];
   /** The unfinished expressions whose values the frame holds, in the order of its site, each with its hash there. */
@@ -139,13 +148,17 @@ export interface AwaitHints {
 }
 
 export interface LiteralValue {
-  readonly value?: string | number | boolean | null | readonly [];
+  readonly value?: string | number | boolean | null | readonly (string | number)[];
 }
 
 /** The value that a variable has at an await, during the first iteration of the blocks at the positions `loops`. */
 export interface InitialValue extends LiteralValue {
   readonly content: string;
   readonly loops: readonly number[];
+  /** The position of the loop whose head declares the variable. */
+  readonly head?: number;
+  /** Whether an assignment has given it the value, which may record that an earlier step was done. */
+  readonly isAssigned?: true;
 }
 
 /** The texts that the log keeps with a class of frames: the sites, the calls and the flow. Releases skip those that they do not know. */

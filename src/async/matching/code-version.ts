@@ -11,9 +11,12 @@ export interface CodeVersion {
   readonly hasFlow: boolean;
 }
 
-export interface CodePoint extends Pick<FlowPoint, "kind" | "before" | "inCatch" | "inFinally"> {
+export interface CodePoint extends Pick<FlowPoint, "kind" | "guard" | "inCatch" | "inFinally"> {
   readonly index: number;
   readonly code: string;
+  readonly subject?: string | undefined;
+  /** Has a 1 at the index of each point that can run before it without repeating a loop. */
+  readonly before: Uint8Array;
 }
 
 export interface CodeAwait extends CodePoint {
@@ -43,17 +46,21 @@ export function spellTerm([hash, ...indexes]: CodeTerm, names: readonly string[]
 }
 
 export function codeVersionOf(flow: FunctionFlow, names: readonly string[] = flow.names): CodeVersion {
-  const points = flow.points.map(
-    (point, index): CodePoint => ({ ...point, index, code: spellTerm(point.term, names) }),
-  );
-  const isCatch = (condition: number): boolean => points[condition]?.inCatch === condition;
+  const before = new Uint8Array(flow.points.length);
+  const points = flow.points.map(({ term, subject, delta, ...point }, index): CodePoint => {
+    for (let range = 0; range < delta.length; range += 2)
+      for (let at = delta[range]!; at < delta[range + 1]!; at++) before[at]! ^= 1;
+    const code = spellTerm(term, names);
+    return { ...point, index, code, subject: subject && spellTerm(subject, names), before: before.slice(0, index) };
+  });
   const blockOf = (block: FlowBlock): CodeBlock => ({
     ...block,
     code: spellTerm(block.term, names),
     traits: block.kind === "loop" ? [points[block.point!]!.code, ...block.declares!.map((each) => names[each]!)] : [],
   });
-  const awaits = flow.awaits.map(({ inner, at, point, call, limited, blocks, conditions }): CodeAwait => {
-    const tests = conditions.filter((each) => !isCatch(each));
+  const awaits = flow.awaits.map(({ inner, at, point, call, limited, blocks }): CodeAwait => {
+    const guards = guardsOf(points[point]!, points);
+    const tests = guards.filter(([{ kind }]) => kind === "test");
     return {
       ...points[point]!,
       inner,
@@ -61,17 +68,39 @@ export function codeVersionOf(flow: FunctionFlow, names: readonly string[] = flo
       call: spellTerm(call, names),
       limited: limited === undefined ? points[point]!.code : spellTerm(limited, names),
       blocks: blocks.map(blockOf),
-      conditions: new Map(tests.map((test) => [points[test < 0 ? ~test : test]!.code, test >= 0])),
-      catches: conditions.filter(isCatch),
+      conditions: new Map(tests.map(([{ code }, outcome]) => [code, outcome])),
+      catches: guards.flatMap(([{ kind, index }]) => (kind === "test" ? [] : [index])),
     };
   });
   for (const each of awaits) points[each.index] = each;
   return { points, awaits: awaits.sort((a, b) => a.index - b.index), hasFlow: true };
 }
 
+/** The tests and `catch` clauses that lead to a point, the first one first, each with its outcome. */
+function guardsOf({ guard }: CodePoint, points: readonly CodePoint[]): [CodePoint, boolean][] {
+  const guards: [CodePoint, boolean][] = [];
+  for (let at = guard; at !== undefined; ) {
+    const point = points[at < 0 ? ~at : at]!;
+    guards.push([point, at >= 0]);
+    at = point.guard;
+  }
+  return guards.reverse();
+}
+
+/** Whether both points can only run if a tested value changes between them, as with `kind === "a"` and `kind === "b"`. */
+export function haveContraryGuards(a: CodePoint, b: CodePoint, { points }: CodeVersion): boolean {
+  const others = guardsOf(b, points);
+  return guardsOf(a, points).some(([test, outcome]) =>
+    others.some(([other, otherOutcome]) => {
+      if (test.code === other.code) return outcome !== otherOutcome;
+      return outcome && otherOutcome && test.subject !== undefined && test.subject === other.subject;
+    }),
+  );
+}
+
 /** Whether `first` can run before `second` without repeating a loop. */
 export function precedes(first: CodePoint, second: CodePoint): boolean {
-  return second.before.findIndex((bound) => bound > first.index) % 2 === 1;
+  return second.before[first.index] === 1;
 }
 
 /** Whether the points run one after the other, so that no two are in exclusive branches. */

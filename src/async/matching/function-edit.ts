@@ -19,9 +19,10 @@ import {
   codeVersionOf,
   fixedBlocksOf,
   haveOppositeConditions,
+  precedes,
   spellTerm,
 } from "./code-version.ts";
-import { findMovedStep, findRegroupedAwait, isInOtherBranch } from "./moved-steps.ts";
+import { findMovedStep, findRegroupedAwait, isInOtherBranch, type MovedStep } from "./moved-steps.ts";
 import { reconstructVersion } from "./older-versions.ts";
 import { pairAwaits } from "./paired-awaits.ts";
 import { currentNames, findExchangedNames, type FunctionRenames } from "./renamed-names.ts";
@@ -32,6 +33,8 @@ export interface FrameChanges {
   readonly contents: ReadonlyMap<string, string>;
   /** The values of variables that the old frame may lack. */
   readonly initial: readonly InitialValue[];
+  /** The contents that the heads of new loops declare. An old variable of the same name is another one. */
+  readonly counters: readonly string[];
 }
 
 export class FunctionEdit {
@@ -64,10 +67,7 @@ export class FunctionEdit {
   /** Says why a call that has waited at `from` must not continue at `to`; undefined if nothing speaks against it. */
   whyWrong(from: CodeAwait, to: CodeAwait): string | undefined {
     const moved = findMovedStep(this.old, from, this.current, to, this.pairs);
-    if (moved !== undefined) {
-      const step = `the ${moved.step.kind === "await" ? "await" : "statement"} in line ${this.#hints.lines[moved.step.index]}`;
-      return `has changed places with ${step}, which the call would ${moved.isSkipped ? "skip" : "repeat"}`;
-    }
+    if (moved?.isCertain) return this.#formatMove(moved);
     const regrouped = findRegroupedAwait(from, to, this.pairs);
     if (regrouped !== undefined)
       return `is in a loop that was merged with, or split from, that of the await in line ${this.#hints.lines[regrouped.index]}`;
@@ -76,12 +76,21 @@ export class FunctionEdit {
     return isTaken ? "has moved, and another such call is in its place now" : undefined;
   }
 
+  #formatMove({ step, isSkipped, isCertain }: MovedStep): string {
+    const what = `the ${step.kind === "await" ? "await" : "statement"} in line ${this.#hints.lines[step.index]}`;
+    return `has changed places with ${what}, which the call ${isCertain ? "would" : "may"} ${isSkipped ? "skip" : "repeat"}`;
+  }
+
   /** Says what a person should check about a pair. */
   noteOn(from: CodeAwait, to: CodeAwait): string | undefined {
     if (this.isByRank(from, to))
       return "was found among equal calls by its position alone, because a release before 0.6.0 has stored the call";
-    if (this.equalsOf(to).length > 1 && haveOppositeConditions(from, to))
-      return "was found among equal awaits by the statements around it, but has the opposite condition now";
+    const moved = findMovedStep(this.old, from, this.current, to, this.pairs);
+    if (moved !== undefined) return this.#formatMove(moved);
+    if (haveOppositeConditions(from, to)) return "has the opposite condition now, which the call does not test again";
+    const counter = this.#findRestartedCounter(from, to);
+    if (counter !== undefined)
+      return `keeps the value of \`${counter}\`, although its loop starts with another one now`;
     const { flow } = this.#stored;
     const exchanged = flow && findExchangedNames(flow, this.#flow, this.#names, describedIn(flow, from).variables);
     if (exchanged !== undefined)
@@ -91,6 +100,15 @@ export class FunctionEdit {
     if (countFinally(to) > countFinally(from))
       return "has a new `finally` block, which runs although the call has skipped any new code before the await";
     return undefined;
+  }
+
+  /** Finds a variable of a `for` loop around the await whose first value has changed, as from 0 to 1. */
+  #findRestartedCounter(from: CodeAwait, to: CodeAwait): string | undefined {
+    const { flow } = this.#stored;
+    if (flow === undefined) return undefined;
+    const old = countersAt(from, flow, this.#names);
+    const now = countersAt(to, this.#flow, this.#flow.names);
+    return [...old.keys()].find((name) => now.has(name) && now.get(name) !== old.get(name));
   }
 
   /** Whether nothing but the order of the source tells the await from others. */
@@ -124,10 +142,18 @@ export class FunctionEdit {
       if (now === undefined) return undefined;
       contents.set(content!, `${role} ${now}${repeats}`);
     }
-    const initial = this.#hintsOf(to).initial.filter(({ loops }) =>
-      loops.every((at) => added.includes(to.blocks[at]!)),
+    const isAdded = (at: number | undefined): boolean => at !== undefined && added.includes(to.blocks[at]!);
+    const skipsAwait = this.#skipsNewAwait(to);
+    const initial = this.#hintsOf(to).initial.filter(
+      ({ loops, isAssigned }) => loops.every(isAdded) && !(isAssigned && skipsAwait),
     );
-    return { contents, initial };
+    return { contents, initial, counters: initial.filter(({ head }) => isAdded(head)).map(({ content }) => content) };
+  }
+
+  /** Whether the new version has an await on the regular way to `to` that the call has not made. */
+  #skipsNewAwait(to: CodeAwait): boolean {
+    const paired = new Set(this.pairs.values());
+    return this.current.awaits.some((each) => precedes(each, to) && each.inCatch === undefined && !paired.has(each));
   }
 
   #renamedContents(from: CodeAwait): [string, string][] {
@@ -155,6 +181,17 @@ export class FunctionEdit {
 
 function describedIn({ awaits }: FunctionFlow, { index }: CodeAwait): FlowAwait {
   return awaits.find(({ point }) => point === index)!;
+}
+
+/** The variables that the `for` loops around an await declare, each with the code that gives it its first value. */
+function countersAt(at: CodeAwait, flow: FunctionFlow, names: readonly string[]): Map<string, string | undefined> {
+  const variables = describedIn(flow, at).blocks.flatMap(({ declares = [] }) => declares);
+  return new Map(
+    variables.map((variable) => {
+      const definition = flow.points.find(({ writes }) => writes?.includes(variable));
+      return [names[variable]!, definition && spellTerm(definition.term, names)];
+    }),
+  );
 }
 
 /** Writes `FlowAwait.variables` in the notation of sites. */

@@ -9,6 +9,7 @@ import {
   type CodeVersion,
   commonCode,
   fixedBlocksOf,
+  haveContraryGuards,
   haveOppositeConditions,
   precedes,
 } from "./code-version.ts";
@@ -18,9 +19,14 @@ export interface MovedStep {
   readonly step: CodePoint;
   /** True if it was ahead of the call and is behind it now, and false for the reverse. */
   readonly isSkipped: boolean;
+  /** False if it may have no effect, or may never run in the same call as the await. */
+  readonly isCertain: boolean;
 }
 
-/** Equal steps cannot be told apart, so one has moved if there are fewer on one side of the await and more on the other. */
+/**
+ * Returns a certain move if there is one. Equal steps cannot be told apart, so one has moved if there are fewer on one
+ * side of the await and more on the other.
+ */
 export function findMovedStep(
   old: CodeVersion,
   from: CodeAwait,
@@ -29,7 +35,9 @@ export function findMovedStep(
   pairs: AwaitPairs,
 ): MovedStep | undefined {
   const before = sidesOf(old, from, (point) => (pairs.get(point as CodeAwait) ?? point).code);
-  for (const [code, now] of sidesOf(current, to, (point) => point.code)) {
+  const after = sidesOf(current, to, (point) => point.code);
+  let doubtful: MovedStep | undefined;
+  for (const [code, now] of after) {
     const was = before.get(code);
     if (was === undefined) continue;
     const behind = now.behind.length - was.behind.length;
@@ -41,9 +49,20 @@ export function findMovedStep(
     const isUnchanged = (side: "behind" | "ahead"): boolean =>
       countRegular(was[side], from) === countRegular(now[side], to);
     if (isUnchanged("behind") && isUnchanged("ahead")) continue;
-    return behind > 0 ? { step: now.behind.at(-1)!, isSkipped: true } : { step: now.ahead[0]!, isSkipped: false };
+    const isSkipped = behind > 0;
+    const step = isSkipped ? now.behind.at(-1)! : now.ahead[0]!;
+    const hasEffect = now.isTest ? losesStep(before, after) : step.kind !== "call";
+    const candidates = isSkipped ? now.behind : now.ahead;
+    if (hasEffect && !candidates.every((each) => haveContraryGuards(each, to, current)))
+      return { step, isSkipped, isCertain: true };
+    doubtful ??= { step, isSkipped, isCertain: false };
   }
-  return undefined;
+  return doubtful;
+}
+
+/** Whether a step that was ahead of the call is only in other branches now. */
+function losesStep(before: ReadonlyMap<string, Sides>, after: ReadonlyMap<string, Sides>): boolean {
+  return [...before].some(([code, was]) => !was.isTest && was.ahead.length > 0 && after.get(code)?.ahead.length === 0);
 }
 
 /**
@@ -65,6 +84,9 @@ export function findRegroupedAwait(from: CodeAwait, to: CodeAwait, pairs: AwaitP
   return undefined;
 }
 
+/** The kinds of points for which it matters on which side of an await they are. */
+const orderedKinds: ReadonlySet<CodePoint["kind"]> = new Set(["await", "step", "call", "test"]);
+
 interface Sides {
   readonly isTest: boolean;
   readonly behind: CodePoint[];
@@ -74,7 +96,7 @@ interface Sides {
 function sidesOf({ points }: CodeVersion, at: CodeAwait, codeOf: (step: CodePoint) => string): Map<string, Sides> {
   const found = new Map<string, Sides>();
   for (const point of points) {
-    if (point.kind !== "await" && point.kind !== "step" && point.kind !== "test") continue;
+    if (!orderedKinds.has(point.kind)) continue;
     const sides = found.get(codeOf(point)) ?? { isTest: point.kind === "test", behind: [], ahead: [] };
     found.set(codeOf(point), sides);
     if (precedes(point, at)) sides.behind.push(point);

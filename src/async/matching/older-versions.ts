@@ -65,7 +65,7 @@ export function reconstructVersion(
       index,
       inner,
       at,
-      before: [0, index],
+      before: new Uint8Array(index).fill(1),
       // A loop that declares a variable of the old frame is not new.
       blocks: nesting?.map((each) => ({ ...each, traits: variablesInSite(site) })) ?? [
         { kind: "fixed", code: blocks, traits: [] },

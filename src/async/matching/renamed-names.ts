@@ -36,6 +36,16 @@ export function currentNames(old: FunctionFlow, current: FunctionFlow, renames: 
     renamed[index] !== names[index] && points.some((at) => !statements.has(spellTerm(old.points[at]!.term, renamed)));
   for (let wrong = variables.find(isRefuted); wrong !== undefined; wrong = variables.find(isRefuted))
     renamed[wrong.index] = names[wrong.index]!;
+  // The result of an await is the same value under any name, so the statements that read it may have changed.
+  for (const { index, definitions, result } of variables) {
+    if (result === undefined || current.names.includes(renamed[index]!)) continue;
+    const [only, other] = candidates.filter((each) => each.definitions === definitions);
+    if (only?.result === undefined || other !== undefined) continue;
+    const name = current.names[only.index]!;
+    const definition = spellTerm(current.points[only.result]!.term, current.names);
+    if (!renamed.includes(name) && spellTerm(old.points[result]!.term, renamed.with(index, name)) === definition)
+      renamed[index] = name;
+  }
   return renamed;
 }
 
@@ -74,8 +84,8 @@ function currentCallee(name: string, old: FunctionFlow, current: FunctionFlow, r
 
 /** Alpha-equivalence. Variables are numbered in the order of their first use, so they then have the same numbers. */
 function differsOnlyInNames(old: FunctionFlow, current: FunctionFlow, before: CodeVersion, now: CodeVersion): boolean {
-  const textOf = ({ points, awaits }: FunctionFlow, version: CodeVersion): string =>
-    JSON.stringify([points, awaits.map(({ conditions }) => conditions), version.points.map(({ code }) => code)]);
+  const textOf = ({ points }: FunctionFlow, version: CodeVersion): string =>
+    JSON.stringify([points, version.points.map(({ code }) => code)]);
   return textOf(old, before) === textOf(current, now);
 }
 
@@ -86,16 +96,20 @@ interface Usage {
   readonly definitions: string;
   readonly uses: readonly string[];
   readonly points: readonly number[];
+  /** The point of its only definition, if that is the result of an await. */
+  readonly result: number | undefined;
 }
 
 function usagesOf(flow: FunctionFlow, version: CodeVersion, common: ReadonlySet<string>): Usage[] {
   // A `catch` or `finally` block may come or go in the same edit.
   const counted = version.points.filter((each) => common.has(each.code) || !isInHandler(each));
+  const regular = counted.filter((each) => common.has(each.code) && !isInHandler(each));
+  regular.sort((a, b) => (a.code < b.code ? -1 : 1));
   const momentOf = (point: CodePoint): string[] => {
     if (point.kind === "given") return [];
-    const earlier = counted.filter((each) => common.has(each.code) && !isInHandler(each) && precedes(each, point));
+    const earlier = regular.filter((each) => precedes(each, point));
     const steps = earlier.filter(({ kind, code }) => kind === "await" || kind === "step" || code === point.code);
-    return steps.map(({ code }) => code).sort();
+    return steps.map(({ code }) => code);
   };
   return flow.names.flatMap((name, index) => {
     if (isCallee(name)) return [];
@@ -108,6 +122,7 @@ function usagesOf(flow: FunctionFlow, version: CodeVersion, common: ReadonlySet<
       definitions: definitions.sort().join("\n"),
       uses: points.map(useAt),
       points: points.map((each) => each.index),
+      result: writing.length === 1 && writing[0]!.kind === "result" ? writing[0]!.index : undefined,
     };
   });
 }
@@ -127,10 +142,9 @@ export function isSameButForWrappers(old: FunctionFlow, current: FunctionFlow, r
   const isCommon = ({ code }: CodePoint): boolean => common.has(code);
   const onlyWraps = (flow: FunctionFlow, { points }: CodeVersion): boolean => {
     const namesAt = ({ index }: CodePoint): number[] => flow.points[index]!.term.slice(1) as number[];
-    const given = points.filter((each) => each.kind === "given" && !isCommon(each));
-    const counters = new Set(given.flatMap(namesAt));
-    const isOfCounters = (point: CodePoint): boolean =>
-      namesAt(point).length > 0 && namesAt(point).every((name) => counters.has(name));
+    const shared = new Set(points.filter(isCommon).flatMap(namesAt));
+    const isCounter = (name: number): boolean => !shared.has(name) && !isCallee(flow.names[name]!);
+    const isOfCounters = (point: CodePoint): boolean => namesAt(point).length > 0 && namesAt(point).every(isCounter);
     return points.every((each) => isCommon(each) || isInHandler(each) || each.kind === "loop" || isOfCounters(each));
   };
   if (before.points.every(isCommon)) return onlyWraps(current, now);

@@ -20,17 +20,17 @@ import {
   type TextRange,
 } from "../text/ast.ts";
 import { Refusal } from "../text/compile-error.ts";
-import { functionHashOf } from "../../base/frame-class.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
 import { type DecodedMappings, MappedText } from "../text/mapped-text.ts";
-import { type Spelling, structureOf } from "../text/structure.ts";
+import type { Spelling } from "../text/structure.ts";
 import type { CodeWarning } from "../text/warnings.ts";
 import { asyncContinuation, findAsyncContinuations } from "./async-continuations.ts";
 import { AsyncNames, choosePrefix, runtime, stepErrorName } from "./async-names.ts";
 import { isDurable, Storage } from "./async-storage.ts";
 import { AwaitSites } from "./await-sites.ts";
 import { lowerFunction } from "./await-statements.ts";
-import { FlowWriter, type HashedMethods } from "./function-flow.ts";
+import { type Constants, constantsOfModule } from "./constant-folding.ts";
+import { FlowWriter, frameHashOf, type NamedFunctions } from "./function-flow.ts";
 import { outputOf, type OutputPiece } from "./step-output.ts";
 import { type AsyncUnit, type CompiledInner, StepWriter } from "./step-writer.ts";
 import { renderFunction } from "./untouched-text.ts";
@@ -121,29 +121,23 @@ interface Owner {
   /** The expression that names it for the run time. */
   readonly text: string;
   readonly methods: ReadonlySet<string>;
-  readonly hashed: HashedMethods;
+  readonly definitions: NamedFunctions;
+  readonly constants: Constants;
   /** Whether its functions are certainly called in turns, and whether they probably are. */
   readonly mustBeDurable: boolean;
   readonly usesTurns: boolean;
 }
 
-const hashes = new WeakMap<Node, string>();
-
-function hashOf(fn: Node): string {
-  if (!hashes.has(fn)) hashes.set(fn, functionHashOf(structureOf(fn)));
-  return hashes.get(fn)!;
-}
-
-function methodsOf(definition: Node): Pick<Owner, "methods" | "hashed"> {
+function methodsOf(definition: Node): Pick<Owner, "methods" | "definitions"> {
   const methods = new Set<string>();
-  const hashed = new Map<string, { node: Node; hash: () => string }>();
+  const definitions = new Map<string, Node>();
   for (const member of definition["body"].body as Node[]) {
     if (member["kind"] !== "method" || member["static"] === true || member["computed"] === true) continue;
-    hashed.set(keyName(member["key"]), { node: member["value"], hash: () => hashOf(member["value"]) });
+    definitions.set(keyName(member["key"]), member["value"]);
     methods.add(keyName(member["key"]));
     if (member["value"].generator === true) methods.add(`*${keyName(member["key"])}`);
   }
-  return { methods, hashed };
+  return { methods, definitions };
 }
 
 class AsyncModule {
@@ -153,6 +147,8 @@ class AsyncModule {
   readonly #services: Set<string>;
   readonly #changing: Set<string>;
   readonly #names: ModuleNames;
+  readonly #constants: Constants;
+  readonly #functions: NamedFunctions;
   readonly edits: Edit[] = [];
   readonly warnings: CodeWarning[] = [];
   #frameClassCount = 0;
@@ -164,11 +160,18 @@ class AsyncModule {
     this.#services = new Set(importsOf(input.program, "Service").functions);
     this.#changing = changingNames(input.program);
     this.#names = new ModuleNames(input.program);
+    this.#constants = constantsOfModule(input.program, this.#changing);
+    this.#functions = new Map([...this.#names.functions, ...this.#names.durables]);
+  }
+
+  /** Below the top level of the module, another variable may hide a constant. */
+  #constantsAt(site: DeclarationSite | undefined): Constants {
+    return site?.how === "var" ? this.#constants : new Map();
   }
 
   visit(node: Node, site: DeclarationSite | undefined): void {
     if (isClass(node)) this.#class(node, site);
-    else if (node.type === "CallExpression" && isCallOf("durable", node, this.#durable)) this.#durableCall(node);
+    else if (node.type === "CallExpression" && isCallOf("durable", node, this.#durable)) this.#durableCall(node, site);
     if (statementLists.has(node.type)) {
       const how = node.type === "Program" ? "var" : "let";
       for (const statement of (node["consequent"] ?? node["body"]) as Node[])
@@ -202,7 +205,13 @@ class AsyncModule {
     const definitions = noDefinitions();
     const text = this.#input.code.slice(node.start, node.end);
     const usesTurns = isService || (node["superClass"] !== null && /\bthis\.turn\.|\bstatic messages\b/.test(text));
-    const owner = { text: "this", ...methodsOf(node), mustBeDurable: isService, usesTurns };
+    const owner = {
+      text: "this",
+      ...methodsOf(node),
+      constants: this.#constantsAt(site),
+      mustBeDurable: isService,
+      usesTurns,
+    };
     for (const method of methods) this.#method(method, definitions, owner);
     if (definitions.variables.length === 0) return;
     const home = definitions.usesSuper ? "__proto__:Object.getPrototypeOf(this.prototype)," : "";
@@ -268,14 +277,21 @@ class AsyncModule {
     );
   }
 
-  #durableCall(node: Node): void {
+  #durableCall(node: Node, site: DeclarationSite | undefined): void {
     const [given] = node["arguments"] as Node[];
     const fn = given === undefined ? undefined : bare(given);
     if (fn === undefined || !isDurable(fn))
       throw new Refusal(node.start, "`durable(…)` needs an async function that is written between its parentheses");
     const definitions = noDefinitions();
     const text = JSON.stringify(this.#input.classPath);
-    const owner = { text, methods: new Set<string>(), hashed: new Map(), mustBeDurable: true, usesTurns: true };
+    const owner = {
+      text,
+      methods: new Set<string>(),
+      definitions: new Map(),
+      constants: this.#constantsAt(site),
+      mustBeDurable: true,
+      usesTurns: true,
+    };
     const start = this.#compile(fn, fn["id"]?.name ?? `durable${++this.#frameClassCount}`, definitions, owner);
     const args = `${this.#prefix}a`;
     this.edits.push(
@@ -318,7 +334,7 @@ class AsyncModule {
   #unit(outermost: Node, name: string, definitions: Definitions, owner: Owner): AsyncUnit {
     const { code, lineOf, sourceName } = this.#input;
     const variables = new Variables(outermost);
-    const hash = hashOf(outermost);
+    const hash = frameHashOf(outermost);
     const known = new Map<Node, CompiledInner>();
     const storage = new Storage(variables);
     const sites = new AwaitSites(code, outermost, storage, "plain");
@@ -355,12 +371,14 @@ class AsyncModule {
         definitions.titles.add(title);
         definitions.steps.push(step, ...output.step, ",\n");
         for (const point of output.resumePoints) {
-          flow ??= new FlowWriter(outermost, variables, sites);
+          flow ??= new FlowWriter(outermost, variables, sites, owner.constants);
           flow.add(position, point);
         }
         // The outermost function is finished last. Its inner functions share its description.
         if (node === outermost && flow !== undefined) {
-          const texts = [flow.flow(name, hash, owner.hashed), flow.hints(lineOf)].map((each) => JSON.stringify(each));
+          const texts = [flow.flow(name, hash, owner.definitions, this.#functions), flow.hints(lineOf)].map((each) =>
+            JSON.stringify(each),
+          );
           definitions.calls.unshift(`const ${flowName}=()=>${JSON.stringify(texts)};`);
         }
         const described =

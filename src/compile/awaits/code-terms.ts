@@ -6,7 +6,7 @@
 import type { CodeTerm, FlowHints } from "../../base/frame-class.ts";
 import { contentHash } from "../../base/hash.ts";
 import { bare, keyName, type Node } from "../text/ast.ts";
-import type { Variable } from "../text/scopes.ts";
+import { type Scope, Scopes, type Variable } from "../text/scopes.ts";
 import { structureOf } from "../text/structure.ts";
 import { isDurable } from "./async-storage.ts";
 import { outlineOf, withoutTimeLimits } from "./await-calls.ts";
@@ -110,6 +110,26 @@ export class CodeTerms {
     const indexes = found.map((name) => this.#indexOfName(name));
     return [contentHash(text).slice(0, 8), ...indexes];
   }
+}
+
+const namelessHashes = new WeakMap<Node, string>();
+
+/** A hash of a function that stays the same if it or its variables are renamed. */
+export function namelessHashOf(fn: Node): string {
+  const known = namelessHashes.get(fn);
+  if (known !== undefined) return known;
+  const scopes = new Scopes();
+  const numbers = new Map<Node, number>();
+  const visit = (node: Node, scope: Scope | undefined): void => {
+    if (node.type !== "Identifier") return scopes.enter(node, scope, visit);
+    const variable = scopes.find(node["name"], scope);
+    if (variable !== undefined) numbers.set(node, scopes.all.indexOf(variable));
+  };
+  visit(fn, undefined);
+  const structure = structureOf(fn, (node) => node === fn["id"] || numbers.has(node), "long");
+  const hash = contentHash(`${structure} ${[...numbers.values()].join()}`).slice(0, 12);
+  namelessHashes.set(fn, hash);
+  return hash;
 }
 
 /** A condition in a form that it shares with its negation. */

@@ -1,14 +1,14 @@
 /**
  * Lists the *points* of an async function: its awaits, simple statements and conditions (base/frame-class.ts). A forward
- * data-flow analysis over the syntax tree finds which points can run before each one, and which conditions hold at each
- * await. Loops count as running once, so the order is partial: points in exclusive branches are unordered.
+ * data-flow analysis over the syntax tree finds which points can run before each one, and which conditions hold
+ * there. Loops count as running once, so the order is partial: points in exclusive branches are unordered.
  */
 import type { FlowPoint } from "../../base/frame-class.ts";
 import { bare, forEachChild, isFunction, type Node, someChild } from "../text/ast.ts";
 import { isDurable } from "./async-storage.ts";
 import { awaitedBy, endOfPath } from "./await-calls.ts";
 import { type CodeTerms, normalCondition, type TermPiece } from "./code-terms.ts";
-import { literalOf } from "./initial-values.ts";
+import { foldConstant } from "./constant-folding.ts";
 import type { Variables } from "./variables.ts";
 
 /** What is known when control arrives somewhere. */
@@ -26,7 +26,6 @@ export class FlowPoints {
   readonly offsets: number[] = [];
   /** The point of each await, and of the head of each loop. */
   readonly indexes = new Map<Node, number>();
-  readonly conditions = new Map<Node, readonly number[]>();
   readonly #variables: Variables;
   readonly #terms: CodeTerms;
   /** The paths that have ended in a `break` or `continue`. */
@@ -35,6 +34,7 @@ export class FlowPoints {
   #handler: Pick<FlowPoint, "inCatch" | "inFinally"> = {};
   /** The points of the function that is being walked, without those of inner functions. */
   #own = 0n;
+  #beforePrevious = 0n;
 
   constructor(outermost: Node, variables: Variables, terms: CodeTerms) {
     this.#variables = variables;
@@ -46,11 +46,28 @@ export class FlowPoints {
     const { term, writes } = this.#terms.of(...pieces);
     const index = this.points.length;
     const bit = 1n << BigInt(index);
-    const { before } = this.#path;
-    this.points.push({ kind, term, before: rangesOf(before), ...(writes.length > 0 && { writes }), ...this.#handler });
+    const { before, conditions } = this.#path;
+    this.points.push({
+      kind,
+      term,
+      delta: rangesOf(before ^ this.#beforePrevious),
+      ...(conditions.length > 0 && { guard: conditions.at(-1)! }),
+      ...(writes.length > 0 && { writes }),
+      ...this.#handler,
+    });
+    this.#beforePrevious = before;
     this.offsets.push(at.start);
     this.#path = { ...this.#path, before: before | bit };
     this.#own |= bit;
+    return index;
+  }
+
+  /** `pieces`: a condition in its normal form. */
+  #addTest(at: Node, pieces: readonly TermPiece[]): number {
+    const index = this.#add("test", at, "if", ...pieces);
+    const [operator, subject, other] = pieces;
+    if (operator === "===" && foldConstant(other as Node) !== undefined)
+      this.points[index] = { ...this.points[index]!, subject: this.#terms.of(subject!).term };
     return index;
   }
 
@@ -129,8 +146,22 @@ export class FlowPoints {
   #assign(target: Node, value: Node): void {
     this.#expression(value);
     this.#expression(target);
-    const computed = startsWork(value) && !this.#variables.waits.has(value) ? "step" : "value";
-    this.#add(literalOf(value) === undefined ? computed : "given", target, target, "=", value);
+    this.#add(this.#kindOfAssignment(target, value), target, target, "=", value);
+  }
+
+  #kindOfAssignment(target: Node, value: Node): FlowPoint["kind"] {
+    const { meaning, parents, waits, written } = this.#variables;
+    if (waits.has(value)) return "result";
+    const variable = meaning.get(target);
+    const isOnlyValue = variable?.writes === 1 && parents.get(variable.declaration)?.["init"] === null;
+    if (written.has(target) && !isOnlyValue) return "step";
+    if (foldConstant(value) !== undefined) return "given";
+    if (evaluates(value, startsWork) || evaluates(value, isWrite)) return "step";
+    // A call whose result is awaited later has started work, unless it only makes an event or combines replies.
+    const callee: Node | undefined = bare(value)["callee"];
+    const isAwaited = variable?.uses.some(({ node }) => parents.get(node)!.type === "AwaitExpression") === true;
+    if (isAwaited && callee !== undefined && !["turn", "Promise"].includes(endOfPath(callee["object"]))) return "step";
+    return evaluates(value, callsOwnMethod) ? "call" : "value";
   }
 
   /** Finds the awaits and async functions in an expression. */
@@ -144,14 +175,13 @@ export class FlowPoints {
   }
 
   #await(node: Node): void {
-    this.conditions.set(node, this.#path.conditions);
     this.indexes.set(node, this.#add("await", node, "await", awaitedBy(node)));
   }
 
   #branch(test: Node, consequent: Node, alternate: Node | null, visit: (branch: Node) => void): void {
     this.#expression(test);
     const { pieces, isNegated } = normalCondition(test);
-    const index = this.#add("test", test, "if", ...pieces);
+    const index = this.#addTest(test, pieces);
     const condition = isNegated ? ~index : index;
     const start = this.#path;
     this.#path = assuming(start, condition);
@@ -165,19 +195,21 @@ export class FlowPoints {
   #switch(node: Node): void {
     const cases: readonly Node[] = node["cases"];
     this.#expression(node["discriminant"]);
-    const tests = cases.map(({ test }) => {
+    const entries = cases.map(({ test }): Path | undefined => {
       if (test === null) return undefined;
       this.#expression(test);
-      return this.#add("test", test, "if", "===", node["discriminant"], test);
+      const index = this.#addTest(test, ["===", node["discriminant"], test]);
+      const entry = assuming(this.#path, index);
+      this.#path = assuming(this.#path, ~index);
+      return entry;
     });
-    const start = this.#path;
-    const otherwise = assuming(start, ...tests.flatMap((test) => (test === undefined ? [] : [~test])));
-    this.#path = { ...start, isReachable: false };
-    for (const [index, test] of tests.entries()) {
-      this.#join(test === undefined ? otherwise : assuming(start, test));
+    const otherwise = this.#path;
+    this.#path = { ...otherwise, isReachable: false };
+    for (const [index, entry = otherwise] of entries.entries()) {
+      this.#join(entry);
       for (const each of cases[index]!["consequent"] as Node[]) this.#statement(each);
     }
-    if (!tests.includes(undefined)) this.#join(otherwise);
+    if (!entries.includes(undefined)) this.#join(otherwise);
     this.#joinJumps("BreakStatement", node);
   }
 
@@ -220,8 +252,9 @@ export class FlowPoints {
       const end = this.#path;
       const inCatch = this.points.length;
       this.#handler = { ...outer, inCatch };
-      this.#path = assuming(afterThrow(), inCatch);
+      this.#path = afterThrow();
       this.#add("given", handler, "catch", handler.param ?? "");
+      this.#path = assuming(this.#path, inCatch);
       if (handler.param !== null) this.#expression(handler.param);
       this.#statement(handler.body);
       this.#join(end);
@@ -251,13 +284,13 @@ export class FlowPoints {
   #join(other: Path): void {
     if (!other.isReachable) return;
     const { before, conditions, isReachable } = this.#path;
-    const shared = conditions.filter((each) => other.conditions.includes(each));
+    const shared = conditions.filter((each, index) => other.conditions[index] === each);
     this.#path = isReachable ? { before: before | other.before, conditions: shared, isReachable } : other;
   }
 }
 
-function assuming(path: Path, ...conditions: readonly number[]): Path {
-  return { ...path, conditions: [...path.conditions, ...conditions] };
+function assuming(path: Path, condition: number): Path {
+  return { ...path, conditions: [...path.conditions, condition] };
 }
 
 function rangesOf(bits: bigint): number[] {
@@ -266,22 +299,37 @@ function rangesOf(bits: bigint): number[] {
   return runs.flatMap(({ index, 0: run }) => [digits.length - index - run.length, digits.length - index]);
 }
 
-/** Whether a statement may change something. A log line does not. */
+/** Whether a statement may change something. */
 function hasEffect(node: Node): boolean {
-  if (node.type === "CallExpression") {
-    const receiver: Node | undefined = node["callee"].object;
-    const isTurnLog = endOfPath(receiver) === "log" && endOfPath(receiver!["object"]) === "turn";
-    return !isTurnLog && endOfPath(receiver) !== "console";
-  }
-  const isWrite = node.type === "AssignmentExpression" || node.type === "UpdateExpression";
-  return isWrite || node["operator"] === "delete" || someChild(node, hasEffect);
+  if (node.type === "CallExpression") return !isDiagnostic(node["callee"]);
+  return isWrite(node) || someChild(node, hasEffect);
 }
 
-/** Whether an expression certainly starts an effect, a message or a timer. */
-function startsWork(node: Node): boolean {
-  const callee: Node | undefined = node["callee"];
-  if (endOfPath(callee?.["object"]?.callee) === "ref") return true;
-  if (endOfPath(callee?.["object"]) === "turn" && ["outside", "send", "schedule"].includes(endOfPath(callee)))
-    return true;
-  return !isFunction(node) && someChild(node, startsWork);
+/** Recognises log lines and assertions by their customary names. */
+function isDiagnostic(callee: Node): boolean {
+  const receiver = endOfPath(callee["object"]);
+  if (receiver === "console" || receiver === "assert" || callee["name"] === "assert") return true;
+  return /^log(ger)?$/.test(receiver) && /^(trace|debug|log|info|warn|error)$/.test(endOfPath(callee));
+}
+
+function isWrite(node: Node): boolean {
+  return node.type === "AssignmentExpression" || node.type === "UpdateExpression" || node["operator"] === "delete";
+}
+
+/** Whether the node is a call that certainly starts an effect, a message or a timer. */
+function startsWork({ callee }: Node): boolean {
+  if (endOfPath(callee?.object?.callee) === "ref") return true;
+  return endOfPath(callee?.object) === "turn" && ["outside", "send", "schedule"].includes(endOfPath(callee));
+}
+
+/** Whether the node calls a method of `this`, of one of its fields, or of another key through `direct`. */
+function callsOwnMethod({ callee }: Node): boolean {
+  let root: Node | undefined = callee;
+  while (root?.type === "MemberExpression") root = bare(root["object"]);
+  return root?.type === "ThisExpression" || endOfPath(root?.["callee"]) === "direct";
+}
+
+/** Whether the expression has such a part outside of its inner functions. */
+function evaluates(node: Node, matches: (part: Node) => boolean): boolean {
+  return matches(node) || (!isFunction(node) && someChild(node, (child) => evaluates(child, matches)));
 }

@@ -3,21 +3,25 @@
  * *flow* is stored with the function's frames. The *hints* are only needed of the version that runs. base/frame-class.ts
  * explains both. They have no influence on the compiled steps.
  */
-import type {
-  AwaitHints,
-  FlowAwait,
-  FlowBlock,
-  FlowHints,
-  FunctionFlow,
-  InitialValue,
+import {
+  type AwaitHints,
+  type FlowAwait,
+  type FlowBlock,
+  type FlowHints,
+  type FunctionFlow,
+  functionHashOf,
+  type InitialValue,
 } from "../../base/frame-class.ts";
 import { forEachChild, isFunction, isLoop, type Node, someChild } from "../text/ast.ts";
+import type { Variable } from "../text/scopes.ts";
+import { structureOf } from "../text/structure.ts";
 import { isDurable } from "./async-storage.ts";
 import { awaitedBy, outlineOf, withoutTimeLimits } from "./await-calls.ts";
-import type { AwaitSites, OpenBlock } from "./await-sites.ts";
-import { CodeTerms } from "./code-terms.ts";
+import type { AwaitSites } from "./await-sites.ts";
+import { CodeTerms, namelessHashOf } from "./code-terms.ts";
+import type { Constants } from "./constant-folding.ts";
 import { FlowPoints } from "./flow-points.ts";
-import { changingUses, firstValueAt } from "./initial-values.ts";
+import { FirstValues } from "./initial-values.ts";
 import type { Slot } from "./step-text.ts";
 import type { Variables } from "./variables.ts";
 
@@ -28,19 +32,29 @@ export interface ResumePoint {
   readonly kept: readonly Slot[];
 }
 
-/** The methods of a class, each with the hash of its text. */
-export type HashedMethods = ReadonlyMap<string, { readonly node: Node; readonly hash: () => string }>;
+/** The methods of a class or the functions of a module, by name. */
+export type NamedFunctions = ReadonlyMap<string, Node>;
+
+const hashes = new WeakMap<Node, string>();
+
+/** The hash in the names of the function's classes of frames. */
+export function frameHashOf(fn: Node): string {
+  if (!hashes.has(fn)) hashes.set(fn, functionHashOf(structureOf(fn)));
+  return hashes.get(fn)!;
+}
 
 export class FlowWriter {
   readonly #variables: Variables;
   readonly #sites: AwaitSites;
   readonly #terms: CodeTerms;
   readonly #points: FlowPoints;
+  readonly #firstValues: FirstValues;
   readonly #text: Pick<FlowHints, "words" | "text">;
   readonly #awaits: FlowAwait[] = [];
   readonly #hints: AwaitHints[] = [];
 
-  constructor(outermost: Node, variables: Variables, sites: AwaitSites) {
+  constructor(outermost: Node, variables: Variables, sites: AwaitSites, constants: Constants) {
+    this.#firstValues = new FirstValues(variables, constants);
     this.#variables = variables;
     this.#sites = sites;
     this.#terms = new CodeTerms(variables);
@@ -65,7 +79,6 @@ export class FlowWriter {
       point: this.#points.indexes.get(node)!,
       call: terms.ofCall(awaited),
       blocks: blocks.map((block) => this.#describeBlock(block.node, node)),
-      conditions: this.#points.conditions.get(node)!,
       variables: visible.map(([each, content]) => (content.endsWith("?") ? ~terms.indexOf(each) : terms.indexOf(each))),
       ...(withoutTimeLimits(awaited) !== awaited && { limited: terms.withTimeLimits(awaited) }),
       ...(values.length > 0 && { values }),
@@ -76,22 +89,23 @@ export class FlowWriter {
       expressions: forms.map(structure),
       calls: forms.map((each) => outlineOf(each, structure)),
       blocks: blocks.map(({ kind }) => kind),
-      initial: this.#initialValues(node, blocks),
+      initial: visible.flatMap(([variable, content]) => this.#initialValue(variable, content, node) ?? []),
     });
   }
 
-  flow(name: string, hash: string, methods: HashedMethods): FunctionFlow {
+  flow(name: string, hash: string, methods: NamedFunctions, functions: NamedFunctions): FunctionFlow {
     const { names } = this.#terms;
     const others = [...methods].filter(([each]) => each !== name);
-    const called = others.filter(([each]) => names.includes(`${each}()`));
-    const siblings = others.filter(([, { node }]) => isDurable(node));
+    const ofModule = [...functions].filter(([each]) => this.#variables.free.has(each));
+    const called = [...ofModule, ...others].filter(([each]) => names.includes(`${each}()`));
+    const siblings = others.filter(([, node]) => isDurable(node));
     return {
       names,
       points: this.#points.points,
       awaits: this.#awaits,
-      callees: Object.fromEntries(called.map(([each, method]) => [`${each}()`, method.hash()])),
+      callees: Object.fromEntries(called.map(([each, method]) => [`${each}()`, namelessHashOf(method)])),
       siblings: siblings.map(([each]) => each).sort(),
-      twins: siblings.flatMap(([each, method]) => (method.hash() === hash ? [each] : [])),
+      twins: siblings.flatMap(([each, method]) => (frameHashOf(method) === hash ? [each] : [])),
     };
   }
 
@@ -138,18 +152,25 @@ export class FlowWriter {
     return jumps;
   }
 
-  #initialValues(node: Node, blocks: readonly OpenBlock[]): InitialValue[] {
+  #initialValue(variable: Variable, content: string, node: Node): InitialValue | undefined {
     const variables = this.#variables;
-    return [...this.#sites.variablesAt(node)].flatMap(([variable, content]) => {
-      const literal = content.endsWith("?") ? undefined : firstValueAt(node, variable, variables);
-      if (literal === undefined) return [];
-      const changes = changingUses(variable, literal, variables);
-      const changesIn = (loop: Node): boolean => changes.some((use) => variables.isWithin(use.node, loop));
-      const loops = blocks.flatMap(({ node: block }, index) =>
-        isLoop(block) && changesIn(block) && !variables.isWithin(variable.declaration, block["body"]) ? [index] : [],
+    const first = this.#firstValues.at(node, variable);
+    if (first === undefined) return undefined;
+    const dependsOnIteration = (loop: Node): boolean =>
+      [...first.sources].some(
+        ([{ declaration }, changes]) =>
+          !variables.isWithin(declaration, loop["body"]) && changes.some((use) => variables.isWithin(use.node, loop)),
       );
-      return [{ ...literal, content, loops }];
-    });
+    const blocks = this.#sites.blocksAround(node).map((block) => block.node);
+    const loops = blocks.flatMap((block, index) => (isLoop(block) && dependsOnIteration(block) ? [index] : []));
+    const head = blocks.indexOf(variable.scope.node);
+    return {
+      ...first.literal,
+      content,
+      loops,
+      ...(head >= 0 && { head }),
+      ...(first.isAssigned && { isAssigned: true }),
+    };
   }
 }
 

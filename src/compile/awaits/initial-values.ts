@@ -1,52 +1,95 @@
 /**
- * Constant propagation for one await: finds the value that a variable certainly has when control first arrives there. A
+ * Constant propagation: finds the value that a variable certainly has when control first arrives at an await. A
  * suspended call that lacks the variable, such as the counter of a new retry loop, gets that value.
  */
 import type { LiteralValue } from "../../base/frame-class.ts";
 import { bare, type Node } from "../text/ast.ts";
 import type { Variable } from "../text/scopes.ts";
+import { type Constants, foldConstant, foldOperation } from "./constant-folding.ts";
 import { assignedBy, type Variables } from "./variables.ts";
 
-export function literalOf(written: Node): LiteralValue | undefined {
-  const node = bare(written);
-  if (node.type === "Identifier") return node["name"] === "undefined" ? {} : undefined;
-  if (node.type === "ArrayExpression") return node["elements"].length === 0 ? { value: [] } : undefined;
-  if (node.type === "UnaryExpression" && node["operator"] === "-") {
-    const value = literalOf(node["argument"])?.value;
-    return typeof value === "number" && value !== 0 ? { value: -value } : undefined;
-  }
-  if (node.type !== "Literal" || node["regex"] !== undefined || node["bigint"] !== undefined) return undefined;
-  return node["value"] === Infinity ? undefined : { value: node["value"] };
+export interface FirstValue {
+  readonly literal: LiteralValue;
+  /** The variables from which it is computed, each with the uses that may change it. */
+  readonly sources: ReadonlyMap<Variable, Variable["uses"]>;
+  /** Whether it comes from an assignment after the declaration, such as `isHeld = true`. */
+  readonly isAssigned: boolean;
 }
 
-/** The value of `variable` at the await `node`, in the first iteration of each loop around it. Undefined if it is not known. */
-export function firstValueAt(node: Node, variable: Variable, variables: Variables): LiteralValue | undefined {
-  const { kind, scope, declaration } = variable;
-  const { parents } = variables;
-  const declarator = parents.get(declaration);
-  if ((kind !== "let" && kind !== "const") || declarator?.type !== "VariableDeclarator") return undefined;
-  const statement = parents.get(declarator)!;
-  if (parents.get(statement)!["left"] === statement || variables.functionAround(node) !== scope.owner) return undefined;
-  let known: LiteralValue | undefined = declarator["init"] === null ? {} : literalOf(declarator["init"]);
-  if (known === undefined) return undefined;
-  for (const { node: name, inside } of changingUses(variable, known, variables)) {
-    if (inside !== scope.owner) return undefined;
-    const write = writeOf(name, variables);
-    if (runsAfter(write, node, variables)) continue;
-    const increment = runsOnceBefore(write, node, variables) ? incrementOf(write) : undefined;
-    if (increment === undefined || typeof known.value !== "number") return undefined;
-    known = { value: known.value + increment };
+export class FirstValues {
+  readonly #variables: Variables;
+  readonly #constants: Constants;
+  /** The values of the identifiers that have been read so far. */
+  readonly #reads = new Map<Node, FirstValue | undefined>();
+
+  constructor(variables: Variables, constants: Constants) {
+    this.#variables = variables;
+    this.#constants = constants;
   }
-  return known;
+
+  /** The value of `variable` at `node`, in the first iteration of each loop around it. Undefined if it is not known. */
+  at(node: Node, variable: Variable): FirstValue | undefined {
+    const variables = this.#variables;
+    const { kind, scope, declaration } = variable;
+    const declarator = variables.parents.get(declaration);
+    if ((kind !== "let" && kind !== "const") || declarator?.type !== "VariableDeclarator") return undefined;
+    const statement = variables.parents.get(declarator)!;
+    if (variables.parents.get(statement)!["left"] === statement) return undefined;
+    if (declarator.end > node.start || variables.functionAround(node) !== scope.owner) return undefined;
+
+    const sources = new Map<Variable, Variable["uses"]>();
+    let isAssigned = false;
+    const read = (name: Node): LiteralValue | undefined => {
+      if (!variables.meaning.has(name)) return this.#constants.get(name["name"]);
+      const found = this.#read(name);
+      for (const [source, uses] of found?.sources ?? []) sources.set(source, uses);
+      isAssigned ||= found?.isAssigned === true;
+      return found?.literal;
+    };
+    let literal = declarator["init"] === null ? {} : foldConstant(declarator["init"], read);
+    if (literal === undefined) return undefined;
+    const isArray = Array.isArray(literal.value);
+    const changes = variable.uses.filter(
+      (use) =>
+        variables.written.has(use.node) || (isArray && use.node !== declaration && !onlyReads(use.node, variables)),
+    );
+    for (const { node: name, inside } of changes) {
+      if (inside !== scope.owner) return undefined;
+      const write = writeOf(name, variables);
+      if (runsAfter(write, node, variables)) continue;
+      const isCertain = assignedBy(write) === name && runsOnceBefore(write, node, variables);
+      literal = isCertain ? valueAfter(write, literal, read) : undefined;
+      isAssigned ||= write["operator"] === "=";
+    }
+    sources.set(variable, changes);
+    return literal && { literal, sources, isAssigned };
+  }
+
+  #read(name: Node): FirstValue | undefined {
+    if (!this.#reads.has(name)) {
+      // A value that depends on itself is not known.
+      this.#reads.set(name, undefined);
+      this.#reads.set(name, this.at(name, this.#variables.meaning.get(name)!));
+    }
+    return this.#reads.get(name);
+  }
 }
 
-/** The uses that may change a variable which starts with this value. Any use of an array may change it. */
-export function changingUses(
-  { uses, declaration }: Variable,
-  { value }: LiteralValue,
-  { written }: Variables,
-): Variable["uses"] {
-  return uses.filter(({ node }) => written.has(node) || (Array.isArray(value) && node !== declaration));
+function valueAfter(
+  { type, operator, right }: Node,
+  before: LiteralValue | undefined,
+  read: (name: Node) => LiteralValue | undefined,
+): LiteralValue | undefined {
+  const operand = type === "UpdateExpression" ? { value: 1 } : foldConstant(right, read);
+  if (operator !== "=") return foldOperation(operator.slice(0, -1), before, operand);
+  // Changes inside an array are only followed if the declaration has made it.
+  return Array.isArray(operand?.value) ? undefined : operand;
+}
+
+/** Whether a use of an array only reads an operand from it, as in `n < delays.length`. */
+function onlyReads(name: Node, { parents }: Variables): boolean {
+  const member = parents.get(name)!;
+  return member["object"] === name && parents.get(member)!.type === "BinaryExpression";
 }
 
 /** The assignment or update whose target has the identifier; otherwise the identifier. */
@@ -78,16 +121,16 @@ const unconditional: ReadonlySet<string> = new Set([
 function runsOnceBefore(write: Node, node: Node, variables: Variables): boolean {
   let child = write;
   while (unconditional.has(variables.parents.get(child)!.type)) child = variables.parents.get(child)!;
+  if (isRequiredByLoop(child, node, variables)) return true;
   if (variables.parents.get(child)!.type === "IfStatement" && variables.parents.get(child)!["test"] === child)
     child = variables.parents.get(child)!;
   const parent = variables.parents.get(child)!;
-  const isLoopTest = parent.type === "WhileStatement" && parent["test"] === child;
-  return (parent.type === "BlockStatement" || isLoopTest) && variables.isWithin(node, parent);
+  return (parent.type === "BlockStatement" || parent["init"] === child) && variables.isWithin(node, parent);
 }
 
-function incrementOf({ operator, right }: Node): number | undefined {
-  const amount = right === undefined ? 1 : literalOf(right)?.value;
-  if (typeof amount !== "number") return undefined;
-  if (operator === "++" || operator === "+=") return amount;
-  return operator === "--" || operator === "-=" ? -amount : undefined;
+/** Whether `node` is in the body of a `while` loop that only runs if `condition` is true. */
+function isRequiredByLoop(condition: Node, node: Node, variables: Variables): boolean {
+  const parent = variables.parents.get(condition)!;
+  if (bare(parent)["operator"] === "&&") return isRequiredByLoop(parent, node, variables);
+  return parent.type === "WhileStatement" && parent["test"] === condition && variables.isWithin(node, parent["body"]);
 }

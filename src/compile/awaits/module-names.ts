@@ -7,6 +7,8 @@ export class ModuleNames {
   /** For names that are imported under another name, the exported one. */
   readonly exported = new Map<string, string>();
   readonly functions = new Map<string, Node>();
+  /** The functions that are passed to `durable`, by the names of their variables. */
+  readonly durables = new Map<string, Node>();
   readonly #declared = new Set<string>();
 
   constructor(program: Node) {
@@ -34,6 +36,8 @@ export class ModuleNames {
       else this.#declared.add(name);
     }
     if (id.type === "Identifier" && value !== undefined && isFunction(value)) this.functions.set(id["name"], value);
+    const durable: Node | undefined = value?.["callee"]?.name === "durable" ? value["arguments"][0] : undefined;
+    if (id.type === "Identifier" && durable !== undefined) this.durables.set(id["name"], durable);
   }
 
   isGlobal(name: string): boolean {

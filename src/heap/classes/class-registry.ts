@@ -239,6 +239,8 @@ export class StandInRecord extends ClassRecord {
   >();
   /** All stand-ins of the same log, by name. */
   allMissing: ReadonlyMap<string, StandInRecord> = new Map();
+  /** The names of all classes in the same log, in the order in which they were first stored. */
+  allNames: ReadonlySet<string> = new Set();
   /** Whether the program was not loaded at all, so that it probably still has the class. */
   isUnloaded = false;
   readonly #privates = new Map<string, ClassRecord>();

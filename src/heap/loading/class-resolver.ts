@@ -16,6 +16,7 @@ import type { Shape, StoredClass } from "../objects/shapes.ts";
 
 export class StoredClasses {
   readonly #standIns = new Map<string, StandInRecord>();
+  readonly #names = new Set<string>();
   readonly #privates = new Map<Shape, PrivatesPlan>();
 
   /** Stand-ins for the classes that the program does not have. */
@@ -25,6 +26,7 @@ export class StoredClasses {
 
   /** Errors: MK_CLASS_AMBIGUOUS. */
   readonly resolve: ClassResolver = (name, classes, kind, keys) => {
+    this.#names.add(name);
     const resolved = resolveClass(name);
     const found =
       resolved instanceof ClassRecord && isUnrelatedNamesake(resolved, name, classes, keys) ? none : resolved;
@@ -34,6 +36,7 @@ export class StoredClasses {
       const isConstant = constantOfClasses(classes)?.isStatic === true;
       standIn = new StandInRecord(name, isConstant ? staticsBeside(name) : found.candidates, kind, isConstant);
       standIn.allMissing = this.#standIns;
+      standIn.allNames = this.#names;
       this.#standIns.set(name, standIn);
     }
     for (const { className, privates, fields } of classes) {

@@ -123,7 +123,7 @@ export class StartCheck {
     const asleep = new SleepingCode(state, this.#executor.sleepers);
     const { app, takesBack } = this.#options;
     // A commit need not raise the version, so it can also be taken back under the same one.
-    const isRollback = app.version < state.version || (app.version === state.version && takesBack === true);
+    const isRollback = app.version <= state.version && (takesBack === true || takesBack === state.version);
     this.#rolledBackFrames = exemptRolledBack(state, this.#loader.classes.missing, asleep, isRollback);
     const sleepers = new SleeperPlan(state, asleep, app.version, this.#last!);
     this.findings.sleeperPlan = sleepers;

@@ -65,7 +65,7 @@ export function remedyWithEntries(frames: readonly object[]): { readonly remedy?
   if (classes.size === 0) return {};
   const members = Array.from(classes, ([name, entries]) => `in ${name}, \`${formatMembers(entries)}\``);
   return {
-    remedy: `Put back the await, the order or the variable that the message names. Or continue the calls in new methods, and write their remaining steps there: ${members.join("; ")}. Or keep the old module and list it in \`app({ retired })\`. Or start the previous version, and let the calls that \`maceken calls ls\` shows finish or cancel them (--drain-calls waits for handlers, and names the jobs that remain).`,
+    remedy: `Put back the await, the order or the variable that the message names. Or continue the calls in new methods, and write their remaining steps there: ${members.join("; ")}. Or keep the old module and list it in \`app({ retired })\`. Or start the previous version, and let the calls that \`maceken calls ls\` shows finish or cancel them (--drain-calls waits for handlers, and names the jobs that remain). If this start is a rollback, add --take-back, which accepts steps that have changed places.`,
   };
 }
 
@@ -82,7 +82,9 @@ function formatMembers(frames: ReadonlyMap<string, object>): string {
     const locals = variables.length === 0 ? "_" : `{ ${variables.join(", ")} }`;
     let awaited = "awaited";
     while (variables.includes(awaited)) awaited += "_";
-    methods.push(`async ${method}(${locals}, ${awaited}) { await ${awaited}; /* the remaining steps */ }`);
+    // `Object()` has the type `any`, so the same text compiles as JavaScript and as strict TypeScript.
+    const parameters = `${locals} = Object(), ${awaited} = Object()`;
+    methods.push(`async ${method}(${parameters}) { await ${awaited}; /* the remaining steps */ }`);
   }
   const list = Object.entries(entries).map(([entry, method]) => `${JSON.stringify(entry)}: "${method}"`);
   return `static resume = { ${list.join(", ")} }; ${methods.join(" ")}`;

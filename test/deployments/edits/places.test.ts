@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { VersionedNode } from "../../sleep/versions.ts";
+import type { Version, VersionedNode } from "../../sleep/versions.ts";
 import { withoutFlows } from "./older-frames.ts";
 import { advance, describeCases, finish, program, repeats, retry, skips, suspended } from "./places.ts";
 
@@ -17,9 +17,28 @@ for (const sleeps of [false, true])
         const node = suspended(program("A; B", { version }), sleeps);
         assert.equal(node.deploy(program("B; A", { takesBack: true })), undefined);
         assert.match(node.notes("warn").join(), skips);
-        assert.match(finish(node, program("A; B")), repeats);
+        assert.match(finish(node, program("A; B; X")), repeats);
         assert.equal(node.state.rolledBackFrames, undefined);
       }
+    });
+
+    it("goes back to earlier code without an option, but not forward again", () => {
+      const node = suspended(program("A; B; C"), sleeps, "..");
+      assert.equal(node.deploy(program("B; A; C")), undefined);
+      node.call("new", "make");
+      assert.equal(node.deploy(program("A; B; C")), undefined);
+      assert.match(node.notes("warn").join(), skips);
+      node.call("newest", "make");
+      assert.match(finish(node, program("B; A; C")), skips);
+    });
+
+    it("follows an anonymous durable function that is renamed and changes places with another", () => {
+      const declare = (name: string, step: string): string =>
+        `const ${name} = durable(async (key) => { await key.a(); await key.${step}(); });`;
+      const calling = (name: string, functions: string): Version =>
+        program(`await ${name}(this); X`, { before: `const { durable } = require("maceken"); ${functions}` });
+      const node = suspended(calling("f", declare("f", "b") + declare("other", "c")), sleeps);
+      assert.equal(finish(node, calling("g", declare("other", "c") + declare("g", "b"))), "a b x");
     });
 
     it("keeps a call of 0.5.0 exempt beside newer ones, until it has waited again", () => {
@@ -51,6 +70,8 @@ for (const sleeps of [false, true])
         const node = suspended(program("const r = A; if (p) B; C(r)"), sleeps, ".");
         const members = /in Order, `(.*?)`/.exec(node.deploy(program(after))!.remedy)![1]!;
         assert.match(members, /^static resume = \{ "work#2": /);
+        // Without the defaults, strict TypeScript would ask for the types of the parameters.
+        assert.match(members, /\(\{ r \} = Object\(\), awaited = Object\(\)\)/);
         assert.equal(finish(node, program(`${after} ${members.replace(/\/\*.*\*\//, "C(r)")}`)), "a b c1");
       });
   });

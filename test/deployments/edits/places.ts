@@ -24,7 +24,7 @@ export function program(text: string, more: Version = {}): Version {
     }
     show() { return this.log.join(" "); }
     ${methods}`;
-  return { order, ...more };
+  return { order, before: "const first = 1, most = first + 2; let changing = 1; changing++;", ...more };
 }
 
 /** In `outcomes`, each `.` is a step that succeeds, and each `!` one that fails. */
@@ -83,6 +83,17 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ["for (const i of [1, 2]) A(i); for (const i of [1, 2]) B(i)", "for (const i of [1, 2]) { A(i); B(i) }", ".|", /merged with/, "a1 a2 b2"],
     ["X; A", "A; X", "|", repeats, "x a x"],
     ['A; this.turn.log.info("x")', 'this.turn.log.info("x"); A', "|", "a"],
+    ['const { log } = this.turn; A; log.info("x")', 'const { log } = this.turn; log.info("x"); A', "|", "a"],
+    ["p = p + 1; A; B(p)", "A; p = p + 1; B(p)", "|", repeats, "a b3"],
+    ["const n = ++p; A; B(n)", "A; const n = ++p; B(n)", "|", repeats, "a b3"],
+    ["let n = 1; A; n = 2; B(n)", "let n = 1; n = 2; A; B(n)", "|", skips, "a b1"],
+    ["const r = this.a(); B; await r", "B; const r = this.a(); await r", "|", repeats, "a b a"],
+    ["const n = X; A; B(n)", "A; const n = X; B(n)", "|", "x a x b3 (note)", "x a x b3"],
+    ["const n = p + 1; A; B(n)", "A; const n = p + 1; B(n)", "|", "a b2"],
+    ["A; if (this.no) return; B", "if (this.no) return; A; B", "|", "a b (note)", "a b"],
+    ["if (p) A; if (!p) B", "if (!p) B; if (p) A", "|", "a (note)"],
+    ["if (p === 1) A; if (p === 2) B", "if (p === 2) B; if (p === 1) A", "|", "a (note)"],
+    ["if (p === 1) A; if (p !== 2) B", "if (p !== 2) B; if (p === 1) A", "|", skips, "a (note)"],
     ["A; B", "if (!p) B; else A", "|", "a"],
     ["A; B", "A; B; A", ".|", "a b a"],
   ],
@@ -100,6 +111,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ["if (p) { A; X } else { B; Y }", "if (p) { B; X } else { A; Y }", "|", /another branch/, "a y"],
     ["if (p) { A; X } else { B; Y }", "if (!p) { B; Y; return } A; X", "|", "a x"],
     ["A; X", "if (!p) { A; Y; return } A; X", "|", "a x", /not certain/],
+    ["if (p) A; else B", "if (p) B; else A", "|", "a (note)", "a"],
     ["A; if (p) X; else Y", branches, "|", /not certain/],
   ],
   "try": [
@@ -112,6 +124,8 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ["try { A } catch { B }", "A; B", "!|", otherBlocks],
     ["for (const i of [1, 2]) for (const j of [3, 4]) A(i, j)", "try { for (const i of [1, 2]) for (const j of [3, 4]) A(i, j) } catch {}", ".|", "a13 a14 a23 a24"],
     ["const r = A; B(r)", "let r = 0; try { r = A } catch {} B(r)", "|!", "a b0"],
+    ["A; B", "let held = false; try { A; held = true; B } catch { if (held) C }", ".|!", "a b c"],
+    ["B", "let held = false; try { A; held = true; B } catch { if (held) C }", "|", lacks],
     ["try { A } catch {} B; A", "A; B; try { A } catch {}", "|", "a b a", "a b a (note)"],
     [branches, `try { ${branches} } catch {}`, "|", "a x", "a x (note)"],
   ],
@@ -124,6 +138,15 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ["for (const i of [1, 2]) A(i)", "let n = 0; for (const i of [1, 2]) { A(i); n++ } B(n)", ".|", lacks],
     ["while (p) A", "let n = 0; while (p) while (true) try { A; break } catch { B(n++) }", ".|", lacks],
     ["while (p--) A; B", "while (p--) { A; B }", ".|", /MK_FRAMES_OUTDATED/],
+    ["A", "let ms = 5 * 100; for (let n = most; ; n--) try { A; break } catch { B(n, ms); ms *= 2 }", "|!.!", "a b3500 a b21000 a"],
+    ["A", "for (let n = changing; ; n--) try { A; break } catch { B(n) }", "|", lacks],
+    ["A", "const ms = [7, 8]; for (let n = 0; n < ms.length; n++) try { A; break } catch { B(ms[n]) }", "|!", "a b7 a"],
+    ["A", "const ms = [7, 8], same = ms; same.pop(); A; B(ms)", "|", lacks],
+    ["A", "let done = false, n = 0; while (!done && n++ < 3) try { A; done = true } catch { B(n) }", "|!", "a b1 a"],
+    ["A", "for (let n = first; ; n++) { const last = n === most; try { A; break } catch { B(last) } }", "|!", "a bfalse a"],
+    ["for (let i = 0; i < 2; i++) A", "for (let i = 0; i < 2; i++) { const next = i + 1; A; B(next) }", ".|", lacks],
+    ["const n = 7; A", retry("A"), "|!", "a 1 a"],
+    ["for (let i = 0; i < 2; i++) A(i)", "for (let i = 1; i <= 2; i++) A(i - 1)", ".|", "a0 a1 a1 (note)", "a0 a1 a1"],
     ["A(0, 1)", "for (let i = 0; i < 2; i++) A(i)", "|", otherBlocks],
     ["try { A } finally { B }", "for (;;) try { A; return } catch {} finally { B }", ".|", otherBlocks],
     ["A; X", `${retry(within("a()"))} X`, "|!", "a 1 a x"],
@@ -139,6 +162,10 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ["let n = p; const f = async () => { A; n++ }; await f(); B(n)", "let m = p; const f = async () => { A; m++ }; await f(); B(m)", "|", "a b2"],
     ["const r = A; B(r); C(r)", `async job(q) { const s = A; ${retry(within("b(s)"))} C(s) }`, ".|!", "a b1 1 b1 c1", noFunction],
     [branches, "async job(q) { try { if (!q) { A; Y; return } A; X } catch { Z } }", "|", "a x", noFunction],
+    ["A; X", "async job(p) { let last, n = most; while (n--) try { A; break } catch (e) { last = e } if (n < 0) throw last; X }", "|!", "a a x", noFunction],
+    ["const r = A; B; C({ r }.r)", "const s = A; B; C({ s }.s)", ".|", "a b c1", lacks],
+    ["const r = A(1); const s = A(2); B; C(r)", "const t = A(1); const u = A(2); B; C(u, t)", "..|", "a1 a2 b c21", lacks],
+    ["async work() { A(this.f(1)); X } f(n) { return n }", "async job() { A(this.g(1)); X } g(m) { return m }", "|", "a1 x", noFunction],
     ["const euros = p; A; B(euros)", "const cents = p * 100; A; B(cents)", "|", lacks],
     ["const early = this.yes; A; B; C(early)", "A; const late = this.yes; B; C(late)", ".|", lacks],
     ["const r = A; const s = A; B; C(r)", "const r = A; const s = A; B; C(s)", "..|", "a a b c2"],
