@@ -110,6 +110,12 @@ for (const release of releasesSince("0.3.0").filter(({ version }) => ["0.3.0", "
     await second.kill();
 
     writeFiles(newest.directory, edited(0));
+    const rolledBack = await dryRun();
+    assert.equal(rolledBack.code, 0, rolledBack.stdout + rolledBack.stderr);
+    assert.match(rolledBack.stdout, /Org\.swapped, .*note: .* has changed places/);
+
+    // The same order in a text that has never run is no rollback.
+    writeFiles(newest.directory, { "edited.ts": edited(0)["edited.ts"]!.replace('"swapped"', '"swapped again"') });
     const refused = await dryRun();
     assert.match(refused.stdout + refused.stderr, /MK_FRAMES_OUTDATED: 2 suspended calls.*Org\.swapped/);
 
