@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
+import { until } from "../lib/until.ts";
 import { Desk } from "./desk-app.ts";
 
 const desk = new Desk();
@@ -35,10 +36,12 @@ for (const parts of [1, 2])
     const data = `data-${parts}`;
     desk.sleeps = parts === 1;
     await desk.up(data, "first.ts", "--parts", `${parts}`);
-    for (const shop of "abcd") {
-      const answer = await desk.post(`/shops/${shop}/fill`, [shop === "b" ? 1_001 : 3]);
-      assert.equal(answer.status, 200, JSON.stringify(answer.body));
-    }
+    for (const shop of "abcd")
+      await until(`the part of ${shop} has started`, async () => {
+        const answer = await desk.post(`/shops/${shop}/fill`, [shop === "b" ? 1_001 : 3]);
+        assert.ok([200, 503].includes(answer.status), JSON.stringify(answer.body));
+        return answer.status === 200;
+      });
     await desk.down();
 
     const { listWaits } = await desk.json("upgrade", "--dry-run", "--strict", data, "next.ts");
