@@ -262,6 +262,8 @@ test("maps lead every name back to its line and column", () => {
         if (/static\{\$r\((?:(?!\);\}).)*$/.test(before.at(-1)!)) continue;
         // The awaits of a function are described with their text.
         if (/\(\)=>\[\[\d(?:(?!\]\]\)).)*$/.test(before.at(-1)!)) continue;
+        // The description of its flow lists the names too, in a string of JSON.
+        if (/\["\{(?:(?!\}"\]).)*$/.test(before.at(-1)!)) continue;
         const entry = decoded.findEntry(before.length - 1, (before.at(-1) as string).length) as {
           originalLine: number;
           originalColumn: number;
