@@ -76,10 +76,13 @@ export class TwinNode {
     await this.#system?.stop().catch(() => {});
   }
 
-  #overrides({ name, timeline, limits, listener, runEffect }: MachinePorts): Partial<MachinePorts> {
+  #overrides({ name, timeline, network, limits, listener, runEffect }: MachinePorts): Partial<MachinePorts> {
     const { sleeps = { idle: 0, busy: 0 } } = this.#twin;
     const { seed } = this.#program;
     this.timeline = timeline;
+    // A power loss closes connections too. One that is half-open before its greeting keeps parts apart for two seconds, which is longer than a tick.
+    const died = network.died.bind(network);
+    network.died = (transport) => died(transport, false);
     return {
       limits: { ...limits, retryAttempts: 0, turnsPerStep: seed % 4 === 1 ? 250 : 1 },
       audit: seed % 4 === 0 ? "amortised" : "off",
