@@ -7,9 +7,9 @@ import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { releasesSince } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { Installation } from "./installation.ts";
+import { releasesSince } from "../../fixtures/releases.ts";
+import { removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
+import { Installation } from "../../compatibility/installation.ts";
 
 const root = temporaryDirectory("list-stamps");
 after(() => removeDirectory(root));
@@ -35,7 +35,7 @@ type Build = "source" | "plugin" | "source map";
 
 function install(build: ConstructorParameters<typeof Installation>[0]): Installation {
   const installation = new Installation(build, "0.4.0");
-  const esbuild = fileURLToPath(new URL("../../node_modules/esbuild", import.meta.url));
+  const esbuild = fileURLToPath(new URL("../../../node_modules/esbuild", import.meta.url));
   symlinkSync(esbuild, join(installation.directory, "node_modules/esbuild"), "junction");
   return installation;
 }
