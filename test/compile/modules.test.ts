@@ -235,6 +235,13 @@ test("using and await using run where Node does not have them", async () => {
   ]);
 });
 
+test("a module with many async methods keeps its constants, and a minified one has none", () => {
+  const methods = Array.from({ length: 300 }, (_, at) => `async m${at}(a) { await this.pay(a, prices); }`);
+  const lines = ["const prices = Object.freeze([1]);", "class Shop {", ...methods, "}"];
+  assert.match(compile(lines.join("\n")).code, /prices:\(\)=>prices/);
+  assert.doesNotMatch(compile(lines.join(" ")).code, /prices:\(\)=>prices/);
+});
+
 test("maps lead every name back to its line and column", () => {
   const source = [
     "interface Shape { side: number }",

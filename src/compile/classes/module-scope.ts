@@ -54,9 +54,9 @@ const cacheName = /cache|memo/i;
 
 const noWrites: ModuleScope["writes"] = new Map();
 
-/** Analyses the module's scope. The writes of libraries are not reported. */
-export function moduleScopeOf(program: Node, code: string, owner: ModuleOwner): ModuleScope {
-  if (owner === "unknown" || isMinified.test(code)) return { constants: new Map(), writes: noWrites };
+/** Analyses the module's scope. The writes of libraries are not reported. `writtenCode` lacks the long lines that our own passes add. */
+export function moduleScopeOf(program: Node, code: string, writtenCode: string, owner: ModuleOwner): ModuleScope {
+  if (owner === "unknown" || isMinified.test(writtenCode)) return { constants: new Map(), writes: noWrites };
   if (owner === "library") return { constants: objectsIn(program), writes: noWrites };
   const scope = new ScopeReader(program, code);
   return isBundle.test(code) ? { constants: scope.constants, writes: noWrites } : scope;

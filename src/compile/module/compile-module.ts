@@ -149,7 +149,20 @@ export function compileModule({
   for (const insertion of stampInsertionsOf(parsed.program, script, owner === "program")) edits.close(...insertion);
   const stepError = durable?.stepError;
   const barrier = refusing("MK_COMPILE_FAILED", filename, text, offsetInScript, () =>
-    writeBarrier({ code: script, format, classPath, owner, ...announced, layerModule, stepError, ...parsed }, edits),
+    writeBarrier(
+      {
+        code: script,
+        writtenCode: typeless,
+        format,
+        classPath,
+        owner,
+        ...announced,
+        layerModule,
+        stepError,
+        ...parsed,
+      },
+      edits,
+    ),
   );
   if (isSource && owner === "program") markOptionalParameters(text, filename, parsed.program, edits);
   const loadRuntime =
