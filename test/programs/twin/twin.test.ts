@@ -34,3 +34,37 @@ test("the twins differ in how often a key is restarted, so they do sleep and cra
     [false, true, true, true],
   );
 });
+
+test("the second run of a turn does not wait for the disk, if the first one has used volatile fields", async () => {
+  const { violations } = await runTwins({
+    seed: 4301,
+    watched: [],
+    history: [
+      { op: "request", to: "b", via: "make", body: [] },
+      { op: "request", to: "b/tasks/2", via: "make", body: [] },
+      { op: "audit" },
+      { op: "request", to: "b", via: "later", body: [], other: [] },
+      { op: "request", to: "b/items/3", via: "make", body: [] },
+      {
+        op: "request",
+        to: "b",
+        via: "later",
+        body: [],
+        other: [
+          {
+            op: "hold",
+            n: 5,
+            body: [
+              {
+                op: "make",
+                to: "/tasks/2",
+                body: [{ op: "make", to: "back", body: [{ op: "freeze" }, { op: "refuse" }] }],
+              },
+            ],
+          },
+        ],
+      },
+    ],
+  });
+  assert.deepEqual(violations, []);
+});
