@@ -106,8 +106,9 @@ export class Reader {
 
   f64(): number {
     if (this.end - this.at < 8) this.fail("input ends early");
-    scratchBytes.set(this.bytes.subarray(this.at, this.at + 8));
-    this.at += 8;
+    const { bytes, at } = this;
+    for (let i = 0; i < 8; i++) scratchBytes[i] = bytes[at + i]!;
+    this.at = at + 8;
     return scratch.getFloat64(0, true);
   }
 

@@ -21,7 +21,8 @@ import { type DecodedValues, decodeLoaded, undecodable } from "./loading/decode-
 import { copyMoved } from "./loading/field-moves.ts";
 import { FieldRisks, type LastCode } from "./loading/field-risks.ts";
 import type { StoredGrowth } from "./loading/growth.ts";
-import { ImageReader, isProgramConstant } from "./loading/image-reader.ts";
+import { isProgramConstant } from "./loading/content-reader.ts";
+import { ImageReader } from "./loading/image-reader.ts";
 import type { LastUses } from "./loading/last-uses.ts";
 import { LoadedGrowths } from "./loading/loaded-growths.ts";
 import type { LoadedObjects } from "./loading/loaded-objects.ts";

@@ -3,6 +3,7 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import { describeAs } from "../codec/value-path.ts";
+import { declareEmptyBase } from "../heap/classes/bare-instances.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import { isOfAnotherCopy, noteCopyBy, oneCopyRemedy } from "../base/other-copy.ts";
 import { runningTurn, type Outside, type Turn } from "./turn-context.ts";
@@ -40,6 +41,7 @@ export abstract class Service<O extends Outside = {}, U = unknown> {
 
 // This class is not compiled, but compiled classes extend it: the heap must know that it has no fields of its own.
 registerClass(Service, "maceken#Service");
+declareEmptyBase(Service);
 describeAs(Service, "a service; send ref(this) instead");
 
 /** The error for a factory of the service `name` that returned `found`, which is not a service. */

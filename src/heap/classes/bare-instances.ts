@@ -4,6 +4,16 @@ import type { Class, ClassRecord } from "./class-record.ts";
 /** While `on`, constructors of classes with private members install them and return (compile/classes/class-revival.ts). */
 export const reviving = { on: false };
 
+const emptyBases = new Set<object>();
+
+/**
+ * Declares that a base class has neither a constructor nor fields, so that its subclasses may call it while they are revived.
+ * Pointing their `super()` elsewhere takes 12 µs for each object, and discards optimised code.
+ */
+export function declareEmptyBase(type: Class): void {
+  emptyBases.add(type);
+}
+
 /** The instance has only its private members. If it has own properties, the caller must replace them. */
 export function makeBare(record: ClassRecord): object {
   const { prototype } = record.type;
@@ -38,7 +48,8 @@ export function makeBare(record: ClassRecord): object {
  */
 function installPrivates(type: Class, target: Class, object: object | (() => object)): object {
   const parent = Object.getPrototypeOf(type) as object;
-  if (parent === Function.prototype) return Reflect.construct(type as never, [], target) as object;
+  if (parent === Function.prototype || emptyBases.has(parent))
+    return Reflect.construct(type as never, [], target) as object;
   const given = typeof object === "function" ? object() : object;
   Object.setPrototypeOf(type, function returnGiven() {
     return given;

@@ -6,7 +6,7 @@
  */
 import { compileRemedy } from "../../base/compile-remedy.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { splitClassName } from "../../base/frame-class.ts";
+import { isFrameClass, splitClassName } from "../../base/frame-class.ts";
 import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import { type Class, type ClassMembers, ClassRecord, recordOfPrototype, shortName } from "./class-record.ts";
 import { changesOfUse, isUsed, latestInstance, type ModuleInstance } from "./module-instances.ts";
@@ -232,7 +232,9 @@ export class StandInRecord extends ClassRecord {
   readonly isConstant: boolean;
   /** The notes that the log has kept about the class, for programs that no longer have it. */
   notes: readonly string[] = [];
-  /** The shapes of its objects that are not in the heap, and so have no mark. Each shape has its own notes. */
+  /** Whether its objects are the frames of an async function. */
+  readonly isOfFrames: boolean;
+  /** The shapes of its frames that are not in the heap, and so have no mark. Each shape has its own notes. */
   readonly shapesOfCopies = new WeakMap<
     object,
     { readonly classes: readonly { readonly fields: readonly string[] }[] }
@@ -253,6 +255,7 @@ export class StandInRecord extends ClassRecord {
     super((builtIn === undefined ? { [short]: class {} } : { [short]: class extends builtIn {} })[short]!, name);
     this.candidates = candidates;
     this.isConstant = isConstant;
+    this.isOfFrames = isFrameClass(name);
     recordOfPrototype.set(this.type.prototype, this);
   }
 

@@ -9,6 +9,7 @@ import { idOf, mark, shapeIn, stateOf } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { sleepingShape } from "../objects/sleeping-shape.ts";
 import { isError } from "./error-copies.ts";
+import { GroupMembers } from "./group-members.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { shapeOf, usualShapeOf } from "./storable-shape.ts";
 
@@ -22,9 +23,7 @@ export interface CopyImage {
 }
 
 export class CopyImageWriter extends ImageWriter {
-  /** The objects of the image in the order of their IDs. */
-  readonly #ids = new Map<object, number>();
-  #shapes: Shape[] = [];
+  #members = new GroupMembers();
   #hasNewObjects = false;
 
   constructor(heap: ImagedHeap) {
@@ -36,36 +35,32 @@ export class CopyImageWriter extends ImageWriter {
    * constant, an encoded value, an error, or a value that cannot be stored.
    */
   write(roots: readonly object[], maxBytes: number): CopyImage | undefined {
-    const { writer, shapes } = this;
-    const shapeCount = shapes.size;
+    const { writer, shapes: table } = this;
+    const { objects, shapes } = this.#members;
+    const shapeCount = table.size;
     this.#hasNewObjects = false;
     writer.reset();
     try {
-      writer.u8(1);
-      this.#announce(roots, shapes.fixed["denseArray"]!);
-      writer.uint(0);
+      this.writeRoots(roots);
       // The loop also visits the objects that it adds.
-      for (const [object, id] of this.#ids) {
-        this.writeContent(object, this.#shapes[id - 1]!);
-        if (writer.length > maxBytes || shapes.size > shapeCount) return undefined;
+      for (let i = 0; i < objects.length; i++) {
+        this.writeContent(objects[i]!, shapes[i]!);
+        if (writer.length > maxBytes || table.size > shapeCount) return undefined;
       }
-      const objects = [...this.#ids.keys()].slice(1);
-      return { bytes: writer.copy(), objects, shapes: this.#shapes.slice(1), hasNewObjects: this.#hasNewObjects };
+      return { bytes: writer.copy(), objects, shapes, hasNewObjects: this.#hasNewObjects };
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       return undefined;
     } finally {
-      this.#ids.clear();
-      this.#shapes = [];
-      if (shapes.size > shapeCount) shapes.truncate(shapeCount);
+      this.#members = new GroupMembers();
+      table.truncate(shapeCount);
       // One large value must not hold memory for ever.
       if (writer.length > maxBytes) this.writer = new Writer(4096);
     }
   }
 
   #announce(object: object, shape: Shape): void {
-    const id = this.#shapes.push(shape);
-    this.#ids.set(object, id);
+    const id = this.#members.add(object, shape);
     this.announceNew(object, id, shape);
   }
 
@@ -75,7 +70,7 @@ export class CopyImageWriter extends ImageWriter {
   }
 
   protected override writeNew(object: object): void {
-    const id = this.#ids.get(object);
+    const id = this.#members.idOf(object);
     if (id !== undefined) return this.writeId(id);
     const loaded = shapeIn(object);
     // It is a constant, or has left with another key. A variable of a module has it then, and further keys may come to share it.

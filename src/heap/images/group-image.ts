@@ -10,15 +10,15 @@ import type { SnapshottedHeap } from "./heap-snapshot.ts";
 import { idOf, mark, shapeIn } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { sleepingShape } from "../objects/sleeping-shape.ts";
+import { GroupMembers } from "./group-members.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { refuseDetached } from "./storable-shape.ts";
 
 const noShared: ReadonlyMap<number, object> = new Map();
 
 export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
-  /** The objects of the image in the order of their IDs. */
-  readonly #ids = new Map<object, number>();
-  #shapes: Shape[] = [];
+  #members = new GroupMembers();
+  #shapes: readonly Shape[] = [];
   #own: object[] = [];
   /** Whether the children of a constant or of an encoded value are being written. Other groups may have copies of them. */
   #isInCopy = false;
@@ -38,30 +38,29 @@ export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
    */
   write(writer: Writer, roots: readonly object[]): object[] | undefined {
     this.writer = writer;
-    this.#shapes = [];
+    const { objects, shapes } = this.#members;
+    this.#shapes = shapes;
     this.#copies = [];
     this.#own = [];
     if (this.#shared.size > 0) this.#shared = new Map();
     try {
-      writer.u8(1);
-      this.#announce(roots, this.shapes.fixed["denseArray"]!, false);
-      writer.uint(0);
+      this.writeRoots(roots);
       // The loop also visits the objects that it adds.
-      for (const [object, id] of this.#ids) {
-        this.#isInCopy = this.#copies[id - 1]!;
-        this.writeContent(object, this.#shapes[id - 1]!);
+      for (let i = 0; i < objects.length; i++) {
+        this.#isInCopy = this.#copies[i]!;
+        this.writeContent(objects[i]!, shapes[i]!);
       }
       return this.#own;
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       return undefined;
     } finally {
-      this.#ids.clear();
+      this.#members = new GroupMembers();
       this.#isInCopy = false;
     }
   }
 
-  /** The shapes of all objects in the last image. */
+  /** The shapes of the objects in the last image, without the array of the roots. */
   get shapesOfImage(): readonly Shape[] {
     return this.#shapes;
   }
@@ -72,15 +71,14 @@ export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
   }
 
   #announce(object: object, shape: Shape, isCopy: boolean): void {
-    const id = this.#shapes.push(shape);
+    const id = this.#members.add(object, shape);
     this.#copies.push(isCopy);
-    this.#ids.set(object, id);
     this.announceNew(object, id, shape);
   }
 
   protected override writeReference(object: object, heapId: number): void {
     if (heapId === 0 || !this.heap.owns(object)) return this.writeNew(object);
-    const id = this.#ids.get(object);
+    const id = this.#members.idOf(object);
     if (id !== undefined) return this.writeId(id);
     const number = this.#isInCopy ? undefined : this.#numberOfShared(object);
     if (number !== undefined) return this.#writeShared(object, number);
@@ -108,7 +106,7 @@ export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
     const constant = this.heap.constants.get(object);
     const copied = constant === undefined ? this.storedContentOf(object) : object;
     if (copied === undefined) return super.writeNew(object);
-    const id = this.#ids.get(copied);
+    const id = this.#members.idOf(copied);
     if (id === undefined) this.#announce(copied, constant?.shape ?? shapeIn(copied)!, true);
     else this.writeId(id);
   }

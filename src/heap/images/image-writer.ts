@@ -221,6 +221,15 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
     }
   }
 
+  /** Begins the image of a group, as a patch that has the array of the roots as its new root (group-image.ts). */
+  protected writeRoots(roots: readonly object[]): void {
+    const shape = this.shapes.fixed["denseArray"]!;
+    this.writer.u8(1);
+    this.announceNew(roots, 1, shape);
+    this.writer.uint(0);
+    this.#writeProper(roots, shape);
+  }
+
   /** Writes the whole content. */
   writeContent(object: object, shape: Shape): void {
     if (shape.isUsual) return void this.writeOwn(object as Properties, shape);

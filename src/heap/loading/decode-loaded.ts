@@ -8,7 +8,7 @@ import { decodeReachable, type ReplaceIn } from "../../codec/decoded-values.ts";
 import { CodecFailure, decodeContent } from "../../codec/value-codec.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
 import type { Content, EncodedValues } from "../classes/encoded-values.ts";
-import type { LoadedObjects } from "./loaded-objects.ts";
+import type { ListedObjects } from "./loaded-objects.ts";
 import { replaceInObject, replaceReferences } from "./replace-references.ts";
 
 /** Values by their contents. */
@@ -21,7 +21,7 @@ export type DecodedValues = Pick<WeakMap<object, object>, "get" | "has" | "set" 
  */
 export function decodeLoaded(
   encodedValues: EncodedValues,
-  loaded: LoadedObjects,
+  loaded: ListedObjects,
   which: "all" | "new",
   values: DecodedValues,
 ): ReadonlyMap<object, CodecFailure> {

@@ -77,24 +77,16 @@ function instancesFor(shape: Shape, prototype: object): Instances {
   return Instance;
 }
 
-const fillPlainly = new WeakMap<Shape, boolean>();
-
 /**
  * Whether assignments alone can fill an empty object of this shape, because no inherited, hidden or private member is
  * in the way.
  */
 export function fillsPlainly(shape: Shape): boolean {
-  let plainly = fillPlainly.get(shape);
-  if (plainly === undefined) {
-    const { kind, record, keys, attributes } = shape;
-    const isBare = record === undefined ? kind === "object" || kind === "nullObject" : record.isPlain;
-    const { prototype } = shape;
-    plainly =
-      isBare &&
-      attributes === "" &&
-      !shape.hasPrivates &&
-      keys.every((key) => prototype === null || !(key in prototype));
-    fillPlainly.set(shape, plainly);
-  }
-  return plainly;
+  shape.fillsPlainly ??= hasOnlyPlainFields(shape);
+  return shape.fillsPlainly;
+}
+
+function hasOnlyPlainFields({ kind, record, keys, attributes, prototype, hasPrivates }: Shape): boolean {
+  const isBare = record === undefined ? kind === "object" || kind === "nullObject" : record.isPlain;
+  return isBare && attributes === "" && !hasPrivates && keys.every((key) => prototype === null || !(key in prototype));
 }

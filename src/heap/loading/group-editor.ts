@@ -8,10 +8,11 @@ import { tag } from "../../codec/tags.ts";
 import { Writer } from "../../codec/writer.ts";
 import { type ImagedHeap, ImageWriter } from "../images/image-writer.ts";
 import type { Shape } from "../objects/shapes.ts";
-import { ImageReader } from "./image-reader.ts";
+import { GroupDecoder } from "./group-decoder.ts";
 
 export class GroupEditor extends ImageWriter {
-  readonly #images: ImageReader;
+  readonly #decoder: GroupDecoder;
+  #roots: readonly object[] = [];
   /** The objects of the image that was read last. */
   readonly #shapeOf = new Map<object, Shape>();
   /** The objects that the new image has announced so far. */
@@ -21,28 +22,21 @@ export class GroupEditor extends ImageWriter {
 
   constructor(heap: ImagedHeap) {
     super(new Writer(4096), heap);
-    this.#images = new ImageReader(heap.shapes);
-    this.#images.findShared = (number) => {
+    this.#decoder = new GroupDecoder(heap.shapes, (number) => {
       const placeholder = {};
       this.#placeholders.set(placeholder, number);
       return placeholder;
-    };
+    });
   }
 
   /** Returns the objects of an image, which the caller may change before `write`. */
   read(image: Uint8Array): object[] {
-    const images = this.#images;
-    const reader = new Reader(image);
-    images.highestId = 0;
     this.#placeholders.clear();
-    images.patch(reader, 1);
-    reader.expectEnd();
-    const { loaded } = images;
+    const { roots, objects, shapes } = this.#decoder.decode(new Reader(image));
+    this.#roots = roots;
     this.#shapeOf.clear();
-    for (let id = 1; id <= images.highestId; id++) {
-      const index = loaded.find(id);
-      this.#shapeOf.set(loaded.objects.at(index), loaded.shapes.at(index));
-    }
+    this.#shapeOf.set(roots, this.shapes.fixed["denseArray"]!);
+    for (let i = 0; i < objects.length; i++) this.#shapeOf.set(objects[i]!, shapes[i]!);
     return [...this.#shapeOf.keys()];
   }
 
@@ -57,7 +51,7 @@ export class GroupEditor extends ImageWriter {
     writer.reset();
     this.#ids.clear();
     writer.u8(1);
-    this.writeNew(this.#images.root!);
+    this.writeNew(this.#roots);
     writer.uint(0);
     // The loop also visits the objects that it adds.
     for (const object of this.#ids.keys()) this.writeContent(object, this.#shapeOf.get(object)!);

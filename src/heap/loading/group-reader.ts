@@ -14,7 +14,9 @@ import { mark } from "../objects/mark.ts";
 import { restoreIntegrity } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { decodeLoaded, undecodable } from "./decode-loaded.ts";
-import { ImageReader, isProgramConstant } from "./image-reader.ts";
+import { isProgramConstant } from "./content-reader.ts";
+import { type DecodedGroup, type FindShared, GroupDecoder } from "./group-decoder.ts";
+import type { ListedObjects } from "./loaded-objects.ts";
 import { forgetLast } from "../changes/barrier.ts";
 import { OutdatedObjects, type PastCode } from "./outdated-objects.ts";
 import { collectionKind } from "./uniform-fields.ts";
@@ -26,27 +28,18 @@ export interface StoredGroup {
   readonly shapes: readonly Shape[];
 }
 
-/** The reader keeps the objects of an image until the next one replaces them. It lets go of a larger group at once. */
-const maxKeptObjects = 1_000;
-
 export class GroupReader {
   readonly #heap: ImagedHeap;
-  readonly #findShared: ImageReader["findShared"];
-  /**
-   * One reader serves all images. Their IDs all count from 1, so it treats them as reused IDs and makes new objects.
-   */
-  #images: ImageReader;
+  readonly #decoder: GroupDecoder;
   /**
    * A cache for each earlier version of the code under which keys went to sleep. `model` knows the fields that each
    * shape misses, and `current` has the shapes whose objects need no change.
    */
   readonly #pasts = new WeakMap<PastCode, { readonly model: OutdatedObjects; readonly current: Set<Shape> }>();
 
-  /** `findShared` returns an object that images refer to by its number. */
-  constructor(heap: ImagedHeap, findShared: (number: number) => object | undefined) {
-    this.#findShared = findShared;
+  constructor(heap: ImagedHeap, findShared: FindShared) {
     this.#heap = heap;
-    this.#images = new ImageReader(heap.shapes);
+    this.#decoder = new GroupDecoder(heap.shapes, findShared);
   }
 
   /**
@@ -54,42 +47,27 @@ export class GroupReader {
    * Errors: MK_CODEC_INVALID.
    */
   read(reader: Reader, decodes?: string): StoredGroup {
-    const images = this.#images;
-    // A reader that has failed in the middle of an image is not used again.
-    this.#images = undefined as never;
-    try {
-      const group = this.#read(images, reader, decodes);
-      if (group.objects.length > maxKeptObjects) images.release();
-      this.#images = images;
-      return group;
-    } finally {
-      this.#images ??= new ImageReader(this.#heap.shapes);
-    }
+    return this.#finish(this.#decoder.decode(reader), decodes);
   }
 
-  #read(images: ImageReader, reader: Reader, decodes: string | undefined): StoredGroup {
-    images.highestId = 0;
-    images.findShared = this.#findShared;
-    images.patch(reader, 1);
-    reader.expectEnd();
-    const { loaded } = images;
-    const objects: object[] = [];
-    const shapes: Shape[] = [];
-    for (let id = 2; id <= images.highestId; id++) {
-      const index = loaded.find(id);
-      if (isProgramConstant(loaded.shapes.at(index))) continue;
-      objects.push(loaded.objects.at(index));
-      const shape = loaded.shapes.at(index);
-      shapes.push(shape);
-      if (shape.record instanceof StandInRecord) shape.record.shapesOfCopies.set(objects.at(-1)!, shape);
+  #finish(decoded: DecodedGroup, decodes: string | undefined): StoredGroup {
+    const group = decoded.shapes.some(isProgramConstant) ? withoutConstants(decoded) : decoded;
+    const { objects, shapes } = group;
+    let hasEncoded = false;
+    for (let i = 0; i < shapes.length; i++) {
+      const { record } = shapes[i]!;
+      if (record === undefined) continue;
+      hasEncoded ||= record.info?.codec !== undefined;
+      if (record instanceof StandInRecord && record.isOfFrames) record.shapesOfCopies.set(objects[i]!, shapes[i]!);
     }
-    const group = { roots: images.root as object[], objects, shapes };
-    if (!shapes.some(({ record }) => record?.info?.codec !== undefined)) return group;
-    if (decodes !== undefined)
-      for (const [content, failure] of decodeLoaded(this.#heap.encoded, loaded, "all", new Map()))
-        throw undecodable(`a value of ${formatName(decodes)}`, content as Content, failure, []);
-    images.release();
+    if (hasEncoded && decodes !== undefined) this.#decodeValues(group, decodes);
     return group;
+  }
+
+  #decodeValues({ objects, shapes }: StoredGroup, name: string): void {
+    const loaded: ListedObjects = { each: (_which, see) => objects.forEach((object, i) => see(object, shapes[i]!)) };
+    for (const [content, failure] of decodeLoaded(this.#heap.encoded, loaded, "all", new Map()))
+      throw undecodable(`a value of ${formatName(name)}`, content as Content, failure, []);
   }
 
   /** The group with the empty collections of its new fields, so that the barrier can watch those too. */
@@ -117,6 +95,11 @@ export class GroupReader {
     }
     return outdated !== undefined && outdated.count > 0 ? outdated : undefined;
   }
+}
+
+function withoutConstants({ roots, objects, shapes }: DecodedGroup): StoredGroup {
+  const isOwn = (_: unknown, index: number): boolean => !isProgramConstant(shapes[index]!);
+  return { roots, objects: objects.filter(isOwn), shapes: shapes.filter(isOwn) };
 }
 
 /** Call it when the objects have all their stored fields: makes volatile fields, and freezes what was frozen. */

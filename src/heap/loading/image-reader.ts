@@ -7,33 +7,26 @@
  * has an object's ID and shape, and comes before its content. A *mark* is the hidden data that makes an object part of
  * a heap (objects/mark.ts).
  */
-import { errors, makeView, setSparseLength, typedArrays } from "../../codec/built-in.ts";
-import { notPrimitive, readPrimitive } from "../../codec/primitive.ts";
 import type { Reader } from "../../codec/reader.ts";
-import { refTo } from "../../codec/ref-value.ts";
 import { tag } from "../../codec/tags.ts";
-import { recompile } from "../changes/before-image.ts";
 import { StandInRecord } from "../classes/class-registry.ts";
 import { entryFlag } from "../images/heap-snapshot.ts";
-import { setKeyCount } from "../objects/key-counts.ts";
 import { nativeSetPrototypeOf, type Properties, restoreKeys, setOwn } from "../objects/own-properties.ts";
 import { RepeatedStrings } from "../objects/repeated-strings.ts";
 import { readShapeDefinition, maxShapeNumbers } from "../objects/shape-format.ts";
-import { isFixed, type Kind, type Shape, type ShapeTable } from "../objects/shapes.ts";
+import { isFixed, type Shape, type ShapeTable } from "../objects/shapes.ts";
 import {
-  isAppended,
   type BeforeGrowth,
   keyedTarget,
   type KeyedTarget,
-  readAppended,
   readArrayChanges,
   readByteChanges,
   readKeyedChanges,
   readCollection,
 } from "./change-reader.ts";
-import { StoredClasses } from "./class-resolver.ts";
+import { ContentReader, isProgramConstant } from "./content-reader.ts";
 import type { DecodedValues } from "./decode-loaded.ts";
-import { EmptyObjects, fillsPlainly } from "./empty-objects.ts";
+import { EmptyObjects } from "./empty-objects.ts";
 import type { Growth } from "./growth.ts";
 import { LastUses } from "./last-uses.ts";
 import { announced, empty, LoadedObjects, noImage, notLoaded } from "./loaded-objects.ts";
@@ -46,16 +39,12 @@ import { replaceReferences } from "./replace-references.ts";
  */
 const maxKeptStringsLength = 4 * 1024 * 1024;
 
-export class ImageReader {
+export class ImageReader extends ContentReader {
   watch: LoaderWatch | undefined;
   beforeGrowth: BeforeGrowth | undefined;
   loaded = new LoadedObjects();
-  /** The program's classes for the class names in the log. */
-  readonly classes = new StoredClasses();
   /** The values that are decoded already, because a standby has made the state readable (`HeapLoader.show`). */
   shown: DecodedValues | undefined;
-  /** For the image of a group: finds an object that has stayed in the heap. */
-  findShared: ((number: number) => object | undefined) | undefined;
   highestId = 0;
   /** Whether there may be values that are stored as something else. */
   hasEncoded = false;
@@ -83,6 +72,7 @@ export class ImageReader {
   readonly #released = new Map<object, object>();
 
   constructor(shapes: ShapeTable) {
+    super();
     this.#shapes = shapes;
   }
 
@@ -122,10 +112,10 @@ export class ImageReader {
       const shape = this.#readShape(reader);
       const flags = reader.u8();
       if (flags === entryFlag.shape) continue;
-      if ((flags & entryFlag.announced) !== 0 && reader.u8() === tag.newObject) this.#readAnnouncement(reader);
+      if ((flags & entryFlag.announced) !== 0 && reader.u8() === tag.newObject) this.readAnnouncement(reader);
       const index = this.#indexOf(reader, id);
       if ((flags & entryFlag.part) !== 0) this.#readCollection(reader, index, shape);
-      else this.#readContent(reader, index, shape, true);
+      else this.#readImage(reader, index, shape, true);
       this.loaded.imageTurns.set(index, turn);
     }
     this.#made.length = 0;
@@ -137,7 +127,7 @@ export class ImageReader {
     this.#readsPatches = true;
     this.#turn = turn;
     if (reader.u8() === 1) {
-      this.#root = this.#readSlot(reader) as object;
+      this.#root = this.readSlot(reader) as object;
       this.#rootId = this.#made[0]!;
     }
     for (let id = reader.uint(); id !== 0; id = reader.uint()) {
@@ -145,14 +135,14 @@ export class ImageReader {
       const index = this.#indexOf(reader, id);
       const applies = this.loaded.imageTurns.at(index) < turn;
       if (applies) this.watch?.image(this.loaded.objects.at(index), shape, false);
-      this.#readContent(reader, index, shape, applies);
+      this.#readImage(reader, index, shape, applies);
       if (index < this.loaded.prepared) this.loaded.changed.push(index);
     }
     for (let i = 0; i < this.#made.length; i++) {
       const index = this.#indexOf(reader, this.#made[i]!);
       if (index < this.loaded.prepared) this.loaded.changed.push(index);
       this.watch?.image(this.loaded.objects.at(index), this.#madeShapes[i]!, true);
-      this.#readContent(reader, index, this.#madeShapes[i]!, this.loaded.imageTurns.at(index) < turn);
+      this.#readImage(reader, index, this.#madeShapes[i]!, this.loaded.imageTurns.at(index) < turn);
     }
     this.#made.length = 0;
     this.#madeShapes.length = 0;
@@ -190,28 +180,13 @@ export class ImageReader {
     return this.#shapes.at(number) ?? reader.fail(`shape ${number} is not defined`);
   }
 
-  #readSlot(reader: Reader): unknown {
-    const first = reader.u8();
-    if (first === tag.string) return this.#readString(reader);
-    const primitive = readPrimitive(reader, first);
-    if (primitive !== notPrimitive) return primitive;
-    switch (first) {
-      case tag.object_:
-        return this.#inState(this.#indexOf(reader, reader.uint()));
-      case tag.newObject:
-        return this.#readAnnouncement(reader);
-      case tag.ref:
-        return refTo(reader.name()) ?? reader.fail("ref to something that is not an address");
-      case tag.shared:
-        return this.findShared?.(reader.uint()) ?? reader.fail("a shared object is not known");
-      default:
-        return reader.fail(`unknown tag ${first}`);
-    }
-  }
-
-  #readString(reader: Reader): string {
+  protected override readString(reader: Reader): string {
     const text = reader.string();
     return this.#strings.earlier(text) ?? text;
+  }
+
+  protected override readReference(reader: Reader): object {
+    return this.#inState(this.#indexOf(reader, reader.uint()));
   }
 
   /** The object itself, or the value that is stored as this object. */
@@ -220,27 +195,13 @@ export class ImageReader {
     return this.shown?.get(object) ?? object;
   }
 
-  #readAnnouncement(reader: Reader): object {
+  protected override readAnnouncement(reader: Reader): object {
     const id = reader.uint();
     const shape = this.#readShape(reader);
     this.#made.push(id);
     this.#madeShapes.push(shape);
     if (id > this.highestId) this.highestId = id;
-    let make: (() => object) | undefined;
-    if (shape.kind === "arrayBuffer") {
-      const length = reader.uint();
-      make = () => new ArrayBuffer(length);
-    } else if (shape.kind === "typedArray") {
-      const number = reader.u8();
-      const byteOffset = reader.uint();
-      const length = reader.uint();
-      if (number >= typedArrays.length) reader.fail("unknown typed array");
-      const buffer = this.#readSlot(reader);
-      make = () => makeView(number, buffer as ArrayBuffer, byteOffset, length);
-    } else if (shape.kind === "error") {
-      const constructor = errors[reader.u8()] ?? reader.fail("unknown error class");
-      make = () => bareError(constructor);
-    }
+    const make = this.readMaker(reader, shape);
     const index = this.loaded.find(id);
     if (index !== notLoaded && !this.#isGivenAgain(index)) return this.#inState(index);
     // After a restart, the program has a constant again that a turn had changed.
@@ -267,7 +228,7 @@ export class ImageReader {
   }
 
   /** Reads one object's content. The content is dropped unless it is newer than the object's (`isNewer`). */
-  #readContent(reader: Reader, index: number, shape: Shape, isNewer: boolean): void {
+  #readImage(reader: Reader, index: number, shape: Shape, isNewer: boolean): void {
     // The program has the content of its constants.
     const applies = isNewer && !isProgramConstant(shape);
     const current = this.loaded.shapes.at(index);
@@ -278,11 +239,7 @@ export class ImageReader {
       const before = this.loaded.shapes.at(index);
       const isEmpty = this.loaded.imageTurns.at(index) <= empty;
       this.loaded.imageTurns.set(index, noImage);
-      if (isEmpty && before === shape && fillsPlainly(shape)) {
-        const { keys } = shape;
-        for (let i = 0; i < keys.length; i++) (object as Properties)[keys[i]!] = this.#readSlot(reader);
-        return;
-      }
+      if (isEmpty && before === shape) return this.fill(reader, object, shape);
       const losesOwn = before.kind === shape.kind && !isFixed(before) && isFixed(shape) && shape.kind !== "denseArray";
       if (before.kind === "array" || before.attributes !== "" || losesOwn)
         restoreKeys(object, before.kind, undefined, [], []);
@@ -291,8 +248,7 @@ export class ImageReader {
         nativeSetPrototypeOf(object, shape.prototype);
       this.loaded.shapes.set(index, shape);
     }
-    this.#readProper(reader, object, shape, applies);
-    if (!isFixed(shape)) this.#readOwn(reader, object, shape, applies);
+    this.readContent(reader, object, shape, applies);
   }
 
   /** Replaces the object at this index by a new one. */
@@ -318,8 +274,8 @@ export class ImageReader {
   #readCollection(reader: Reader, index: number, shape: Shape): void {
     const object = this.loaded.objects.at(index);
     this.loaded.shapes.set(index, shape);
-    readCollection(reader, this.#slot(reader), object, shape.kind, this.beforeGrowth);
-    if (reader.u8() === 1 && !isFixed(shape)) this.#readOwn(reader, object, shape, true);
+    readCollection(reader, this.slotReader(reader), object, shape.kind, this.beforeGrowth);
+    if (reader.u8() === 1 && !isFixed(shape)) this.readOwn(reader, object, shape, true);
   }
 
   /**
@@ -329,9 +285,9 @@ export class ImageReader {
   #readChangesOnly(reader: Reader, object: object, { kind }: Shape, applies: boolean): boolean {
     if (kind === "arrayChanges") {
       if (applies && !Array.isArray(object)) reader.fail("elements of something that is no array");
-      readArrayChanges(reader, this.#slot(reader), applies ? (object as unknown[]) : undefined);
+      readArrayChanges(reader, this.slotReader(reader), applies ? (object as unknown[]) : undefined);
     } else if (kind === "dictionaryChanges")
-      readKeyedChanges(reader, this.#slot(reader), applies ? keyedTarget(object) : undefined, true);
+      readKeyedChanges(reader, this.slotReader(reader), applies ? keyedTarget(object) : undefined, true);
     else if (kind === "byteChanges") {
       if (applies && !(object instanceof ArrayBuffer)) reader.fail("bytes of something that is no buffer");
       readByteChanges(reader, applies ? (object as ArrayBuffer) : undefined);
@@ -339,112 +295,9 @@ export class ImageReader {
     return true;
   }
 
-  #target(object: object): KeyedTarget {
+  protected override targetOf(object: object): KeyedTarget {
     const target = keyedTarget(object, this.beforeGrowth);
     return this.watch === undefined ? target : watched(target, object, this.watch);
-  }
-
-  #slot(reader: Reader): () => unknown {
-    return () => this.#readSlot(reader);
-  }
-
-  /** Reads what a built-in or dictionary holds apart from the properties in its shape, such as the entries of a Map. */
-  #readProper(reader: Reader, object: object, shape: Shape, applies: boolean): void {
-    switch (shape.kind) {
-      case "denseArray": {
-        const values = this.#readValues(reader, reader.count());
-        if (!applies) return;
-        const array = object as unknown[];
-        // Node 20 gives an array room for at least 16 elements, unless it is cut from a longer one. With this trick, a
-        // pair takes half the memory.
-        if (array.length === 0 && values.length > 0 && values.length < 12) array.length = 40;
-        array.length = values.length;
-        for (let i = 0; i < values.length; i++) array[i] = values[i];
-        return;
-      }
-      case "array": {
-        const length = reader.uint();
-        const [keys, values] = this.#readKeyed(reader);
-        if (!applies) return;
-        (object as unknown[]).length = 0;
-        restoreKeys(object, "array", undefined, keys, values);
-        setSparseLength(object as unknown[], length);
-        return;
-      }
-      case "error": {
-        if (!isFixed(shape)) return;
-        const [keys, values] = this.#readKeyed(reader);
-        const attributes = keys.map((key) => (usuallyHidden.has(key) ? "1" : "0")).join("");
-        if (applies) restoreKeys(object, "error", undefined, keys, values, attributes);
-        return;
-      }
-      case "dictionary":
-      case "nullDictionary": {
-        const [keys, values] = this.#readKeyed(reader);
-        if (!applies) return;
-        restoreKeys(object, shape.kind, undefined, keys, values);
-        setKeyCount(object, keys.length);
-        return;
-      }
-      case "map":
-      case "set":
-        readKeyedChanges(reader, this.#slot(reader), applies ? this.#target(object) : undefined, shape.kind === "map");
-        return;
-      case "date": {
-        const time = reader.f64();
-        if (applies) setTime.call(object, time);
-        return;
-      }
-      case "regexp": {
-        const source = reader.string();
-        const flags = reader.string();
-        const lastIndex = this.#readSlot(reader) as number;
-        if (!applies) return;
-        recompile(object as RegExp, source, flags);
-        (object as RegExp).lastIndex = lastIndex;
-        return;
-      }
-      case "arrayBuffer": {
-        const bytes = reader.blob();
-        if (applies) new Uint8Array(object as ArrayBuffer).set(bytes);
-        return;
-      }
-    }
-  }
-
-  #readValues(reader: Reader, count: number): unknown[] {
-    const values: unknown[] = [];
-    for (let i = 0; i < count; i++) values.push(this.#readSlot(reader));
-    return values;
-  }
-
-  #readKeyed(reader: Reader): [string[], unknown[]] {
-    const count = reader.count(2);
-    const keys: string[] = [];
-    const values: unknown[] = [];
-    for (let i = 0; i < count; i++) {
-      keys.push(reader.string());
-      values.push(this.#readSlot(reader));
-    }
-    return [keys, values];
-  }
-
-  #readOwn(reader: Reader, object: object, shape: Shape, applies: boolean): void {
-    const { record, keys } = shape;
-    const values: unknown[] = [];
-    for (let i = 0; i < keys.length; i++)
-      values.push(isAppended(reader) ? readAppended(reader, (object as Properties)[keys[i]!]) : this.#readSlot(reader));
-    const withPrivates = record !== undefined && (shape.hasPrivates || record.withPrivates.length > 0);
-    const plan = withPrivates ? this.classes.privatesOf(shape) : undefined;
-    const privates: unknown[] = [];
-    for (let i = 0; plan !== undefined && i < plan.count; i++) {
-      if (!isAppended(reader)) privates.push(this.#readSlot(reader));
-      else privates.push(readAppended(reader, applies ? plan.valueAt(object, i) : undefined));
-    }
-    if (!applies) return;
-    if (!propertiesAreContent.has(shape.kind))
-      restoreKeys(object, shape.kind, record, shape.keys, values, shape.attributes);
-    plan?.apply(object, privates);
   }
 }
 
@@ -455,23 +308,4 @@ export class ImageReader {
 function missesPrivates(before: Shape, { kind, record }: Shape): boolean {
   if (before.record === record || before.kind !== "instance" || kind !== "instance") return false;
   return !record!.isPlain && !(record instanceof StandInRecord);
-}
-
-/** Whether the shape's object is a constant that the program has. */
-export function isProgramConstant({ constant }: Shape): boolean {
-  return constant?.object !== undefined;
-}
-
-/** The engine's own method, because a Date may have a tracking method under this name. */
-const { setTime } = Date.prototype;
-
-const propertiesAreContent: ReadonlySet<Kind> = new Set(["array", "denseArray", "dictionary", "nullDictionary"]);
-
-/** Properties of errors that the engine hides. */
-const usuallyHidden: ReadonlySet<string> = new Set(["stack", "message", "cause", "errors"]);
-
-function bareError(constructor: ErrorConstructor): Error {
-  const error = Reflect.construct(constructor, constructor === (AggregateError as unknown) ? [[]] : []) as Error;
-  for (const name of Object.getOwnPropertyNames(error)) delete (error as unknown as Properties)[name];
-  return error;
 }

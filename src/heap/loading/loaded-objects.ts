@@ -56,6 +56,8 @@ class ShapeList {
   }
 }
 
+export type ListedObjects = Pick<LoadedObjects, "each">;
+
 export class LoadedObjects {
   readonly ids = new NumberList();
   readonly objects = new LongList<object>();

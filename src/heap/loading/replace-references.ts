@@ -6,10 +6,10 @@ import { replaceBy, type ReplacedBy, replaceInside } from "../../codec/decoded-v
 import { refAddress } from "../../codec/ref-value.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
 import { ownNames } from "../objects/own-properties.ts";
-import type { LoadedObjects } from "./loaded-objects.ts";
+import type { ListedObjects } from "./loaded-objects.ts";
 
 /** The objects must not be frozen yet. */
-export function replaceReferences(loaded: LoadedObjects, others: ReplacedBy, which: "all" | "new"): void {
+export function replaceReferences(loaded: ListedObjects, others: ReplacedBy, which: "all" | "new"): void {
   const replace = replaceBy(others);
   loaded.each(which, (object, shape) => {
     if (shape.isUsual && !shape.hasPrivates) replaceInside(object, shape.keys, replace);

@@ -7,7 +7,7 @@
 /** A copy of a shorter string takes little memory, and looking it up would slow every start down. */
 const minLength = 32;
 /** A small state needs no table. The strings are looked up once they have this length together. */
-const minTotalLength = 256 * 1024;
+export const minTotalLength = 256 * 1024;
 const slotCount = 64 * 1024;
 const samples = 8;
 

@@ -167,6 +167,8 @@ export class Shape {
   readonly constant: Constant | undefined;
   /** How much memory a loader needs for an object of this shape. Computed when it is first needed (images/load-size.ts). */
   loadBytes: number | undefined;
+  /** Whether a loader can fill an object by assignments. Computed when it is first needed (loading/empty-objects.ts). */
+  fillsPlainly: boolean | undefined;
   /** Whether an image has used the shape since the marks were cleared (unused-names.ts). */
   isMarked = false;
   /** Whether no image may use the shape any more. */
