@@ -3,7 +3,7 @@
  * hostile: a bad length throws a DecodeError before memory of that length is reserved, and never causes a crash or an
  * endless loop.
  */
-import { readAscii, readNarrow } from "./narrow-text.ts";
+import { readNarrow } from "./narrow-text.ts";
 import { rememberName, repeatedName } from "./repeated-names.ts";
 
 export class DecodeError extends Error {
@@ -163,9 +163,8 @@ export class Reader {
   }
 
   #longString(units: number): string {
-    const bytes = this.bytes.subarray(this.at, this.at + units);
     this.at += units;
-    return readAscii(bytes) ?? readNarrow(bytes);
+    return readNarrow(this.bytes, this.at - units, this.at);
   }
 
   #wideString(units: number): string {

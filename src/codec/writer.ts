@@ -4,10 +4,8 @@
  * one byte a unit when all units are below 256, two (little endian) otherwise, so equal strings have equal bytes.
  */
 import { assert } from "../base/assert.ts";
-import { putNarrow, writeAscii } from "./narrow-text.ts";
+import { putNarrow } from "./narrow-text.ts";
 
-/** From this length on, calling the engine's encoder is faster. */
-const longUnits = 64;
 export const maxUintBytes = 8;
 const scratch = new DataView(new ArrayBuffer(8));
 const scratchBytes = new Uint8Array(scratch.buffer);
@@ -123,9 +121,7 @@ export class Writer {
     const start = this.length;
     this.uint(units * 2);
     const at = this.leaveRoom(units);
-    const { bytes } = this;
-    if (units >= longUnits && writeAscii(text, bytes.subarray(at, at + units))) return;
-    if (putNarrow(bytes, at, text)) return;
+    if (putNarrow(this.bytes, at, text)) return;
     this.length = start;
     this.#wideString(text);
   }
