@@ -39,8 +39,13 @@ export class BlockCache {
 
   get(owner: BlocksOfFile, position: number): CachedBlock | undefined {
     const block = owner.get(position);
-    if (block === undefined || this.#end - block.start < 0.75 * this.capacityBytes) return block;
+    if (block === undefined || this.isRecent(block)) return block;
     return this.add(owner, position, block.bytes);
+  }
+
+  /** Whether the block is cached, and far enough from its eviction to be used without `get`. */
+  isRecent(block: CachedBlock): boolean {
+    return !block.isEvicted && this.#end - block.start < 0.75 * this.capacityBytes;
   }
 
   /** Copies the bytes, which may lie in the ring themselves. */

@@ -4,9 +4,9 @@
  */
 import { NotCached, type SortedFileId } from "../../base/sorted-files.ts";
 import { DiskError, isExhausted, type Disk } from "../disk/disk.ts";
-import { BlockCache, type BlocksOfFile } from "./block-cache.ts";
-import type { BlockSource, FileCursor, BlockView } from "./file-cursor.ts";
-import { checksumBytes, readFooter, valueChunkBytes, type FilePointer } from "./file-format.ts";
+import { BlockCache, type BlocksOfFile, type CachedBlock } from "./block-cache.ts";
+import { type BlockSource, type BlockView, FileCursor, pointerAt } from "./file-cursor.ts";
+import { checksumBytes, pointerBytes, readFooter, valueChunkBytes, type FilePointer } from "./file-format.ts";
 import { type LostMark, marksIn } from "./lost-marks.ts";
 import { SortedFile } from "./sorted-file.ts";
 
@@ -39,7 +39,13 @@ export class CachedFile extends SortedFile implements BlockSource {
   readonly blocks: BlocksOfFile = new Map();
   /** Reads in the thread pool. The descriptor must stay open while there are any. */
   pendingReads = 0;
+  /** When the descriptor was last used, as a number that rises with each use of any file. */
+  lastUse = 0;
+  /** The cursor that all lookups share. */
+  readonly cursor: FileCursor<CachedFile> = new FileCursor(this);
   readonly #files: CachedFiles;
+  /** The Bloom filter of each partition, where it was last cached. */
+  readonly #filters: (CachedBlock | undefined)[] = [];
   #footer: FilePointer | undefined;
   #top: Uint8Array | undefined;
   #marks: readonly LostMark[] | undefined;
@@ -60,8 +66,22 @@ export class CachedFile extends SortedFile implements BlockSource {
   }
 
   get marks(): readonly LostMark[] {
-    this.#marks ??= marksIn(this, (pointer) => this.data(pointer).bytes.slice());
+    this.#marks ??= this.#readMarks();
     return this.#marks;
+  }
+
+  #readMarks(): readonly LostMark[] {
+    return marksIn(this, (pointer) => this.data(pointer).bytes.slice());
+  }
+
+  /** The Bloom filter of the partition at this slot of the top index. */
+  filter(slot: number): Uint8Array {
+    const known = this.#filters[slot];
+    if (known !== undefined && this.#files.cache.isRecent(known)) return known.bytes;
+    const pointer = pointerAt(this.top(), slot, pointerBytes);
+    const { bytes } = this.index(pointer);
+    this.#filters[slot] = this.blocks.get(pointer.position);
+    return bytes;
   }
 
   index(pointer: FilePointer): BlockView {
@@ -75,7 +95,7 @@ export class CachedFile extends SortedFile implements BlockSource {
   /** A copy of the value at the cursor. A value of several chunks always blocks: decoding it will take longer anyway. */
   valueAt(cursor: FileCursor): Uint8Array {
     const { longValue } = cursor;
-    if (longValue === undefined) return cursor.inlineValue.slice();
+    if (longValue === undefined) return cursor.copyInlineValue();
     if (longValue.length <= valueChunkBytes) return this.data(longValue).bytes.slice();
     this.#files.open(this);
     return this.readValue(longValue);
@@ -90,11 +110,12 @@ export class CachedFiles {
   readonly #directory: string;
   readonly #defers: () => boolean;
   readonly #known = new Map<number, CachedFile>();
-  /** The files that have a descriptor, the least recently read first. */
+  /** The files that have a descriptor. */
   readonly #open = new Set<CachedFile>();
   /** Files to close when their pending reads have ended. */
   readonly #closing = new Set<CachedFile>();
   #buffer = new Uint8Array(0);
+  #useCount = 0;
   #debtMs = 0;
   #debtAtMs = 0;
 
@@ -168,7 +189,11 @@ export class CachedFiles {
 
   /** Gives the file a descriptor. If the process has none left, the other files give up theirs. */
   open(file: CachedFile): void {
-    if (!this.#open.delete(file) && this.#open.size >= maxDescriptors) this.#close(this.#open.values().next().value!);
+    this.#useCount++;
+    file.lastUse = this.#useCount;
+    if (this.#open.has(file)) return;
+    if (this.#open.size >= maxDescriptors)
+      this.#close([...this.#open].reduce((a, b) => (a.lastUse < b.lastUse ? a : b)));
     try {
       file.open();
     } catch (error) {

@@ -63,12 +63,21 @@ export class FileCursor<Source extends BlockSource = BlockSource> {
     return this.#data().subarray(this.#entry.valueStart, this.#entry.end);
   }
 
+  copyInlineValue(): Uint8Array {
+    return this.#data().slice(this.#entry.valueStart, this.#entry.end);
+  }
+
   /** Moves to the first entry whose key is not less than `key`. */
   seek(key: KeyBytes): void {
     const top = this.source.top();
     const slot = lowerBound(top, key);
     this.isValid = slot < entryCount(top);
-    if (!this.isValid) return;
+    if (this.isValid) this.seekInPartition(slot, key);
+  }
+
+  /** Like `seek`, for a caller that has found the key's slot in the top index. */
+  seekInPartition(slot: number, key: KeyBytes): void {
+    this.isValid = true;
     // An index has the last key of each block, so the searches below always find an entry.
     this.#enterPartition(slot);
     this.#enterBlock(lowerBound(this.#index(), key));

@@ -2,9 +2,11 @@
  * The keys of sorted files as bytes. Each UTF-16 code unit is encoded by itself in the manner of UTF-8 (as in CESU-8), so
  * every string has an encoding, and the order of the bytes is the order of the code units.
  */
+import { readNarrow } from "../../codec/narrow-text.ts";
 
 /** More arguments than this could overflow the stack. */
 const maxUnitsPerCall = 4096;
+const beyondAscii = /[\x80-\xff]/;
 
 /** A reusable buffer for one key. */
 export class KeyBytes {
@@ -44,6 +46,8 @@ export class KeyBytes {
 
   decode(): string {
     const { bytes, length } = this;
+    const narrow = readNarrow(bytes, 0, length);
+    if (!beyondAscii.test(narrow)) return narrow;
     let text = "";
     let units: number[] = [];
     for (let at = 0; at < length; ) {

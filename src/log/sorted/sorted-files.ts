@@ -18,8 +18,8 @@ import { entryCount, lowerBound } from "./block-format.ts";
 import { mayContain } from "./bloom-filter.ts";
 import { CachedFiles, type CachedFile } from "./cached-file.ts";
 import { DeadStretches } from "./dead-stretches.ts";
-import { FileCursor, pointerAt } from "./file-cursor.ts";
-import { type FilePointer, pointerBytes, valueChunkBytes } from "./file-format.ts";
+import type { FileCursor } from "./file-cursor.ts";
+import { valueChunkBytes } from "./file-format.ts";
 import { KeyBytes } from "./key-bytes.ts";
 import { covers, lostEntry } from "./lost-marks.ts";
 import { Prefetcher } from "./prefetcher.ts";
@@ -55,7 +55,7 @@ export class SortedFiles implements SortedReader {
     }
   }
 
-  /** Returns a cursor at the key's entry, if it is live. */
+  /** Returns a cursor at the key's entry, if it is live. The next lookup may move it. */
   #find(files: readonly SortedFileId[], text: string): FileCursor<CachedFile> | undefined {
     const key = this.#key.encode(text);
     const hash = key.hash();
@@ -64,9 +64,9 @@ export class SortedFiles implements SortedReader {
       const top = file.top();
       const slot = lowerBound(top, key);
       if (slot === entryCount(top)) continue;
-      if (mayHave(file, pointerAt(top, slot, pointerBytes), hash)) {
-        const cursor = new FileCursor(file);
-        cursor.seek(key);
+      if (mayHave(file, slot, hash)) {
+        const { cursor } = file;
+        cursor.seekInPartition(slot, key);
         if (cursor.key.compare(key) === 0) return cursor.isTombstone ? undefined : cursor;
       }
       for (const mark of file.marks) if (covers(mark, text)) throw lostEntry();
@@ -159,9 +159,9 @@ export class SortedFiles implements SortedReader {
 }
 
 /** A Bloom filter only saves reads, so a damaged one fails no lookup. */
-function mayHave(file: CachedFile, filter: FilePointer, hash: number): boolean {
+function mayHave(file: CachedFile, slot: number, hash: number): boolean {
   try {
-    return mayContain(file.index(filter).bytes, hash);
+    return mayContain(file.filter(slot), hash);
   } catch (error) {
     if (!isDamage(error)) throw error;
     return true;
