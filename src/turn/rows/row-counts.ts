@@ -40,25 +40,27 @@ export function decodeCount(bytes: Uint8Array): number | undefined {
 
 /** An index of the write buffer's entries or of its tombstones, in memory. */
 class RowsByGroup implements TableIndex<string, string> {
-  readonly #byCountKey = new ChurnMap<string, Set<string>>();
+  readonly #rows = new ChurnMap<string, true>();
+  readonly #counts = new ChurnMap<string, number>();
 
   add(key: string): void {
-    if (!isRowKey(key)) return;
+    if (!isRowKey(key) || this.#rows.has(key)) return;
     const group = countKeyOf(key);
-    const keys = this.#byCountKey.get(group);
-    if (keys === undefined) this.#byCountKey.set(group, new Set([key]));
-    else keys.add(key);
+    this.#rows.set(key, true);
+    this.#counts.set(group, this.count(group) + 1);
   }
 
   remove(key: string): void {
-    if (!isRowKey(key)) return;
+    if (!isRowKey(key) || !this.#rows.has(key)) return;
     const group = countKeyOf(key);
-    const keys = this.#byCountKey.get(group);
-    if (keys?.delete(key) === true && keys.size === 0) this.#byCountKey.delete(group);
+    this.#rows.delete(key);
+    const count = this.count(group) - 1;
+    if (count === 0) this.#counts.delete(group);
+    else this.#counts.set(group, count);
   }
 
   count(countKey: string): number {
-    return this.#byCountKey.get(countKey)?.size ?? 0;
+    return this.#counts.get(countKey) ?? 0;
   }
 }
 

@@ -10,8 +10,10 @@
  * and a merge drops them.
  */
 import type { KeyRange } from "../../base/sorted-files.ts";
+import { readNarrow } from "../../codec/narrow-text.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
+import { bytesOfText } from "../sorted/write-buffer.ts";
 import type { NumberedRows, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
@@ -80,7 +82,7 @@ export function rowKey(table: number, row: string): string {
 }
 
 export function rowInEntry(key: string, value: Uint8Array): string {
-  return key.slice(key.indexOf(" ") + 1) + String.fromCharCode.apply(null, value as unknown as number[]);
+  return key.slice(key.indexOf(" ") + 1) + readNarrow(value);
 }
 
 // ---- moving the rows of one key
@@ -89,9 +91,7 @@ export function rowInEntry(key: string, value: Uint8Array): string {
 export function packRows(table: number, rows: StoredRows, entries: Map<string, Uint8Array>): void {
   for (const row of rowsIn(rows)) {
     const start = valueStart(row);
-    const value = new Uint8Array(row.length - start);
-    for (let at = 0; at < value.length; at++) value[at] = row.charCodeAt(start + at);
-    entries.set(rowKey(table, row), value);
+    entries.set(rowPrefix(table) + row.slice(0, start), bytesOfText(row.slice(start)));
   }
 }
 
@@ -119,9 +119,15 @@ export function replaceOnDisk(
 ): void {
   const gone = new Set(rowsIn(before));
   const added = rowsIn(after).filter((row) => !gone.delete(row));
-  deleteRowEntries(store, table.table, [...gone]);
   const entries = new Map<string, Uint8Array>();
   packRows(table.table, added, entries);
+  for (const row of gone) {
+    const key = rowKey(table.table, row);
+    const value = entries.get(key);
+    if (value === undefined) store.delete(key);
+    else store.replace(key, value);
+    entries.delete(key);
+  }
   for (const [key, value] of entries) store.put(key, value);
   if (added.length !== gone.size) touch(table).rowsOnDisk = (table.rowsOnDisk ?? 0) + added.length - gone.size;
 }

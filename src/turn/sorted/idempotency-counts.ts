@@ -43,8 +43,12 @@ export function getOrCreateCounts(state: NodeState): IdempotencyState {
 }
 
 /** Counts an entry of any of the three kinds. The table of sleepers counts the unfinished ones. */
-export function countEntry(counts: IdempotencyState, entryKey: string, value: Uint8Array): void {
-  const entry = decodeEntry(value);
+export function countEntry(
+  counts: IdempotencyState,
+  entryKey: string,
+  value: Uint8Array,
+  entry: IdempotencyEntry,
+): void {
   if (entry.isUnfinished) return;
   const period = touch(periodOf(counts, entry.at) ?? addPeriod(counts, entry.at));
   period.firstAt = Math.min(period.firstAt, entry.at);
@@ -130,7 +134,7 @@ export class IdempotencyShare {
 
   /** Call it for entries that have not expired. */
   add(entryKey: string, value: Uint8Array): void {
-    countEntry(this.#own, entryKey, value);
+    countEntry(this.#own, entryKey, value, decodeEntry(value));
   }
 
   /** In the turn that divides, when the part has its own copy of `state.answers`. */

@@ -62,7 +62,7 @@ export function erasureRangeBelow(prefix: string): KeyRange {
 }
 
 export function isIdempotencyEntry(entryKey: string): boolean {
-  const [kind] = entryKey;
+  const kind = entryKey[0];
   return kind === "i" || kind === "a" || kind === "p";
 }
 
@@ -77,9 +77,10 @@ export function encodeEntry(entry: IdempotencyEntry): Uint8Array {
   scratch.uint(entry.longBytes);
   scratch.uint(position + 1);
   scratch.string(entry.text);
-  const bytes = new Uint8Array(scratch.length + (answer?.length ?? 0));
+  if (answer === undefined) return scratch.copy();
+  const bytes = new Uint8Array(scratch.length + answer.length);
   bytes.set(scratch.view());
-  if (answer !== undefined) bytes.set(answer, scratch.length);
+  bytes.set(answer, scratch.length);
   return bytes;
 }
 

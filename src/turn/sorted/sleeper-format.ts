@@ -74,7 +74,22 @@ export function sleeperRange(space: string, prefix = "", after = ""): KeyRange {
 
 export const allSleepers: KeyRange = { from: "k", below: "l" };
 
-export function encodeSleeper({ version, shifts, tags, entries, rows }: SleeperHeader, image: Uint8Array): Uint8Array {
+export function encodeSleeper(header: SleeperHeader, image: Uint8Array): Uint8Array {
+  writeHeader(header);
+  const bytes = new Uint8Array(scratch.length + image.length);
+  bytes.set(scratch.view());
+  bytes.set(image, scratch.length);
+  return bytes;
+}
+
+/** Like `encodeSleeper`, for a short image. The result is valid only until the next entry is encoded. */
+export function viewOfSleeper(header: SleeperHeader, image: Uint8Array): Uint8Array {
+  writeHeader(header);
+  scratch.raw(image);
+  return scratch.view();
+}
+
+function writeHeader({ version, shifts, tags, entries, rows }: SleeperHeader): void {
   scratch.reset();
   scratch.uint(version);
   scratch.uint(shifts);
@@ -85,10 +100,6 @@ export function encodeSleeper({ version, shifts, tags, entries, rows }: SleeperH
     scratch.uint(table);
     writeTexts(typeof texts === "string" ? [texts] : texts);
   }
-  const bytes = new Uint8Array(scratch.length + image.length);
-  bytes.set(scratch.view());
-  bytes.set(image, scratch.length);
-  return bytes;
 }
 
 export function decodeSleeper(name: string, bytes: Uint8Array): Sleeper {

@@ -21,7 +21,6 @@ import {
   callEntryKey,
   decodeSleeper,
   decodeTexts,
-  encodeSleeper,
   nameInSleeperKey,
   type Sleeper,
   type SleeperHeader,
@@ -29,6 +28,7 @@ import {
   sleeperRange,
   sleeperTag,
   spaceOf,
+  viewOfSleeper,
 } from "./sleeper-format.ts";
 import { countHolder, keepShared } from "./shared-objects.ts";
 import { followShifts } from "./sleeping-timers.ts";
@@ -169,9 +169,7 @@ export class Sleepers {
       this.#addToCounts({ tags: [before] }, -1);
       this.#addToCounts({ tags: [after] }, 1);
     }
-    const key = sleeperKey(sleeper.name);
-    this.store.delete(key);
-    this.store.put(key, encodeSleeper({ ...sleeper, version, tags, rows }, image));
+    this.store.replace(sleeperKey(sleeper.name), viewOfSleeper({ ...sleeper, version, tags, rows }, image));
   }
 
   /** Deletes the entries of a key that is not counted. */

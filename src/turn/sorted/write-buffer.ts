@@ -7,10 +7,10 @@
  * A key has a tombstone exactly if the files have an entry for it that no longer counts. It may have a new entry in the buffer as well.
  */
 import type { KeyRange } from "../../base/sorted-files.ts";
-import { putNarrow, readNarrow } from "../../codec/narrow-text.ts";
+import { putNarrow } from "../../codec/narrow-text.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import type { BufferState, SortedState } from "../state/key-tables.ts";
-import { SortedTexts } from "../state/sorted-texts.ts";
+import type { SortedState } from "../state/key-tables.ts";
+import { BufferCursor, BufferOrder } from "./buffer-order.ts";
 
 export type Entry = [key: string, value: Uint8Array];
 
@@ -34,23 +34,18 @@ const bytesPerTombstone = 120;
 /** A slice of a flush converts this many entries. */
 const entriesPerSlice = 1_000;
 
-/** `bytes` must have the length of the text. */
-export function bytesOfText(text: string, bytes = new Uint8Array(text.length)): Uint8Array {
+export function bytesOfText(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
   putNarrow(bytes, 0, text);
   return bytes;
 }
 
-/** Changes a buffer, and reads it in order. The order is kept only when somebody scans, so writes pay little for it. */
+/** Changes a buffer, and reads it in order. */
 export class WriteBuffer {
   readonly tables: Pick<SortedState, "buffer" | "deleted">;
   /** How many entries of the files scans have read in vain since the last flush began, because they have tombstones here. */
   skippedCount = 0;
-  #order: SortedTexts | undefined;
-  /** The keys that have changed since `#order` was brought up to date. */
-  #changedKeys: string[] = [];
-  /** The state has another table or number after an undo, or if a loader has changed it. The order is then made anew. */
-  #knownState: BufferState | undefined;
-  #knownChanges = 0;
+  readonly #order = new BufferOrder();
 
   constructor(tables: WriteBuffer["tables"]) {
     this.tables = tables;
@@ -75,60 +70,37 @@ export class WriteBuffer {
 
   /** Merges the entries that the files have in a range with those of the buffer. Turns may change the buffer between two entries. */
   *over(inFiles: Iterable<Entry>, range: KeyRange): Iterable<Entry> {
-    let rest = range;
+    const cursor = new BufferCursor(this.tables, this.#order, range);
     for (const entry of inFiles) {
-      const [key] = entry;
-      if (this.tables.buffer !== undefined) yield* this.#entriesUpTo(key, rest);
-      rest = behind(range, key);
-      if (this.hasTombstone(key)) this.skippedCount++;
+      const last = entry[0];
+      for (let key = cursor.nextUpTo(last); key !== undefined; key = cursor.nextUpTo(last)) yield [key, this.get(key)!];
+      if (this.hasTombstone(last)) this.skippedCount++;
       else yield entry;
     }
-    yield* this.#entriesUpTo(undefined, rest);
-  }
-
-  *#entriesUpTo(last: string | undefined, range: KeyRange): Iterable<Entry> {
-    for (let key = this.#firstKey(range); key !== undefined; key = this.#firstKey(behind(range, key))) {
-      if (last !== undefined && (range.reverse === true ? key < last : key > last)) return;
-      yield [key, this.get(key)!];
-    }
-  }
-
-  /** The first key of the range, in its direction. */
-  #firstKey({ from, below, reverse }: KeyRange): string | undefined {
-    const state = this.tables.buffer;
-    if (state === undefined || state.entries.size === 0) return undefined;
-    const order = this.#currentOrder(state);
-    return (reverse === true ? order.last(1, from, below) : order.first(1, from, below))[0];
-  }
-
-  #currentOrder(state: BufferState): SortedTexts {
-    const { entries } = state;
-    const isKept = this.#hasOrderOf(state);
-    const order = isKept ? this.#order! : new SortedTexts();
-    for (const key of isKept ? this.#changedKeys : entries.keys()) {
-      if (entries.has(key)) order.add(key);
-      else order.delete(key);
-    }
-    if (this.#changedKeys.length > 0) this.#changedKeys = [];
-    this.#order = order;
-    this.#knownState = state;
-    this.#knownChanges = state.changes;
-    return order;
-  }
-
-  #hasOrderOf(state: BufferState): boolean {
-    return this.#order !== undefined && this.#knownState === state && this.#knownChanges === state.changes;
+    for (let key = cursor.nextUpTo(); key !== undefined; key = cursor.nextUpTo()) yield [key, this.get(key)!];
   }
 
   // ---- in a turn
 
-  /** The files must have no live entry for the key. Returns the memory that the entry takes. */
-  put(key: string, value: Uint8Array): number {
-    const bytes = key.length + value.length + bytesPerEntry;
-    this.#removeEntry(key);
-    this.tables.buffer!.entries.set(key, readNarrow(value));
-    this.#noteChange(key, bytes);
-    return bytes;
+  /** The files must have no live entry for the key. Returns about how much memory that adds to the log. */
+  put(key: string, text: string): number {
+    const state = this.tables.buffer!;
+    const before = state.entries.get(key);
+    if (before === text) return 0;
+    state.entries.set(key, text);
+    const bytes = key.length + text.length;
+    if (before === undefined) this.#noteChange(key, bytes + bytesPerEntry);
+    else if (text.length !== before.length) touch(state).bytes += text.length - before.length;
+    return before === undefined ? bytes + bytesPerEntry : bytes;
+  }
+
+  /**
+   * Like `put`, for a key that has an entry, here or in the files. An entry of the buffer changes in place, because deleting and adding
+   * a busy key makes a large Map slow (state/churn-map.ts).
+   */
+  replace(key: string, text: string): number {
+    if (!this.tables.buffer!.entries.has(key)) this.tables.deleted.add(key);
+    return this.put(key, text);
   }
 
   /** The key must have an entry, here or in the files. */
@@ -148,13 +120,9 @@ export class WriteBuffer {
 
   #noteChange(key: string, addedBytes: number): void {
     const state = touch(this.tables.buffer!);
-    if (this.#hasOrderOf(state) && this.#changedKeys.length < state.entries.size) this.#changedKeys.push(key);
-    else if (this.#order !== undefined) {
-      this.#order = undefined;
-      this.#changedKeys = [];
-    }
     state.bytes += addedBytes;
-    this.#knownChanges = ++state.changes;
+    state.changes++;
+    this.#order.noteChange(state, key);
   }
 
   /** In the turn that lists a new file with these keys. Their earlier entries are hidden by that file from now on. */
@@ -171,43 +139,45 @@ export class WriteBuffer {
     const keys = [...(buffer?.entries.keys() ?? [])];
     for (const key of deleted) if (buffer?.entries.has(key) !== true) keys.push(key);
     this.skippedCount = 0;
-    for (let start = 0; start < keys.length; start += maxBatch.entries) {
-      const batch = yield* this.#batchOf(keys.slice(start, start + maxBatch.entries));
+    // A small remainder gets no file of its own, because every lookup would have to ask that file too.
+    const count = Math.ceil(keys.length / Math.max(1, Math.round(keys.length / maxBatch.entries)));
+    for (let start = 0; start < keys.length; start += count) {
+      const batch = yield* this.#batchOf(keys.slice(start, start + count));
       if (batch.entries.size > 0) yield batch;
     }
   }
 
   *#batchOf(keys: readonly string[]): Generator<undefined, SortedBatch> {
-    const texts = new Map<string, string>();
+    const texts = keys.map((key) => this.tables.buffer?.entries.get(key));
     const entries: SortedBatch["entries"] = new Map();
     let length = 0;
-    for (const key of keys) {
-      const text = this.tables.buffer?.entries.get(key);
-      if (text !== undefined) texts.set(key, text);
-      else if (this.hasTombstone(key)) entries.set(key, null);
-      length += text?.length ?? 0;
+    for (let at = 0; at < keys.length; at++) {
+      const text = texts[at];
+      if (text !== undefined) length += text.length;
+      else if (this.hasTombstone(keys[at]!)) entries.set(keys[at]!, null);
     }
-    const values = new Uint8Array(length);
-    let end = 0;
-    for (const [key, text] of texts) {
-      end += text.length;
-      entries.set(key, bytesOfText(text, values.subarray(end - text.length, end)));
+    const values = new ArrayBuffer(length);
+    let start = 0;
+    for (let at = 0; at < keys.length; at++) {
+      const text = texts[at];
+      if (text === undefined) continue;
+      const value = new Uint8Array(values, start, text.length);
+      putNarrow(value, 0, text);
+      entries.set(keys[at]!, value);
+      start += text.length;
       if (entries.size % entriesPerSlice === 0) yield;
     }
-    return { entries, commit: () => this.#dropFlushed(texts) };
+    return { entries, commit: () => this.#dropFlushed(keys, texts) };
   }
 
   /** In the turn that lists the file. An entry that has changed meanwhile is outdated in that file. */
-  #dropFlushed(texts: ReadonlyMap<string, string>): void {
+  #dropFlushed(keys: readonly string[], texts: readonly (string | undefined)[]): void {
     const { buffer, deleted } = this.tables;
-    for (const [key, text] of texts) {
-      if (buffer!.entries.get(key) === text) this.#removeEntry(key);
+    for (let at = 0; at < keys.length; at++) {
+      if (texts[at] === undefined) continue;
+      const key = keys[at]!;
+      if (buffer!.entries.get(key) === texts[at]) this.#removeEntry(key);
       else deleted.add(key);
     }
   }
-}
-
-/** The rest of the range behind a key, in the direction of reading. */
-function behind(range: KeyRange, key: string): KeyRange {
-  return range.reverse === true ? { ...range, below: key } : { ...range, from: `${key}\0` };
 }
