@@ -167,11 +167,15 @@ function tableRow(keys: KeyView, name: string): KeyTableRow | undefined {
       fields.push([field, viewOf(value, cellBounds, name + fieldText(field))]);
       if (fields.length === maxFields) break;
     }
-    return { ...named, fields, ...(key.storedVersion !== undefined && { asleep: true }) };
+    return { ...named, fields, ...(isAsleep(keys, key) && { asleep: true }) };
   } catch (error) {
     if (!(error instanceof MaceKenError)) throw error;
     return { ...named, fields: [], problem: `cannot be read: ${error.message}` };
   }
+}
+
+function isAsleep(keys: KernelView["keys"], key: { name: string; storedVersion: number | undefined }): boolean {
+  return key.storedVersion !== undefined && keys.findCached(key.name) === undefined;
 }
 
 /** `service` is a stored name. Errors: MK_LOG_DAMAGED. */
@@ -181,6 +185,6 @@ export function keySummary({ keys, options }: KernelView, service: string): KeyS
   if (keys.isErasing(service)) return { ...named, state: "erasing" };
   const key = keys.read(service);
   if (key === undefined) return { ...named, state: "absent" };
-  const state = key.storedVersion === undefined ? "awake" : "asleep";
+  const state = isAsleep(keys, key) ? "asleep" : "awake";
   return { ...named, state, work: pendingOfKey(keys, key, maxWorkEntries) };
 }

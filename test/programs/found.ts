@@ -164,7 +164,7 @@ export const found: Readonly<Record<string, Program>> = {
       { op: "upgrade", isClean: false },
     ],
   },
-  "a key that ends in a visit leaves no count of its earlier visits": {
+  "a key that ends in a visit leaves nothing in the cache": {
     ...plain,
     sleep: "idle",
     history: [

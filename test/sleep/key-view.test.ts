@@ -95,7 +95,8 @@ async function rowsOf(keys: KeyView, query: Omit<RowQuery, "list" | "limit">): P
 for (const placement of Object.keys(asleepCounts) as Placement[])
   for (const [reader, open] of Object.entries(readers))
     describe(`keys that are ${placement}, read by ${reader}`, () => {
-      const asleep = asleepCounts[placement];
+      const cached = placement === "mixed" && reader === "the running kernel" ? 3 : 0;
+      const asleep = asleepCounts[placement] - cached;
       const check = (title: string, run: (keys: KeyView) => unknown): void =>
         void test(title, async () => {
           const kernel = open(nodeWith(placement));

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { startNode } from "#maceken/index.js";
+import { app, type Messages, Service, startNode } from "#maceken/index.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { Folder } from "../cli/harness.ts";
 import { cartsApp, keptData } from "../fixtures/formats/write-buffer-app.ts";
@@ -31,6 +31,34 @@ test("the log says what a visit has changed", async () => {
   );
   const woken = await output("log", data, "--service", "carts/2");
   assert.match(woken, /state: "open" -> "late"[^]*timer carts\/2\.change/);
+});
+
+test("the log shows the birth of a key that has never been in the heap", async () => {
+  class Page extends Service {
+    static readonly messages: Messages<Page> = { write: { creates: true } };
+    title = "";
+    text = "";
+    constructor(_id: string) {
+      super();
+    }
+    write(title: string) {
+      this.title = title;
+      this.text = title.repeat(1_500);
+    }
+  }
+  const book = app({ version: 1 }).keyed("pages/:id", Page);
+  const node: any = await startNode({
+    app: book,
+    name: "a",
+    data: join(folder.path, "book"),
+    awakeMemoryBytes: 2 ** 20,
+  });
+  for (let id = 0; id <= 90; id++) await node.client("pages")(`${id}`).write(`page ${id}`);
+  await node.stop();
+  assert.ok(!readDirectory(join(folder.path, "book")).kernel.view.state.keyed!.has("pages.--90"));
+  const log = await output("log", "book", "--service", "pages/90");
+  assert.match(log, /title.*"page 90"/);
+  assert.doesNotMatch(log, /ended|asleep/);
 });
 
 test("a backup and the parts of a division have the buffered keys and rows", async () => {

@@ -109,7 +109,7 @@ test("the idempotency key of a visit never stays in the heap, and works before a
   assert.equal(repeat(), "MK_ERASED");
 });
 
-test("a key that is used again wakes, also if it rejects everything", () => {
+test("a key that is used again is decoded once, also if it rejects everything", () => {
   const { node, run, awake } = start(2);
   let decodings = 0;
   node.kernel.executor.sleepers.onDecode = () => decodings++;
@@ -117,8 +117,8 @@ test("a key that is used again wakes, also if it rejects everything", () => {
     throw new Rejection("no");
   };
   for (let round = 1; round <= 20; round++) assert.deepEqual([run(0, add), run(1, reject)], [round, "no"]);
-  assert.deepEqual([awake(), seen.runs], [2, 40]);
-  assert.ok(decodings <= 6);
+  assert.deepEqual([awake(), seen.runs], [0, 40]);
+  assert.equal(decodings, 2);
 });
 
 const wakingWrites: Record<string, typeof code> = {

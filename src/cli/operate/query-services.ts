@@ -17,7 +17,7 @@ const keysPerProgress = 256;
 /** The services of all parts by their stored names, the awake ones first. `get` and `has` also take a key as commands print it. */
 export function servicesOfParts(parts: readonly KernelView[], onProgress: OnProgress): Map<string, object> {
   const views = parts.map(({ keys }) => keys);
-  const hasSleepers = views.some((keys) => keys.count().asleep > 0);
+  const hasSleepers = views.some((keys) => keys.asleep.count() > 0);
   const services = hasSleepers ? new ServicesWithSleepers(views, onProgress) : new Map<string, object>();
   for (const { state } of parts) for (const [name, service] of allServices(state)) services.set(name, service);
   const kindsOfEach = views.map((keys) => keys.kinds);
@@ -147,7 +147,7 @@ class ServicesWithSleepers extends LazyMap {
     super();
     this.#parts = parts;
     this.#onProgress = onProgress;
-    this.#sleeperCount = parts.reduce((sum, keys) => sum + keys.count().asleep, 0);
+    this.#sleeperCount = parts.reduce((sum, keys) => sum + keys.asleep.count(), 0);
   }
 
   override get size(): number {

@@ -1,11 +1,17 @@
 /**
- * Writes the image of a group whose objects were loaded for one turn, and are not part of the heap (turn/sleep/visits.ts). The layout is
+ * Writes the image of a group whose objects are a copy, and not part of the heap (turn/sleep/visits.ts). The layout is
  * that of group-image.ts. It takes only what needs nothing from the heap or its log; for any other group the caller uses a patch.
+ *
+ * Between the turns of its key, a copy is *sealed*: the barrier refuses writes to it, because they would reach no image.
  */
 import { refAddress } from "../../codec/ref-value.ts";
 import { codecOf } from "../../codec/value-codec.ts";
 import { Writer } from "../../codec/writer.ts";
-import { idOf, mark, shapeIn, stateOf } from "../objects/mark.ts";
+import { forgetLast } from "../changes/barrier.ts";
+import { forgetOrder } from "../changes/key-order.ts";
+import { isTracked, track } from "../changes/tracked-collections.ts";
+import { entriesBytes, objectBytes } from "./load-size.ts";
+import { idOf, mark, setState, shapeIn, stateOf, unloggedLengthState, unmark } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { sleepingShape } from "../objects/sleeping-shape.ts";
 import { isError } from "./error-copies.ts";
@@ -13,18 +19,18 @@ import { GroupMembers } from "./group-members.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { shapeOf, usualShapeOf } from "./storable-shape.ts";
 
-export interface CopyImage {
-  readonly bytes: Uint8Array;
+interface CopyObjects {
   /** Without the array of the roots. */
   readonly objects: readonly object[];
   readonly shapes: readonly Shape[];
-  /** Whether the turn has added objects. The barrier does not see writes to those. */
-  readonly hasNewObjects: boolean;
+}
+
+export interface CopyImage extends CopyObjects {
+  readonly bytes: Uint8Array;
 }
 
 export class CopyImageWriter extends ImageWriter {
   #members = new GroupMembers();
-  #hasNewObjects = false;
 
   constructor(heap: ImagedHeap) {
     super(new Writer(4096), heap);
@@ -38,7 +44,6 @@ export class CopyImageWriter extends ImageWriter {
     const { writer, shapes: table } = this;
     const { objects, shapes } = this.#members;
     const shapeCount = table.size;
-    this.#hasNewObjects = false;
     writer.reset();
     try {
       this.writeRoots(roots);
@@ -47,7 +52,7 @@ export class CopyImageWriter extends ImageWriter {
         this.writeContent(objects[i]!, shapes[i]!);
         if (writer.length > maxBytes || table.size > shapeCount) return undefined;
       }
-      return { bytes: writer.copy(), objects, shapes, hasNewObjects: this.#hasNewObjects };
+      return { bytes: writer.copy(), objects, shapes };
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       return undefined;
@@ -79,7 +84,6 @@ export class CopyImageWriter extends ImageWriter {
     if (loaded !== undefined && stateOf(object) >= 0) return this.#announce(object, loaded);
     const usual = usualShapeOf(this.shapes, object);
     if (usual === undefined && refAddress(object) !== undefined) return super.writeNew(object);
-    this.#hasNewObjects ||= loaded === undefined;
     this.#announce(object, usual ?? this.#unusualShapeOf(object, loaded === undefined));
   }
 
@@ -95,7 +99,65 @@ export class CopyImageWriter extends ImageWriter {
   }
 }
 
-/** Call it after the commit. A variable of a module may still hold one of the objects, so the barrier refuses writes from now on. */
-export function markCopyAsleep({ objects }: CopyImage): void {
-  for (const object of objects) if (idOf(object) === 0) mark(object, 0, sleepingShape);
+/** Seals the objects that the running turn has added to an image, so that no list changes them and no other image takes them. Appends them to `sealed`. */
+export function sealNewObjects({ objects, shapes }: CopyImage, sealed: object[]): void {
+  for (let i = 0; i < objects.length; i++) {
+    const object = objects[i]!;
+    if (shapeIn(object) !== undefined) continue;
+    const { kind, isKeyed } = shapes[i]!;
+    if (isTracked(kind)) track(object, kind);
+    if (isKeyed) forgetOrder(object);
+    mark(object, 0, sleepingShape);
+    sealed.push(object);
+  }
+  forgetLast();
+}
+
+/** Takes back `sealNewObjects` after an undo. */
+export function unsealNewObjects(sealed: readonly object[]): void {
+  for (const object of sealed) unmark(object);
+}
+
+/** Seals are small integers that differ from the states which `mark` gives. */
+const firstSeal = unloggedLengthState + 1;
+const maxSeal = 2 ** 30 - 1;
+let lastSeal = firstSeal;
+
+/** Call it between turns. Returns the seal, which each object has as its state. */
+export function sealCopy({ objects }: CopyObjects): number {
+  lastSeal = lastSeal === maxSeal ? firstSeal : lastSeal + 1;
+  for (const object of objects) {
+    if (idOf(object) !== 0) continue;
+    mark(object, 0, sleepingShape);
+    setState(object, lastSeal);
+  }
+  return lastSeal;
+}
+
+/**
+ * Lets the running turn write to a sealed copy. Returns false if the heap or another key has taken one of its objects, through a variable
+ * of a module. The copy may then differ from its image.
+ */
+export function unsealCopy({ objects, shapes }: CopyObjects, seal: number): boolean {
+  for (const object of objects) if (shapeIn(object) !== sleepingShape || stateOf(object) !== seal) return false;
+  for (let i = 0; i < objects.length; i++) mark(objects[i]!, 0, shapes[i]!);
+  return true;
+}
+
+/** About how much memory the objects of a copy take. The length of its image stands for its strings and numbers. */
+export function sizeOfCopy({ objects, shapes }: CopyObjects, imageBytes: number): number {
+  let bytes = 2 * imageBytes;
+  for (let i = 0; i < objects.length; i++) {
+    const shape = shapes[i]!;
+    bytes += objectBytes(shape) + entriesBytes(shape.kind, countEntries(objects[i]!, shape));
+  }
+  return bytes;
+}
+
+function countEntries(object: object, { kind }: Shape): number {
+  if (kind === "denseArray") return (object as unknown[]).length;
+  // A class of the program may override `size`.
+  if (kind === "map") return Reflect.get(Map.prototype, "size", object);
+  if (kind === "set") return Reflect.get(Set.prototype, "size", object);
+  return kind === "dictionary" || kind === "nullDictionary" ? Object.keys(object).length : 0;
 }

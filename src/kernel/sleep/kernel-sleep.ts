@@ -80,8 +80,11 @@ export class KernelSleep {
   takeOperation(request: number, operation: Operation): boolean {
     if (operation.kind !== "flushSorted" && operation.kind !== "compact") return false;
     const compacts = operation.kind === "compact";
-    const answer: OnListed = (failure) =>
+    const answer: OnListed = (failure) => {
+      // The keys of a damaged block may be gone now.
+      if (compacts && operation.damage !== undefined) this.#ports.executor.keyIndexes?.cache.clear();
       this.#ports.emitWhenDurable({ kind: "answer", request, outcome: outcomeOf(failure) });
+    };
     this.sweeper.flush((failure) =>
       failure === undefined && compacts ? this.files.compact(answer, operation.damage) : answer(failure),
     );

@@ -70,7 +70,7 @@ export function findAsleep({ keys }: KernelView, word: string, hits: Hits, maxMs
   if (isContinued || !search.isDone) searches.set(word, search);
   if (searches.size > maxSearches) searches.delete(searches.keys().next().value!);
   const { searched, isDone } = search;
-  const total = isDone ? searched : Math.max(searched + 1, keys.count().asleep);
+  const total = isDone ? searched : Math.max(searched + 1, keys.asleep.count());
   const gap = `Only ${searched} of ${total} sleeping keys were searched so far. Search again to go on.`;
   // A key may have woken since it was searched.
   const news = search.hits.hits.filter(

@@ -147,7 +147,7 @@ async function addSleepers<Report>(
       count++;
       if (sleeper.hasWork(sleeping.sorts)) for (const report of sleeping.reports(sleeper.read())) reports.push(report);
       if (reports.length < maxEntries && performance.now() < endMs) return true;
-      cursor = { afterKey: sleeper.name, count, total: kernel.keys.count().asleep };
+      cursor = { afterKey: sleeper.name, count, total: kernel.keys.asleep.count() };
       return false;
     },
     1,

@@ -267,7 +267,7 @@ class SystemDescriber {
   /** The keys that wake in this turn. Their timers, calls, rows and idempotency keys only move into the heap. */
   readonly #woken: ReadonlySet<string>;
   readonly #takenKeys: ReadonlySet<string>;
-  readonly #earlierWork: VisitedKeys["earlierWork"];
+  readonly #visited: VisitedKeys;
 
   /** `takenKeys` has the keys that this turn has removed from the sorted files. */
   constructor(
@@ -283,7 +283,7 @@ class SystemDescriber {
       if (state.sorted!.buffer?.entries.has(sleeperKey(name)) === true) continue;
       this.#keep(`service ${name} ${state.keyed!.has(name) ? "wakes" : "ended"}`, name);
     }
-    this.#earlierWork = visited.earlierWork;
+    this.#visited = visited;
     this.#takenKeys = takenKeys;
     this.#erasing = [erasingBefore, state.erasing];
     this.#paths = paths;
@@ -333,11 +333,14 @@ class SystemDescriber {
     const hasServices = object === state.services || object === state.keyed;
     const moved = object === state.keys ? movedKeys(state.keys, entries) : undefined;
     for (const { kind, key, had, before: was } of entries!) {
-      if (moved?.has(key) === true || this.#earlierWork.get(object)?.has(key) === true) continue;
+      if (moved?.has(key) === true || this.#visited.earlierWork.get(object)?.has(key) === true) continue;
       const value = kind === operation.set ? Map.prototype.get.call(object as Map<unknown, unknown>, key) : was;
       // An entry may come and go in one turn, as the timers and calls of a sleeping key do when it is erased.
       if (value === undefined && !hasServices) continue;
-      if (kind === operation.delete) report("gone", key, value);
+      // A key that is born into the cache leaves the table in its first turn.
+      const born = object === state.keyed && value === undefined ? this.#visited.findBorn(key as string) : undefined;
+      if (born !== undefined) report("new", key, born, false);
+      else if (kind === operation.delete) report("gone", key, value);
       else if (kind === operation.set) report("new", key, value, had);
     }
     return true;

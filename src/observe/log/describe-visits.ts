@@ -20,26 +20,39 @@ export function bufferedRequest({ sorted }: NodeState, entryKey: string): { key:
   return { key, known: new KeyState(text, at) };
 }
 
+function bufferedImage({ sorted }: NodeState, name: string): Uint8Array | undefined {
+  const entry = sorted?.buffer?.entries.get(sleeperKey(name));
+  return entry === undefined ? undefined : decodeSleeper(name, bytesOfText(entry)).image;
+}
+
+/** A key that shares objects has neither an earlier image nor one in the buffer. */
+function groupIn(heap: HeapView, name: string, image: Uint8Array): StoredGroup {
+  return new GroupReader(heapToMeasure(heap), () => undefined).read(new Reader(image), name);
+}
+
 export interface VisitedKeys {
   readonly names: Set<string>;
   /** For some tables of the node, the entries that these keys had before the turn. They only return to the table if their key wakes. */
   readonly earlierWork: ReadonlyMap<object, Set<unknown>>;
   readonly changes: Change[];
+  /** The service of a key that the turn has made and stored in the write buffer, without its entering the heap. */
+  findBorn(name: string): object | undefined;
 }
 
 /** `state`: after the turn. */
 export function describeVisits(heap: HeapView, state: NodeState, earlierImages: readonly Uint8Array[]): VisitedKeys {
   const tables = [state.timers, state.calls, state.effects, state.keys, state.dead];
   const earlierWork = new Map<object, Set<unknown>>(tables.map((table) => [table, new Set()]));
-  const visited: VisitedKeys = { names: new Set(), earlierWork, changes: [] };
+  const names = new Set<string>();
+  const findBorn = (name: string): object | undefined => {
+    const image = names.has(name) ? undefined : bufferedImage(state, name);
+    return image && groupIn(heap, name, image).roots[0];
+  };
+  const visited: VisitedKeys = { names, earlierWork, changes: [], findBorn };
   for (const { name, restore } of earlierImages.map(decodeEarlierImage)) {
-    // A key that shares objects has no earlier image.
-    const groups = new GroupReader(heapToMeasure(heap), () => undefined);
-    const groupIn = (image: Uint8Array): StoredGroup => groups.read(new Reader(image), name);
-    const entry = state.sorted!.buffer!.entries.get(sleeperKey(name));
-    const image = entry === undefined ? undefined : decodeSleeper(name, bytesOfText(entry)).image;
-    const earlier = groupIn(restore(image));
-    const service = image === undefined ? state.keyed!.get(name) : groupIn(image).roots[0];
+    const image = bufferedImage(state, name);
+    const earlier = groupIn(heap, name, restore(image));
+    const service = image === undefined ? state.keyed!.get(name) : groupIn(heap, name, image).roots[0];
     visited.names.add(name);
     for (const [table, key] of entriesOfWork(state, name, earlier)) earlierWork.get(table)!.add(key);
     if (service !== undefined) visited.changes.push(...changesBetween(name, earlier.roots[0]!, service));

@@ -214,7 +214,7 @@ function serviceIn(path: string, node: Inspected): PathStart {
   const asked = path.split(/\.(?!-)|\[/, 1)[0]!;
   const near = nearestName(asked, names);
   const known =
-    names.length > maxListed || keys.count().asleep > names.length
+    names.length > maxListed || keys.asleep.count() > names.length
       ? "`maceken keys DIR` lists the keys"
       : `there ${names.length === 1 ? "is" : "are"} ${names.join(", ") || "none"}`;
   throw new MaceKenError(

@@ -31,13 +31,13 @@ export function programMetrics(
   const find = (asked: string): object | undefined => {
     const name = app.nameOf(asked) ?? "";
     if (part !== undefined && app.partOf(name, part.count) !== part.index) isElsewhere = true;
-    const service = findService(state, name);
+    const service = findService(state, name) ?? keys.findCached(name);
     if (service === undefined && maySleep(state, name) && keys.has(name)) missesSleepers = true;
     return service;
   };
   const awakeNames = (): Iterable<string> => {
     if (state.sleep !== undefined && keys.count().asleep > 0) missesSleepers = true;
-    return keyed!.keys();
+    return [...keyed!.keys(), ...keys.cachedNames()];
   };
   const services = keyed === undefined ? Object.fromEntries(state.services) : byKey(awakeNames, find);
   const counts = countsOf(state, keys);

@@ -221,7 +221,7 @@ class KeyErasure {
     const name = this.#name;
     const state = this.#state;
     this.#takeIfAsleep(damaged, scanned);
-    this.#indexes.visits.forget(name);
+    this.#indexes.cache.delete(name);
     const live = state.keyed!.get(name);
     // Keys of this name that have ended may still have calls.
     const ended = this.#counted(work.ended.of(name)).map(([service]) => service);

@@ -94,7 +94,7 @@ function updateRows(turn: ActiveTurn, { kinds, lists }: KeyIndexes, heap: Heap, 
   if (path === undefined || path.kind.lists.length === 0) return;
   if (image === undefined && turn.state.keyed!.get(name) !== service) return;
   const listed = { name, params: path.params, service };
-  const hasUnwatched = image?.hasNewObjects ?? hasUnstoredObjects(service);
+  const hasUnwatched = image === undefined && hasUnstoredObjects(service);
   const before = hasUnwatched ? new UnstoredImage(heap, service) : undefined;
   const isStrict = key.changedBy === "handler";
   for (const list of path.kind.lists) {

@@ -9,6 +9,7 @@ import { type TableIndex, TableWatcher } from "../state/table-watcher.ts";
 import { KeyWork } from "../work/key-work.ts";
 import { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
+import { KeyCache } from "../sleep/key-cache.ts";
 import { RecentKeys } from "../sleep/recent-keys.ts";
 import { UpgradePassRunner } from "../sleep/upgrade-pass.ts";
 import { Visits } from "../sleep/visits.ts";
@@ -24,6 +25,7 @@ export class KeyIndexes {
   readonly sleepers: Sleepers;
   readonly pass: UpgradePassRunner;
   readonly recent = new RecentKeys();
+  readonly cache: KeyCache;
   readonly visits: Visits;
   /** False on a standby, whose state changes without turns. Its indexes stay empty. */
   readonly isLive: boolean;
@@ -40,7 +42,7 @@ export class KeyIndexes {
   constructor(heap: Heap, kinds: Kinds, sleepers: Sleepers, isLive: boolean) {
     this.sleepers = sleepers;
     this.pass = new UpgradePassRunner(sleepers);
-    this.visits = new Visits(heap, sleepers);
+    this.cache = new KeyCache(() => heap.root as NodeState);
     this.#heap = heap;
     this.kinds = kinds;
     this.isLive = isLive;
@@ -49,6 +51,7 @@ export class KeyIndexes {
     this.allNames = new AllKeyNames(this.names, sleepers);
     this.work = new KeyWork(() => heap.root as NodeState, kinds, this.watcher);
     this.lists = new Lists(kinds, this.allNames, this.watcher, sleepers, isLive);
+    this.visits = new Visits(heap, this);
   }
 
   /** Indexes the tables that are not indexed yet. Call it between turns, when the state may have got new ones. */
@@ -68,7 +71,9 @@ export class KeyIndexes {
   }
 
   /** Call it when a turn is over, however it has ended. */
-  forgetTurn(): void {
+  forgetTurn(isUndone: boolean): void {
+    this.visits.endTurn(isUndone);
+    this.cache.endTurn(isUndone);
     this.work.forgetUncommitted();
     this.lists.rangeWarnings.forgetTurn();
   }

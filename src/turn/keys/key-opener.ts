@@ -1,6 +1,6 @@
 /**
  * *Opens* a key for a message, whether it is the turn's own key or the callee of a direct call. A key that is awake is used as it is. A
- * sleeper is given as a copy, unless the message needs it in the heap or an upgrade is due: then it wakes. A key that does not exist can be
+ * sleeper comes from the cache, or is loaded into it, unless the message needs it in the heap or an upgrade is due: then it wakes. A key that does not exist can be
  * made. No handler has to run twice for any of this.
  */
 import { AssertionFailure } from "../../base/assert.ts";
@@ -18,11 +18,12 @@ import { watchedBy } from "../running/aspects.ts";
 import { callHook } from "../running/call-handler.ts";
 import type { EnteredKey, KeyCopy } from "../running/entered-keys.ts";
 import { mustWait, waitForDisk } from "../running/needs.ts";
-import { makeReadCopy, ReadCopies } from "../sleep/read-copies.ts";
+import { makeCopy } from "../sleep/key-copies.ts";
 import { hasWork } from "../sleep/visits.ts";
-import { adoptKey, adoptSleeper, type WakingPorts } from "../sleep/waking.ts";
+import { adoptKey, adoptSleeper, finishWaking, wakeKey, type WakingPorts } from "../sleep/waking.ts";
 import { describeFailure } from "../sleep/woken-upgrade.ts";
 import { type Sleeper, sleeperTag } from "../sorted/sleeper-format.ts";
+import { LiveRead } from "../state/live-reads.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { validateService } from "./service-check.ts";
@@ -41,7 +42,6 @@ export interface OpenerPorts extends WakingPorts {
 }
 
 export class KeyOpener {
-  readonly copies = new ReadCopies();
   readonly #ports: OpenerPorts;
   /** A turn has brought keys into a crowded heap, because it could not be repeated. The next inputs wait in its place. */
   #owesRoom = false;
@@ -59,12 +59,13 @@ export class KeyOpener {
     const isOwn = limit === undefined;
     const service = state.keyed!.get(name);
     if (service !== undefined) return entered.getOrAdd(service, isOwn);
-    if (isOwn) this.requireRoom(turn);
+    const { isLive, visits, cache } = this.#ports.indexes();
+    if (isOwn && cache.peek(name) === undefined) this.requireRoom(turn);
     const known = entered.findOutsideTable(name);
     if (known?.mayHaveChanged === true || state.sleep === undefined) return known;
 
-    this.copies.followShifts(state.sleep.shifts.length);
-    const kept = known?.copy ?? this.copies.take(name);
+    // A live query does not count as a use of its key, so listening keeps no key in memory.
+    const kept = known?.copy ?? cache.open(name, !(turn.mustRead instanceof LiveRead));
     const sleeper = kept?.sleeper ?? this.#ports.sleepers.find(name, turn);
     if (sleeper === undefined) return undefined;
     limit?.count(sleeper, method);
@@ -72,9 +73,8 @@ export class KeyOpener {
     const type = this.#ports.app.kinds.keyOf(name)?.kind.type;
     const writes = type !== undefined && !onlyReads(type, method);
     if (writes) this.requireRoom(turn);
-    const { isLive, visits } = this.#ports.indexes();
     const maySleepOn = !writes || (isLive && visits.admits(turn, sleeper));
-    const copy = kept ?? (maySleepOn || !isOwn ? this.copy(turn, sleeper, isOwn && !writes) : undefined);
+    const copy = kept ?? (maySleepOn || !isOwn ? this.#load(turn, sleeper, isOwn && !writes) : undefined);
     if (maySleepOn && copy !== undefined && (writes ? !hasWork(copy) : servesRead(copy, method)))
       return known ?? entered.addCopy(copy, isOwn);
 
@@ -86,10 +86,32 @@ export class KeyOpener {
     return key;
   }
 
+  /** A standby caches nothing, because its keys change without turns. */
+  #load(turn: ActiveTurn, sleeper: Sleeper, throws: boolean): KeyCopy | undefined {
+    const { isLive, cache } = this.#ports.indexes();
+    const copy = this.copy(turn, sleeper, throws);
+    return copy !== undefined && isLive ? cache.add(copy) : copy;
+  }
+
+  /** In a turn that runs no handler: moves a sleeper into the heap. A cached key keeps its objects. */
+  wake(turn: ActiveTurn, name: string): void {
+    const { sleepers } = this.#ports;
+    if (turn.state.keyed!.has(name)) return;
+    const cached = this.#ports.indexes().cache.open(name, true);
+    const sleeper = cached?.sleeper ?? sleepers.find(name);
+    if (sleeper === undefined) return;
+    turn.ports.watch?.begins(name, "waking");
+    if (cached === undefined) return wakeKey(turn, this.#ports, sleeper);
+    const key = turn.entered.addCopy(cached, true);
+    key.changedBy = "nothing";
+    this.adopt(turn, key);
+    finishWaking(turn, sleepers, key);
+  }
+
   /** Undefined if the key has to wake. Unless `throws`, that is also tried after an error, and succeeds or reports the true cause. */
   copy({ state }: ActiveTurn, sleeper: Sleeper, throws: boolean): KeyCopy | undefined {
     try {
-      return makeReadCopy(state, this.#ports, sleeper);
+      return makeCopy(state, this.#ports, sleeper);
     } catch (error) {
       if (throws || error instanceof AssertionFailure) throw error;
       return undefined;
@@ -123,6 +145,7 @@ export class KeyOpener {
   make(turn: ActiveTurn, name: string, isOwn: boolean, admit: (key: EnteredKey) => void): EnteredKey {
     turn.constructing = name;
     const key = turn.entered.construct(() => this.#construct(name), isOwn);
+    key.isNew = true;
     key.hasStarted = true;
     admit(key);
     callHook(key.service, "born");

@@ -85,7 +85,9 @@ interface SweptIndexes {
 export interface SleepPlan {
   /** The most recently used keys stay awake as long as they fit into this. */
   readonly keepBytes: number;
-  /** No key falls asleep if all of them fit into this. */
+  /** At most this many of them stay, however much room there is. Undefined if only their memory decides. */
+  readonly keepCount: number | undefined;
+  /** Without `keepCount`, no key falls asleep if all of them fit into this. */
   readonly enoughBytes: number;
   /**
    * Whether the *busy* keys stay awake, given their memory and that of the other keys. A key is busy while it has an effect, a deferred
@@ -180,7 +182,8 @@ export class FallingAsleep {
     const { recent } = this.#indexes;
     try {
       const candidates = yield* this.#measure(recent.beginSweep());
-      if (candidates.length === 0 || this.awakeBytes <= this.#plan.enoughBytes) return;
+      const isEnough = this.#plan.keepCount === undefined && this.awakeBytes <= this.#plan.enoughBytes;
+      if (candidates.length === 0 || isEnough) return;
       while (!this.#sharing.walk(this.#sliceEnd)) yield this.#endSlice();
       while (candidates.length > 0) {
         const batch = yield* this.#nextBatch(candidates);
@@ -220,13 +223,13 @@ export class FallingAsleep {
 
   /** `reservedBytes`: the memory of the busy keys that stay. Other keys make room for them, even recently used ones. */
   #candidatesAmong(keys: readonly MeasuredKey[], reservedBytes: number): Candidate[] {
-    const { keepBytes, enoughBytes } = this.#plan;
+    const { keepBytes, keepCount, enoughBytes } = this.#plan;
     let recentBytes = 0;
     let stayingBytes = reservedBytes;
     for (const [at, { bytes, isBusy }] of keys.entries()) {
       recentBytes += bytes;
       if (!isBusy) stayingBytes += bytes;
-      if (recentBytes > keepBytes || stayingBytes > enoughBytes) return keys.slice(at);
+      if (at === keepCount || recentBytes > keepBytes || stayingBytes > enoughBytes) return keys.slice(at);
     }
     return [];
   }

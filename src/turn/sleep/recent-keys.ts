@@ -1,34 +1,18 @@
-/** The awake keys that may sleep, in the order of their last use (LRU). The order is not stored, and a start begins with any. */
+/** The keys in the heap that may sleep, in the order of their last use (LRU). The order is not stored, and a start begins with any. */
+import { UseLink, UseOrder } from "./use-order.ts";
 
-/** A place in a ring. Keeping the order in a Set would make each use of a busy key slower than the last (state/churn-map.ts). */
-class Link {
+class Link extends UseLink {
   readonly name: string;
-  older: Link = this;
-  newer: Link = this;
 
   constructor(name: string) {
+    super();
     this.name = name;
-  }
-
-  unlink(): void {
-    this.older.newer = this.newer;
-    this.newer.older = this.older;
-  }
-
-  /** Moves this link to the place just before the other. */
-  precede(newer: Link): void {
-    this.unlink();
-    this.older = newer.older;
-    this.newer = newer;
-    this.older.newer = this;
-    newer.older = this;
   }
 }
 
 export class RecentKeys {
   readonly #links = new Map<string, Link>();
-  /** Stands between the newest key and the oldest. */
-  readonly #end = new Link("");
+  readonly #order = new UseOrder<Link>();
   /** The keys that were used since a sweep began; undefined between sweeps. */
   #usedInSweep: Set<string> | undefined;
   /** Whether a key was used since the last sweep began. */
@@ -36,6 +20,15 @@ export class RecentKeys {
 
   get size(): number {
     return this.#links.size;
+  }
+
+  /** The `turnCount` at the last use of the key that has been idle longest. */
+  get oldestUse(): number {
+    return this.#order.oldest?.usedAt ?? Infinity;
+  }
+
+  countUsedSince(turnCount: number): number {
+    return this.#order.newestFirst().findLastIndex(({ usedAt }) => usedAt >= turnCount) + 1;
   }
 
   has(name: string): boolean {
@@ -48,7 +41,7 @@ export class RecentKeys {
       link = new Link(name);
       this.#links.set(name, link);
     }
-    link.precede(this.#end);
+    this.#order.use(link);
     this.#usedInSweep?.add(name);
     this.hasNewUse = true;
   }
@@ -62,9 +55,7 @@ export class RecentKeys {
   beginSweep(): string[] {
     this.#usedInSweep = new Set();
     this.hasNewUse = false;
-    const names: string[] = [];
-    for (let link = this.#end.older; link !== this.#end; link = link.older) names.push(link.name);
-    return names;
+    return this.#order.newestFirst().map(({ name }) => name);
   }
 
   isUsedInSweep(name: string): boolean {

@@ -52,20 +52,21 @@ export interface ImageContent {
 }
 
 export function codeTagsOf(era: number, space: string, { roots, objects, shapes, heldFrames }: ImageContent): string[] {
-  const ofService = shapeIn(roots[0]!)!;
-  const tags = [`S ${era} ${ofService.number} ${space}`];
-  let hasFrames = false;
-  for (const shape of new Set(shapes)) {
-    if (isOfFrame(shape)) hasFrames = true;
-    else if (shape !== ofService && isShapeOfProgram(shape)) tags.push(`C ${era} ${shape.number}`);
-  }
-  if (hasFrames)
+  const tags = shapeTagsOf(era, space, shapeIn(roots[0]!)!, shapes);
+  if (shapes.some(isOfFrame))
     for (const object of objects)
       if (isOfFrame(shapeIn(object)!) && isSuspended(object)) tags.push(frameTag(object, heldFrames.has(object)));
   for (const work of roots) {
     const tag = methodTagOf(work, (service) => shapeIn(service)!.number);
     if (tag !== undefined) tags.push(tag);
   }
+  return tags;
+}
+
+export function shapeTagsOf(era: number, space: string, ofService: Shape, shapes: readonly Shape[]): string[] {
+  const tags = [`S ${era} ${ofService.number} ${space}`];
+  const others = shapes.filter((shape) => shape !== ofService && isShapeOfProgram(shape) && !isOfFrame(shape));
+  if (others.length > 0) for (const { number } of new Set(others)) tags.push(`C ${era} ${number}`);
   return tags;
 }
 

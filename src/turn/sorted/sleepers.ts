@@ -160,7 +160,7 @@ export class Sleepers {
   }
 
   /** Gives a key that sleeps on a new image and new rows. Its work and its classes must be the same. */
-  replace(sleeper: Sleeper, rows: Sleeper["rows"], image: Uint8Array): void {
+  replace(sleeper: Sleeper, rows: Sleeper["rows"], image: Uint8Array): Sleeper {
     const { version } = this.heap.root as NodeState;
     let { tags } = sleeper;
     if (version !== sleeper.version) {
@@ -169,7 +169,16 @@ export class Sleepers {
       this.#addToCounts({ tags: [before] }, -1);
       this.#addToCounts({ tags: [after] }, 1);
     }
-    this.store.replace(sleeperKey(sleeper.name), viewOfSleeper({ ...sleeper, version, tags, rows }, image));
+    const next = { ...sleeper, version, tags, rows, image };
+    this.store.replace(sleeperKey(sleeper.name), viewOfSleeper(next, image));
+    return next;
+  }
+
+  /** Adds a key that has never been in the heap. */
+  create(sleeper: Sleeper): Sleeper {
+    this.store.put(sleeperKey(sleeper.name), viewOfSleeper(sleeper, sleeper.image));
+    this.#addToCounts(sleeper, 1);
+    return sleeper;
   }
 
   /** Deletes the entries of a key that is not counted. */

@@ -116,9 +116,20 @@ export class KeyView {
     return (this.#source.state.erasing?.size ?? 0) > 0;
   }
 
+  /** The service of a key that is in the key cache. It has its volatile fields, and may only be read. */
+  findCached(name: string): object | undefined {
+    return this.#indexes?.cache.peek(name)?.service;
+  }
+
+  cachedNames(): Iterable<string> {
+    return this.#indexes?.cache.names() ?? [];
+  }
+
+  /** A cached key counts as awake, although the scans of `asleep` find it. */
   count(): KeyCount {
     const { state } = this.#source;
-    return { awake: state.keyed?.size ?? 0, asleep: countSleepers(state) };
+    const cached = this.#indexes?.cache.size ?? 0;
+    return { awake: (state.keyed?.size ?? 0) + cached, asleep: countSleepers(state) - cached };
   }
 
   countByKind(): Map<KindDefinition, KeyCount> {
@@ -128,7 +139,8 @@ export class KeyView {
     const counts = new Map<KindDefinition, { awake: number; asleep: number }>();
     for (const kind of kinds.all.values()) {
       const asleep = countTags(state, ...spacesOf(kind).map(sleeperTag.space));
-      counts.set(kind, { awake: indexes?.names.count(kind) ?? 0, asleep });
+      const cached = spacesOf(kind).reduce((sum, space) => sum + (indexes?.cache.countIn(space) ?? 0), 0);
+      counts.set(kind, { awake: (indexes?.names.count(kind) ?? 0) + cached, asleep: asleep - cached });
     }
     if (indexes !== undefined || counts.size === 0) return counts;
     for (const name of state.keyed?.keys() ?? []) {

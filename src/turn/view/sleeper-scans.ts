@@ -40,6 +40,11 @@ export class SleeperScans {
     return [...(this.#source.state.sleep?.counts ?? [])].some(([tag, count]) => count > 0 && isFrameTag(tag));
   }
 
+  /** How many keys a whole scan finds. That includes the cached ones. */
+  count(): number {
+    return countSleepers(this.#source.state);
+  }
+
   /** How many sleepers an earlier version of the app has stored. */
   countOutdated(): number {
     const { state } = this.#source;

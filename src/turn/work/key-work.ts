@@ -92,6 +92,12 @@ export class KeyWork {
     return entries;
   }
 
+  /** Whether work of an earlier key of this name is left, which a sleeper would have to take along or stay awake for. */
+  hasLeftovers(name: string): boolean {
+    const { ended, effects, deferred, dead, calls } = this;
+    return ended.has(name) || effects.has(name) || deferred.has(name) || dead.has(name) || calls.has(name);
+  }
+
   /** All that a key holds. The variables of its calls and the arguments of its timers cannot be reached from its fields. */
   objectsOf(name: string, service: object): ReadonlySet<object> {
     const roots = [service];

@@ -73,7 +73,7 @@ export function findSortedViolation(node: SimulatedNode): string | undefined {
   const sleepers = liveKeys.filter((key) => key.startsWith("k")).map(nameInSleeperKey);
   const awake = sleepers.find((name) => state.keyed!.has(name));
   if (awake !== undefined) return `K1: the key ${awake} of ${node.name} is both awake and asleep`;
-  const { asleep } = keys.count();
+  const asleep = keys.asleep.count();
   if (asleep !== sleepers.length) return `K1: ${node.name} counts ${asleep} sleeping keys, and has [${sleepers}]`;
   const { logged } = node.options;
   if (logged !== undefined && readManifest(logged.disk, directory)?.format !== sortedManifestFormat)

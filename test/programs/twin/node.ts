@@ -113,6 +113,8 @@ export class TwinNode {
     const executor = executorOf(kernel);
     const run = executor.run.bind(executor);
     executor.run = (...args) => {
+      // In half of the programs, new keys are born into the cache, as in a node whose budget is full.
+      if (this.#program.seed % 4 >= 2) executor.keyIndexes!.cache.hasOverflowed = true;
       let need: string | undefined;
       try {
         const result = run(...args);

@@ -1,0 +1,292 @@
+/**
+ * Goal: the key cache stays within the budget for awake keys, and its keys behave like awake ones. Method: one kernel with real sorted
+ * files, which counts how often keys are decoded.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { app, direct, list, type Messages, Rejection, Service, volatile } from "#maceken/index.js";
+import { programMetrics } from "#maceken/observe/state/program-metrics.js";
+import { sleepFigures } from "#maceken/observe/state/sleep-figures.js";
+import { KernelOnFiles } from "./kernel-on-files.ts";
+
+type Code = (key: any) => unknown;
+let code: Code;
+let restarts = 0;
+
+class Plain extends Service {
+  static readonly messages: Messages<Plain, Pick<Plain, "run" | "read">> = {
+    run: { creates: true },
+    read: { readOnly: true },
+  };
+  count = 0;
+  value: unknown = [];
+  constructor(_id = "") {
+    super();
+  }
+  run(): any {
+    return code(this);
+  }
+  read(): any {
+    return code(this);
+  }
+  ring() {
+    this.count++;
+  }
+}
+class Item extends Plain {
+  static readonly lists = { all: list(({ count }: Item) => ({ row: count })) };
+}
+class Session extends Plain {
+  uses = volatile(() => ({ count: 0 }));
+  restarted() {
+    restarts++;
+  }
+}
+class Pinned extends Plain {}
+
+const shop = (app({ version: 1, parts: false }) as any)
+  .keyed("items/:id", Item)
+  .keyed("sessions/:id", Session)
+  .keyed("pinned/:id", Pinned, { sleep: false })
+  .service("desk", () => new Plain())
+  .metrics({ total: (keys: Record<string, Plain>) => Object.values(keys).reduce((sum, { count }) => sum + count, 0) });
+
+const range = (from: number, below: number) => Array.from({ length: below - from }, (_, at) => from + at);
+const add = (key: Plain) => ++key.count;
+const countOf = (key: Plain) => key.count;
+const use = (key: Session) => ++key.uses.count;
+const no = (): never => {
+  throw new Rejection("no");
+};
+/** About 200 small keys fit into this. */
+const smallBudget = 400_000;
+
+class Shop {
+  sleeps = false;
+  loads = 0;
+  readonly node: KernelOnFiles;
+
+  constructor(awakeBytes = 100_000_000) {
+    this.node = new KernelOnFiles(shop, { sleepsNow: () => this.sleeps, limits: { awakeBytes }, audit: "off" });
+    this.node.kernel.executor.sleepers.onDecode = () => this.loads++;
+    restarts = 0;
+  }
+  get cache() {
+    return this.node.kernel.executor.keyIndexes!.cache;
+  }
+  get inHeap() {
+    return this.node.kernel.state.keyed!.size;
+  }
+  run(path: string, given: Code, method = "run"): any {
+    code = given;
+    return this.node.call(`${path.replace("/", ".--")}.${method}`);
+  }
+  read(path: string, given: Code) {
+    return this.run(path, given, "read");
+  }
+  /** Calls the keys directly, ten in each turn. */
+  each(ids: number[], given: Code, method: "run" | "read" = "run", type: typeof Plain = Item): unknown[] {
+    return range(0, Math.ceil(ids.length / 10)).flatMap((batch) =>
+      this.run("desk", () => {
+        code = given;
+        return ids.slice(10 * batch, 10 * batch + 10).map((id) => (direct as any)(type, `${id}`)[method]());
+      }),
+    );
+  }
+  sleep(): this {
+    this.sleeps = true;
+    this.run("desk", add);
+    this.sleeps = false;
+    assert.equal(this.node.kernel.keys.count().awake, 0);
+    return this;
+  }
+}
+
+function withSleepers(paths: string[], setUp: Code = () => {}): Shop {
+  const keys = new Shop();
+  for (const path of paths) keys.run(path, setUp);
+  return keys.sleep();
+}
+
+/** Has 600 items, which are too many for its budget. */
+function overflowed(): Shop {
+  const keys = new Shop(smallBudget);
+  keys.each(range(0, 600), add);
+  return keys;
+}
+
+test("reads, writes and direct calls share one copy, which keeps its volatile fields and restarts once for each load", () => {
+  const keys = withSleepers(["sessions/1"]);
+  for (const loads of [1, 2]) {
+    const uses = [
+      keys.read("sessions/1", use),
+      keys.run("sessions/1", (key) => (add(key), use(key))),
+      ...keys.each([1, 1], use, "run", Session),
+      ...keys.each([1], use, "read", Session),
+    ];
+    assert.deepEqual([uses, keys.loads, restarts, keys.inHeap], [[1, 2, 3, 4, 5], loads, loads, 0]);
+    keys.sleep();
+  }
+});
+
+test("a cached key keeps its objects when its timer, new work or many writes move it into the heap", () => {
+  const causes: ((keys: Shop) => unknown)[] = [
+    (keys) => keys.node.pass(61_000),
+    (keys) => keys.run("sessions/1", (key) => void key.turn.schedule(key.ring, 1e6)),
+    (keys) => range(0, 50).map(() => keys.run("sessions/1", add)),
+  ];
+  for (const cause of causes) {
+    const keys = withSleepers(["sessions/1"], (key) => void key.turn.schedule(key.ring, 60_000));
+    keys.run("sessions/1", use);
+    cause(keys);
+    assert.deepEqual([keys.run("sessions/1", use), restarts, keys.inHeap, keys.cache.size], [2, 1, 1, 0]);
+    const count = keys.run("sessions/1", add);
+    keys.node.restart();
+    assert.equal(keys.read("sessions/1", countOf), count);
+  }
+});
+
+test("a cached key counts as awake, and the app's gauges see it", () => {
+  const keys = withSleepers(["items/1", "items/2", "items/3"], add);
+  keys.run("items/1", add);
+  keys.read("items/2", countOf);
+  const { kernel } = keys.node;
+  const { awake, asleep, visits } = sleepFigures(kernel);
+  const [ofItems] = kernel.keys.countByKind().values();
+  assert.deepEqual([awake, asleep, visits, ofItems], [2, 1, 1, { awake: 2, asleep: 1 }]);
+  assert.deepEqual(
+    programMetrics(shop, kernel, () => {}),
+    [["total", 3]],
+  );
+});
+
+test("a turn or a call that fails leaves nothing in a cached key, also in objects that an earlier write has added", () => {
+  const keys = withSleepers(["sessions/1"]);
+  keys.run("sessions/1", (key) => void (key.value = new Map([[1, [1]]])));
+  const spoil = (key: any) => [add(key), key.value.get(1).push(2), key.value.set(2, [])];
+  const failures: Code[] = [no, () => JSON.parse("{"), (key) => void key.value.set(3, () => {})];
+  for (const fail of failures) keys.run("sessions/1", (key) => (spoil(key), fail(key)));
+  keys.run("desk", (desk) => {
+    code = (key) => (spoil(key), no());
+    assert.throws(() => (direct as any)(Session, "1").run());
+    add(desk);
+  });
+  assert.equal(keys.read("sessions/1", spoil), "MK_READ_ONLY");
+  assert.deepEqual(
+    [keys.run("sessions/1", (key) => [key.count, key.value]), keys.loads, keys.inHeap],
+    [[0, new Map([[1, [1]]])], 1, 0],
+  );
+});
+
+test("a key above 16 KiB is cached for reads, and its writes log only their changes", () => {
+  const keys = withSleepers(["sessions/1"], (key) => void key.value.push("x".repeat(20_000)));
+  assert.deepEqual([keys.read("sessions/1", use), keys.read("sessions/1", use), keys.inHeap], [1, 2, 0]);
+  assert.equal(keys.run("sessions/1", use), 3);
+  const { memory } = keys.node.kernel;
+  const before = memory.addedBytes;
+  keys.run("sessions/1", add);
+  assert.ok(memory.addedBytes - before < 500);
+});
+
+test("only a key's own code can change its cached objects", () => {
+  const keys = withSleepers(["items/1", "items/2"]);
+  let kept: number[] = [];
+  for (const taker of ["desk", "items/2"]) {
+    keys.run("items/1", (key) => void (kept = key.value = [1]));
+    keys.read("items/1", countOf);
+    assert.equal(
+      keys.run(taker, () => kept.push(2)),
+      "MK_KEY_ASLEEP",
+    );
+    keys.run(taker, (key) => void (key.value = kept));
+    keys.run(taker, (key) => key.value.push(3));
+    assert.deepEqual(
+      keys.read("items/1", (key) => key.value),
+      [1],
+    );
+  }
+});
+
+test("a cached key that ends or is erased is gone, and its name can be used again", () => {
+  for (const method of ["end", "erase"]) {
+    const keys = withSleepers(["items/1"]);
+    keys.run("items/1", add);
+    keys.run("items/1", (key) => key.turn[method]());
+    assert.deepEqual([keys.cache.size, keys.read("items/1", countOf)], [0, "MK_NO_SUCH_KEY"]);
+    assert.equal(keys.run("items/1", add), 1);
+  }
+});
+
+test("no key sleeps while the budget has room", () => {
+  const keys = new Shop();
+  keys.each(range(0, 200), add);
+  assert.deepEqual([keys.inHeap, keys.node.kernel.state.sorted], [200, undefined]);
+  keys.sleep();
+  for (const _ of range(0, 2)) keys.each(range(0, 300), add);
+  assert.deepEqual([keys.node.kernel.keys.count(), keys.loads], [{ awake: 300, asleep: 0 }, 200]);
+});
+
+test("beyond the budget, new keys are born into the cache, which stays within it", () => {
+  const keys = overflowed();
+  const text = "x".repeat(1_000);
+  for (const id of range(600, 900)) {
+    keys.run(`items/${id}`, (key) => void (key.value = text + id));
+    assert.ok(keys.cache.peek(`items.--${id}`) !== undefined);
+    assert.ok(keys.cache.bytes + 1_000 * keys.inHeap <= smallBudget);
+  }
+  assert.ok(keys.inHeap === 0 && keys.cache.bytes > 0.8 * smallBudget, "idle keys in the heap have made room");
+  assert.ok(keys.cache.size * 2 * text.length < smallBudget);
+  keys.node.restart();
+  assert.deepEqual(
+    keys.read("items/899", (key) => [key.value, Item.lists.all().count()]),
+    [`${text}899`, 900],
+  );
+});
+
+test("a new key enters the heap if it has work, may not sleep, or shares an object, and is gone if its turn fails", () => {
+  const keys = overflowed();
+  const shared: number[] = [];
+  keys.run("items/timer", (key) => void key.turn.schedule(key.ring, 1e6));
+  keys.each([1, 2], add, "run", Pinned);
+  keys.run("pinned/3", add);
+  keys.each([1_001, 1_002], (key) => void (key.value = shared));
+  for (const name of ["items.--timer", "pinned.--3", "items.--1002"])
+    assert.ok(keys.node.kernel.state.keyed!.has(name), name);
+  const failure = keys.run("desk", (desk) => {
+    code = add;
+    (direct as any)(Item, "lost").run();
+    desk.value = () => {};
+  });
+  assert.deepEqual([failure, keys.read("items/lost", countOf)], ["MK_VALUE_NOT_PERSISTENT", "MK_NO_SUCH_KEY"]);
+});
+
+test("new keys wait while the write buffer is full and being flushed", () => {
+  const keys = overflowed();
+  const { inHeap, node } = keys;
+  code = (key) => void (key.value = "x".repeat(5_000));
+  node.files.isBusy = true;
+  const outcomes = range(600, 660).map((id) => {
+    const outcome = node.ask(`items.--${id}.run`);
+    node.settle();
+    return outcome;
+  });
+  assert.deepEqual([outcomes.at(-1)!(), keys.inHeap], [undefined, inHeap]);
+  node.files.isBusy = false;
+  node.settle();
+  assert.ok(outcomes.every((outcome) => outcome()?.ok));
+});
+
+test("a scan does not displace the keys in use, and a new working set gets into a full cache", () => {
+  const keys = overflowed().sleep();
+  const loadsOf = (ids: number[]) => {
+    keys.loads = 0;
+    keys.each(ids, countOf, "read");
+    return keys.loads;
+  };
+  loadsOf(range(300, 600));
+  for (const _ of range(0, 2)) loadsOf(range(0, 20));
+  loadsOf(range(20, 420));
+  assert.equal(loadsOf(range(0, 20)), 0);
+  const rounds = range(0, 10).map(() => loadsOf(range(100, 200)));
+  assert.ok(rounds[0]! > 50 && rounds.at(-1) === 0, rounds.join());
+});
