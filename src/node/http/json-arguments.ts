@@ -186,7 +186,7 @@ export function findChangedNumber(json: string): ChangedNumber | undefined {
         const end = endOfNumber(json, at);
         if (end === at) break;
         const text = json.slice(at, end);
-        if (isChanged(text)) return { text, value: Number(text), path: path.map(keyOf) };
+        if (suspicious.test(text) && isChanged(text)) return { text, value: Number(text), path: path.map(keyOf) };
         at = end - 1;
       }
     }
