@@ -19,12 +19,13 @@ export const pathSeparator = ".--";
 const escapedKeyPrefix = `0${pathSeparator}`;
 /** What a name cannot hold, and what could be taken for an escape. */
 const toEscape = /\.(?=-)|[^A-Za-z0-9._-]/g;
+const mayNeedEscape = /[^\w-]/;
 const escapes = /\.-(?:u([0-9a-f]{4})|([0-9a-f]{2}))/g;
 
 /** The result has only letters, digits, `.`, `_` and `-`. */
 export function escapeText(text: string): string {
-  // Most texts need no escape. Searching them takes 75 ns, and replacing nothing in them 200 ns.
-  if (text.search(toEscape) < 0) return text;
+  // Most texts need no escape, and testing that takes a fraction of the time of replacing nothing.
+  if (!mayNeedEscape.test(text)) return text;
   return text.replace(toEscape, (character) => {
     const code = character.charCodeAt(0).toString(16);
     return code.length <= 2 ? `.-${code.padStart(2, "0")}` : `.-u${code.padStart(4, "0")}`;
@@ -68,11 +69,14 @@ export function keyTooLong(): MaceKenError {
 
 /** `segments`: such as `["orgs", "acme", "tickets", "17"]`. Errors: MK_ADDRESS_INVALID. */
 export function nameOfPath(segments: readonly unknown[]): string {
-  for (const segment of segments) {
-    if (typeof segment !== "string" || segment === "") throw invalidParameter(segments[0], segment);
-    if (segment.length > maxKeyLength) throw keyTooLong();
-  }
-  return (segments as readonly string[]).map(escapeText).join(pathSeparator);
+  return segments.map((segment) => escapeSegment(segments[0], segment)).join(pathSeparator);
+}
+
+/** One segment of a path that begins with `top`, as it stands in a name. Errors: MK_ADDRESS_INVALID. */
+export function escapeSegment(top: unknown, segment: unknown): string {
+  if (typeof segment !== "string" || segment === "") throw invalidParameter(top, segment);
+  if (segment.length > maxKeyLength) throw keyTooLong();
+  return escapeText(segment);
 }
 
 /**
@@ -97,8 +101,13 @@ export function isPathName(name: string): boolean {
   return name.includes(pathSeparator) && !name.startsWith(escapedKeyPrefix);
 }
 
+/** The name of a key that needs no escapes. Matching it takes a quarter of the time of splitting it and checking each segment. */
+const plainPath = /^([A-Za-z][\w-]*)\.--([\w-]+)(?:\.--([\w-]+)\.--([\w-]+))?$/;
+
 /** The segments of a path. Undefined for a name that `nameOfPath` would write otherwise. */
 export function pathOfName(name: string): string[] | undefined {
+  const plain = name.length <= maxKeyLength ? plainPath.exec(name) : null;
+  if (plain !== null) return plain.slice(1, plain[3] === undefined ? 3 : 5);
   if (!isPathName(name)) return undefined;
   const segments: string[] = [];
   for (const escaped of name.split(pathSeparator)) {

@@ -76,6 +76,15 @@ export class Savepoints {
     return this.#log.length > this.#innermost.entryCount;
   }
 
+  /** Returns whether `read` has written to the state, new objects included. All other code under the innermost savepoint must have returned. */
+  noticeWrites(read: () => void): boolean {
+    this.#newObjects.finishWrites();
+    this.#continueWithInnermost();
+    const entryCount = this.#log.length;
+    read();
+    return this.#log.length > entryCount;
+  }
+
   /** Ends the innermost savepoint, and keeps its changes. The savepoints around it can still undo them. */
   release(): void {
     this.#newObjects.release(this.#reentryCount > this.#innermost.reentryCount);

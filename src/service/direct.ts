@@ -1,5 +1,6 @@
 /** `direct`, which calls another key inside the running turn. turn/keys/direct-calls.ts runs the calls. */
 import { describeAs } from "../codec/value-path.ts";
+import { NativeProxy } from "../heap/objects/own-properties.ts";
 import type { KindParams } from "./kind-types.ts";
 import type { Deferred } from "./messages.ts";
 import type { Service } from "./service.ts";
@@ -82,5 +83,6 @@ export function direct<K extends KindParams, T extends Service<any, any>>(
   type: new (...key: K) => T,
   ...key: NoInfer<K>
 ): Direct<T> {
-  return new Proxy(new DirectHandle(type, key), asCalls) as unknown as Direct<T>;
+  // The heap refuses a handle by its class. Noting it as a proxy too would cost 2 % of a transaction in `bench tpcc`.
+  return new NativeProxy(new DirectHandle(type, key), asCalls) as unknown as Direct<T>;
 }

@@ -4,11 +4,11 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import {
+  escapeSegment,
   escapeText,
   isPathName,
   keyOfName,
   nameOfKey,
-  nameOfPath,
   pathOfName,
   pathSeparator,
 } from "../base/service-key.ts";
@@ -89,9 +89,10 @@ export class Kinds {
   readonly hasUniqueLists: boolean;
   /** By their present and their earlier names. */
   readonly #byAnyName: ReadonlyMap<string, KindDefinition>;
+  readonly #byClass = new Map<object, KindDefinition>();
   /** The names of the app's named services, which no key can have. */
   readonly #named: ReadonlySet<string>;
-  /** The last result of `keyOf`, because a turn asks for its key several times, and parsing a path takes a microsecond. */
+  /** The last result of `keyOf`, because a turn asks for its key several times. */
   #lastName: string | undefined;
   #lastKey: KindKey | undefined;
 
@@ -215,10 +216,11 @@ export class Kinds {
       });
     }
     const [first, second] = params;
-    if (kind.owner !== undefined) return nameOfPath([kind.owner.storedAs, first, kind.storedAs, second]);
     // `keyed(make)` takes the empty text as a key.
     if (kind.wasUnnamed && first === "") return nameOfKey(first)!;
-    const name = nameOfPath([kind.storedAs, first]);
+    const top = (kind.owner ?? kind).storedAs;
+    const name = top + pathSeparator + escapeSegment(top, first);
+    if (kind.owner !== undefined) return [name, kind.storedAs, escapeSegment(top, second)].join(pathSeparator);
     const unnamed = kind.wasUnnamed ? nameOfKey(first as string)! : undefined;
     return unnamed === undefined || this.#named.has(unnamed) ? name : unnamed;
   }
@@ -244,10 +246,10 @@ export class Kinds {
     }
     const segments = pathOfName(name);
     if (segments === undefined || segments.length > 4) return undefined;
-    const [first, ...rest] = segments as [string, ...string[]];
+    const first = segments[0]!;
     const isWhole = segments.length === 4;
-    const kind = this.find(isWhole ? rest[1]! : first);
-    const params = isWhole ? [rest[0]!, rest[2]!] : rest;
+    const kind = this.find(isWhole ? segments[2]! : first);
+    const params = isWhole ? [segments[1]!, segments[3]!] : segments.slice(1);
     if (kind === undefined || params.length !== kind.params.length) return undefined;
     return isWhole && this.find(first) !== kind.owner ? undefined : { kind, params };
   }
@@ -287,6 +289,11 @@ export class Kinds {
 
   /** Errors: MK_ADDRESS_INVALID unless exactly one kind has this class. */
   ofClass(type: { readonly name: string }): KindDefinition {
+    if (!this.#byClass.has(type)) this.#byClass.set(type, this.#findClass(type));
+    return this.#byClass.get(type)!;
+  }
+
+  #findClass(type: { readonly name: string }): KindDefinition {
     const kinds = [...this.all.values()];
     const exact = kinds.filter((kind) => kind.type === type);
     // A retired module has its own copy of the class.

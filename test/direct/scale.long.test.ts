@@ -90,6 +90,8 @@ function microsecondsPerCall(step: string, count: number, fails: boolean, isAsle
 
 for (const step of Object.keys(steps))
   test(`${step}: the time of a call does not grow with their number`, (context) => {
+    // The engine compiles in other threads, whose time would count for the first figure.
+    for (const fails of [false, true]) microsecondsPerCall(step, 2_000, fails, false);
     for (const isAsleep of [false, true])
       for (const fails of [false, true]) {
         const best = (count: number) =>

@@ -59,6 +59,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "outdated-objects",
     "own-before",
     "own-copy",
+    "plain-copy",
     "own-properties",
     "persistent",
     "referenced-constants",

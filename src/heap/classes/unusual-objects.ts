@@ -33,8 +33,9 @@ export function notePretender(object: object, what: string): void {
 
 const proxy = "a Proxy";
 
+/** A proxy is a new object, so no usual object has become unusual. */
 export function noteProxy(object: object): void {
-  notePretender(object, proxy);
+  unusual.set(object, proxy);
 }
 
 export function isProxy(object: object): boolean {

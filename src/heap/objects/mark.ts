@@ -9,7 +9,8 @@
  */
 import type { Shape } from "./shapes.ts";
 
-const Returned = class {
+/** A subclass gives its private fields to the object that is passed to its constructor. */
+export const Returned = class {
   constructor(object: object) {
     return object;
   }

@@ -15,6 +15,7 @@ export type Properties = Record<string, unknown>;
 export const nativeDefineProperty = Object.defineProperty;
 export const nativeSetPrototypeOf = Object.setPrototypeOf;
 export const nativeTrySetPrototypeOf = Reflect.setPrototypeOf;
+export const NativeProxy = Proxy;
 export const nativeDefineProperties = Object.defineProperties;
 const { freeze, seal, preventExtensions } = Object;
 

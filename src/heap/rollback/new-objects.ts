@@ -136,13 +136,21 @@ export class NewObjects {
     for (const object of this.#found.splice(first)) for (const call of this.#calls) call.searchedSlots(object).addAll();
   }
 
-  /** Call it when a savepoint is released. `hasReentered`: whether it has called back into a running key. */
-  release(hasReentered: boolean): void {
-    const call = this.#calls.pop()!;
+  /** Finds the remaining objects of the innermost call, when no late write of it can follow. */
+  finishWrites(): void {
+    const call = this.#calls.at(-1)!;
     const first = this.#found.length;
     this.#searchFresh(call);
     this.#search(call.searched);
     this.#searchFound(first);
+    call.fresh = undefined;
+    call.searched = undefined;
+  }
+
+  /** Call it when a savepoint is released. `hasReentered`: whether it has called back into a running key. */
+  release(hasReentered: boolean): void {
+    this.finishWrites();
+    const call = this.#calls.pop()!;
     if (!hasReentered) return;
     // The call may have found objects of a caller that has missed them, and whose writes to them are not over.
     const caller = this.#calls.at(-1)!;

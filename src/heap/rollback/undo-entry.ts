@@ -9,7 +9,7 @@ import { DictionaryChanges } from "../changes/dictionary-changes.ts";
 import { turnRecordOf } from "../changes/dirty-list.ts";
 import { KeyedChanges } from "../changes/keyed-changes.ts";
 import { OwnBefore } from "../objects/own-before.ts";
-import { OwnImage } from "./own-image.ts";
+import { type OwnImage, takeImage } from "./own-image.ts";
 import { SavedElements } from "./saved-elements.ts";
 import { SavedKeys } from "./saved-keys.ts";
 
@@ -36,7 +36,7 @@ export class UndoEntry {
   }
 
   beforeAnything(): void {
-    this.#image ??= new OwnImage(this.object);
+    this.#image ??= takeImage(this.object);
   }
 
   /** For a plain object. Undefined if it is kept whole already. */

@@ -8,6 +8,7 @@ import { hasAsyncWork, hasReadyJobs } from "../../async/ready-jobs.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { whileReading, whileWriting } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
+import type { KindKey } from "../../service/kinds.ts";
 import type { MessageEntry } from "../../service/messages.ts";
 import type { Lists } from "../lists/lists.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
@@ -26,6 +27,7 @@ const refusals: ReadonlySet<string> = new Set(["MK_ARGUMENTS_INVALID", "MK_GUARD
 
 export interface CalleeCall {
   readonly request: RequestMessage;
+  readonly path: KindKey;
   readonly entry: MessageEntry;
   /** The stored name of the callee, and its message. */
   readonly what: string;
@@ -80,6 +82,8 @@ export class CalleeRunner {
     const key = this.#callees.open(call.request, call.entry, call.what);
     if (key === undefined) return this.#turn.savepoints.atomically(undefined, () => this.#makeAndWrite(call));
     this.#turn.entered.currentKey = key.service;
+    key.knownPath = call.path;
+    key.computedRows = undefined;
     key.depth++;
     try {
       return this.#opener.needsRestart(key) ? this.#restartAndHandle(call, key) : this.#handle(call, key);

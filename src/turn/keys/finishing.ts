@@ -89,12 +89,13 @@ export function settleEndedKeys(turn: ActiveTurn, indexes: KeyIndexes): void {
 
 function updateRows(turn: ActiveTurn, { kinds, lists }: KeyIndexes, heap: Heap, key: EnteredKey, name: string): void {
   const { service } = key;
-  const path = kinds.keyOf(name);
+  const path = key.path(kinds);
   const image = key.visit?.image;
   if (path === undefined || path.kind.lists.length === 0) return;
   if (image === undefined && turn.state.keyed!.get(name) !== service) return;
   const listed = { name, params: path.params, service };
-  const hasUnwatched = image === undefined && hasUnstoredObjects(service);
+  const runsLists = key.computedRows?.size !== path.kind.lists.length;
+  const hasUnwatched = runsLists && image === undefined && hasUnstoredObjects(service);
   const before = hasUnwatched ? new UnstoredImage(heap, service) : undefined;
   const isStrict = key.changedBy === "handler";
   for (const list of path.kind.lists) {

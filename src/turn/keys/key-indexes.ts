@@ -75,6 +75,6 @@ export class KeyIndexes {
     this.visits.endTurn(isUndone);
     this.cache.endTurn(isUndone);
     this.work.forgetUncommitted();
-    this.lists.rangeWarnings.forgetTurn();
+    this.lists.forgetTurn();
   }
 }

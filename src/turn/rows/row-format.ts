@@ -88,8 +88,8 @@ function encodeRows(list: DeclaredList, params: readonly string[], returned: unk
   const keyText = encodeAll(list.isGlobal ? params : params.slice(1));
   // Rows of one key with the same group and order are numbered, so that each has a position of its own.
   const duplicates = listed.length > 1 ? new Map<string, number>() : undefined;
-  // Unlike `map`, this also visits the holes of an array.
-  const rows = Array.from(listed, (each) => {
+  // Spreading fills the holes of an array, which `map` would skip.
+  const rows = [...listed].map((each) => {
     const { group, order, row } = checkedRow(each);
     const sortText = encodeGroup(owner, group, invalidSortable) + encodeOrder(order, invalidSortable);
     if (sortText.length > maxSortLength + (owner?.length ?? 0))
@@ -111,8 +111,9 @@ function checkedRow(listed: unknown): {
 } {
   if (typeof listed !== "object" || listed === null || !("row" in listed))
     throw new InvalidRow("returned something other than { group, order, row }, an array of these, or undefined");
-  const { group = [], order, row, ...others } = listed as { group?: unknown; order?: unknown; row: unknown };
-  for (const name in others) throw new InvalidRow(`returned the unknown field ${JSON.stringify(name)} beside \`row\``);
+  const { group = [], order, row } = listed as { group?: unknown; order?: unknown; row: unknown };
+  const name = Object.keys(listed).find((each) => each !== "group" && each !== "order" && each !== "row");
+  if (name !== undefined) throw new InvalidRow(`returned the unknown field ${JSON.stringify(name)} beside \`row\``);
   if (!Array.isArray(group)) throw new InvalidRow("returned a group that is not an array");
   if (Array.isArray(order) && order.length === 0) throw new InvalidRow("returned an empty array as an order");
   return { group, order, row };
@@ -135,7 +136,7 @@ export function encodeGroup(
 
 export function encodeOrder(order: unknown, refuse: (what: string) => Error): string {
   if (!Array.isArray(order)) return encodeOrRefuse(withoutDate(order, refuse), "an order that is", refuse);
-  return Array.from(order, (value) => encodeOrRefuse(withoutDate(value, refuse), "an order with", refuse)).join("");
+  return [...order].map((value) => encodeOrRefuse(withoutDate(value, refuse), "an order with", refuse)).join("");
 }
 
 function withoutDate(value: unknown, refuse: (what: string) => Error): unknown {

@@ -69,6 +69,11 @@ export class TurnSavepoints {
     return this.#ofHeap.hasChanges;
   }
 
+  /** Returns whether `read` has written to the state. Call it under a savepoint whose other code has returned. */
+  noticeWrites(read: () => void): boolean {
+    return this.#ofHeap.noticeWrites(read);
+  }
+
   /** Adds the undo of a change outside of the heap to the open savepoints, if there are any. */
   onRollback(undo: () => void): void {
     this.#knownOfHeap?.onRollback(undo);

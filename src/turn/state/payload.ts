@@ -12,6 +12,7 @@ import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
 import { refuseWhileWriting, writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
 import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
 import { maxUintBytes, Writer } from "../../codec/writer.ts";
+import { copyPlain, copyPlainArguments, notPlain } from "../../heap/plain-copy.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import { byteOf, outcomeByte, outcomeFrom } from "../../codec/outcome-bytes.ts";
 
@@ -91,8 +92,11 @@ export function finishRequest(
   return made.copy(writer.bytes, start, end);
 }
 
-/** A copy through the message codec: it shares nothing with the original. Errors: MK_VALUE_NOT_SENDABLE. */
+/** The arguments as a message would deliver them: they share nothing with the original. Errors: MK_VALUE_NOT_SENDABLE. */
 export function copyArguments(args: readonly unknown[], what: string): unknown[] {
+  refuseWhileWriting();
+  const plain = copyPlainArguments(args);
+  if (plain !== notPlain) return plain;
   scratch.reset();
   writeArguments(scratch, args, `${what}: arguments`);
   return readArguments(new Reader(scratch.bytes, 0, scratch.length));
@@ -114,6 +118,13 @@ export function copyValue(value: unknown, what: string): unknown {
   // A string cannot change, and a second copy of a very long one may not fit into a heap that is nearly full.
   if (typeof value === "string" && value.length > maxCopiedLength) return value;
   return readMessageValue(new Reader(scratch.bytes, 0, scratch.length));
+}
+
+/** Like `copyValue`, for the answer of the message `what`, where nobody needs its bytes. */
+export function copyAnswer(value: unknown, what: string): unknown {
+  if (typeof value === "string" && value.length > maxCopiedLength) return value;
+  const plain = copyPlain(value);
+  return plain === notPlain ? copyValue(value, `${what}: answer`) : plain;
 }
 
 /** Most answers are small primitives, which cannot be changed and fit into any message. */

@@ -2,6 +2,7 @@
  * The services of a node, by name: those that the app lists, and those that it makes for keys. Finds a service, and the
  * name of one.
  */
+import { Returned } from "../../heap/objects/mark.ts";
 import type { AppDefinition } from "../../service/app.ts";
 
 /** The tables of a node's state that hold services. */
@@ -15,12 +16,21 @@ export function findService({ services, keyed }: ServiceTables, name: string): o
   return services.get(name) ?? keyed?.get(name);
 }
 
-/** A reverse index from keyed services to their names. There may be a million, which is too many to search. */
-const namesOfKeyed = new WeakMap<object, string>();
+/** A keyed service carries its name in a private field, like its mark in the heap. A WeakMap of a million keys would slow each garbage collection. */
+class KeyName extends Returned {
+  #name: string | undefined;
 
-export function noteKeyed(service: object, name: string): void {
-  namesOfKeyed.set(service, name);
+  static get(service: object): string | undefined {
+    return #name in service ? service.#name : undefined;
+  }
+
+  static set(service: object, name: string): void {
+    const named = #name in service ? service : new KeyName(service);
+    named.#name = name;
+  }
 }
+
+export const noteKeyed: (service: object, name: string) => void = KeyName.set;
 
 /** The tables all of whose names are noted. A turn notes each service that it makes, so they stay complete. */
 const indexedTables = new WeakSet<object>();
@@ -34,17 +44,15 @@ export function indexServiceNames({ keyed, ended }: ServiceTables): void {
 }
 
 /** The name that a keyed service has, or had before it ended. */
-export function lastNameOf(service: object): string | undefined {
-  return namesOfKeyed.get(service);
-}
+export const lastNameOf: (service: object) => string | undefined = KeyName.get;
 
 /** The name under which this node has the service; undefined if it does not have it. */
 export function nameOfService({ services, keyed }: ServiceTables, service: object): string | undefined {
   for (const [name, each] of services) if (each === service) return name;
   if (keyed === undefined) return undefined;
-  const mayBeMissing = !namesOfKeyed.has(service) && !indexedTables.has(keyed);
+  const mayBeMissing = lastNameOf(service) === undefined && !indexedTables.has(keyed);
   if (mayBeMissing) for (const [name, each] of keyed) noteKeyed(each, name);
-  const name = namesOfKeyed.get(service);
+  const name = lastNameOf(service);
   return name !== undefined && keyed.get(name) === service ? name : undefined;
 }
 

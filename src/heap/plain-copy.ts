@@ -1,0 +1,84 @@
+/**
+ * Copies a *plain* value, which is a tree of plain objects, arrays and dates, without making bytes of it. The copy is the one that the
+ * message codec would make. Everything else is left to the codec, so it alone handles shared references, cycles and refusals.
+ */
+import { refAddress } from "../codec/ref-value.ts";
+import { isRedefined } from "./classes/unusual-objects.ts";
+
+export const notPlain: unique symbol = Symbol("not plain");
+
+/** The copy is recursive, and the codec is not. */
+const maxDepth = 16;
+/** Up to this many objects are found faster in an array than in a Set. */
+const maxLinearSearch = 32;
+/** From this length on, the engine makes a slice of a string as a view, which keeps the whole string in memory. */
+const minSliceLength = 13;
+
+type Properties = Record<string, unknown>;
+
+export function copyPlain(value: unknown): unknown {
+  return new PlainCopy().copy(value, 0);
+}
+
+/** `args` is a list as rest parameters give it: elements only, without holes. */
+export function copyPlainArguments(args: readonly unknown[]): unknown[] | typeof notPlain {
+  return new PlainCopy().copyElements(args, 0);
+}
+
+class PlainCopy {
+  #seen: object[] | Set<object> | undefined;
+
+  copy(value: unknown, depth: number): unknown {
+    if (typeof value === "string") return copyText(value);
+    if (typeof value === "function" || typeof value === "symbol") return notPlain;
+    if (typeof value !== "object" || value === null) return value;
+    // Reading a proxy or a getter would run code of the program, which the codec would then run again.
+    if (isRedefined(value)) return refAddress(value) === undefined ? notPlain : value;
+    if (depth === maxDepth || !this.#isFirstSight(value)) return notPlain;
+    const prototype: unknown = Object.getPrototypeOf(value);
+    if (prototype === Object.prototype) return this.#copyProperties(value as Properties, depth + 1);
+    if (prototype === Array.prototype && hasOnlyElements(value)) return this.copyElements(value, depth + 1);
+    return prototype === Date.prototype ? new Date((value as Date).getTime()) : notPlain;
+  }
+
+  copyElements(array: readonly unknown[], depth: number): unknown[] | typeof notPlain {
+    const copy = [...array];
+    for (let i = 0; i < copy.length; i++) {
+      if (copy[i] === undefined && !(i in array)) return notPlain;
+      const element = this.copy(copy[i], depth);
+      if (element === notPlain) return notPlain;
+      copy[i] = element;
+    }
+    return copy;
+  }
+
+  #copyProperties(object: Properties, depth: number): Properties | typeof notPlain {
+    if (Object.getOwnPropertySymbols(object).length > 0) return notPlain;
+    const copy: Properties = {};
+    for (const name of Object.keys(object)) {
+      const value = name === "__proto__" ? notPlain : this.copy(object[name], depth);
+      if (value === notPlain) return notPlain;
+      copy[name] = value;
+    }
+    return copy;
+  }
+
+  #isFirstSight(object: object): boolean {
+    const seen = this.#seen;
+    if (seen === undefined) this.#seen = [object];
+    else if (Array.isArray(seen) ? seen.includes(object) : seen.has(object)) return false;
+    else if (!Array.isArray(seen)) seen.add(object);
+    else if (seen.push(object) > maxLinearSearch) this.#seen = new Set(seen);
+    return true;
+  }
+}
+
+/** A hole can make up for a named property, so the caller has to look for holes. The frozen strings of a template have a hidden property. */
+function hasOnlyElements(value: object): value is unknown[] {
+  return Array.isArray(value) && Object.isExtensible(value) && Object.values(value).length === value.length;
+}
+
+/** Joining makes a flat string, so a key that stores a word of a large document does not keep the document. */
+function copyText(text: string): string {
+  return text.length < minSliceLength ? text : [text[0], text.slice(1)].join("");
+}
