@@ -1,6 +1,7 @@
 /**
  * `npm run bench -- export`: the time and memory of `maceken export` and of a sum in `maceken sql`, over a node whose keys sleep.
- * Each command is a process of the published build, and its result is checked.
+ * Each command is a process of the published build, and its result is checked. With `--against`, it only compares the sum with that
+ * of another commit, on the same data.
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -12,11 +13,15 @@ import { fileURLToPath } from "node:url";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { freePort } from "../test/lib/free-ports.ts";
 import { postUntilAnswered } from "../test/lib/keyed-requests.ts";
-import { Readings, saveOption } from "./lib/readings.ts";
+import { buildCommit } from "./lib/build-commit.ts";
+import { Readings, saveOption, type Target } from "./lib/readings.ts";
+import { quantile } from "./lib/statistics.ts";
 
 const {
   keys,
   data: keptData,
+  against,
+  rounds,
   save,
 } = campaignOptions({
   command: "npm run bench -- export",
@@ -24,6 +29,8 @@ const {
   options: {
     keys: { default: 100_000, help: "the number of tickets, in organisations of a thousand" },
     data: { default: "", help: "keeps the tickets here; a later run adds to them", value: "DIRECTORY" },
+    against: { default: "", help: "only compares the sum with this commit, in alternating rounds", value: "COMMIT" },
+    rounds: { default: 3, help: "the number of those rounds" },
     save: saveOption,
   },
   again: "Each run has the same data.",
@@ -41,23 +48,31 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => 
 const usageReporter = `data:text/javascript,import { writeSync } from "node:fs";
   process.on("exit", () => writeSync(3, JSON.stringify(process.resourceUsage())));`;
 
-/** Runs a command with --json. Its figures are added under the name `what`, if that is given. */
-function maceken(args: readonly string[], what?: string): any {
+interface CommandRun {
+  readonly answer: any;
+  readonly seconds: number;
+  readonly processorSeconds: number;
+  readonly peakMebibytes: number;
+}
+
+/** Runs a command with --json. */
+function maceken(args: readonly string[], program = main): CommandRun {
   const began = performance.now();
-  const { status, output } = spawnSync(process.execPath, ["--import", usageReporter, main, ...args, "--json"], {
+  const { status, output } = spawnSync(process.execPath, ["--import", usageReporter, program, ...args, "--json"], {
     stdio: ["ignore", "pipe", "pipe", "pipe"],
     encoding: "utf8",
   });
   const seconds = (performance.now() - began) / 1_000;
   assert.equal(status, 0, output[2]!);
   const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(output[3]!) as NodeJS.ResourceUsage;
-  if (what !== undefined) {
-    const memoryTarget = args[0] === "export" ? { max: 256 } : undefined;
-    readings.add(what, seconds, "s", { column: "elapsed time", target: { max: 60 } });
-    readings.add(what, (userCPUTime + systemCPUTime) / 1e6, "s", { column: "processor time" });
-    readings.add(what, maxRSS / 1024, "MiB", { column: "peak memory", target: memoryTarget });
-  }
-  return JSON.parse(output[1]!);
+  const processorSeconds = (userCPUTime + systemCPUTime) / 1e6;
+  return { answer: JSON.parse(output[1]!), seconds, processorSeconds, peakMebibytes: maxRSS / 1024 };
+}
+
+function report(what: string, run: CommandRun, memoryTarget?: Target): void {
+  readings.add(what, run.seconds, "s", { column: "elapsed time", target: { max: 60 } });
+  readings.add(what, run.processorSeconds, "s", { column: "processor time" });
+  readings.add(what, run.peakMebibytes, "MiB", { column: "peak memory", target: memoryTarget });
 }
 
 async function fill(firstOrg: number): Promise<void> {
@@ -77,7 +92,7 @@ async function fill(firstOrg: number): Promise<void> {
   await once(node, "exit");
 }
 
-const countTickets = (): { keys: number; asleep?: number } => maceken(["status", data]).kinds[1];
+const countTickets = (): { keys: number; asleep?: number } => maceken(["status", data]).answer.kinds[1];
 const existing = existsSync(data) ? countTickets().keys : 0;
 if (existing < orgs * ticketsPerOrg) await fill(Math.floor(existing / ticketsPerOrg));
 const { keys: total, asleep = 0 } = countTickets();
@@ -85,18 +100,43 @@ console.log(`${total} tickets, of which ${asleep} sleep`);
 
 function measureExport(what: string, rows: number, ...options: string[]): void {
   const folder = join(scratch, "export");
-  const answer = maceken(["export", data, folder, ...options], what);
-  assert.equal(answer.files[1].rows, rows);
+  const run = maceken(["export", data, folder, ...options]);
+  report(what, run, { max: 256 });
+  assert.equal(run.answer.files[1].rows, rows);
   rmSync(folder, { recursive: true });
 }
 
-for (const format of ["jsonl", "csv", "parquet"]) measureExport(`export as ${format}`, total, "--format", format);
-measureExport("export of one owner", ticketsPerOrg, "--owner", "orgs/org0");
-const sum = "SELECT plan, sum(minutes) AS minutes FROM tickets JOIN orgs USING (org) GROUP BY 1";
-const plans = maceken(["sql", data, sum], "a sum with a join");
-const minutesPerOrg = Array.from({ length: ticketsPerOrg }, (_, number) => number % 60).reduce((a, b) => a + b);
-assert.equal(
-  (plans as { minutes: number }[]).reduce((all, { minutes }) => all + minutes, 0),
-  (minutesPerOrg * total) / ticketsPerOrg,
-);
+function runSum(program: string): CommandRun {
+  const sum = "SELECT plan, sum(minutes) AS minutes FROM tickets JOIN orgs USING (org) GROUP BY 1";
+  const run = maceken(["sql", data, sum], program);
+  const minutesPerOrg = Array.from({ length: ticketsPerOrg }, (_, number) => number % 60).reduce((a, b) => a + b);
+  assert.equal(
+    (run.answer as { minutes: number }[]).reduce((all, { minutes }) => all + minutes, 0),
+    (minutesPerOrg * total) / ticketsPerOrg,
+  );
+  return run;
+}
+
+async function compareSums(commit: string): Promise<void> {
+  const { tree } = await buildCommit(commit, (what) => console.log(`${commit}: ${what}`));
+  const other = fileURLToPath(new URL("dist/bundle/maceken.js", tree));
+  const pairs = Array.from({ length: rounds }, () => ({ theirs: runSum(other), ours: runSum(main) }));
+  for (const [column, figure] of [
+    ["elapsed time", "seconds"],
+    ["processor time", "processorSeconds"],
+  ] as const) {
+    const theirs = pairs.map((pair) => pair.theirs[figure]);
+    const ours = pairs.map((pair) => pair.ours[figure]);
+    const ratios = ours.map((value, round) => value / theirs[round]!);
+    readings.add(`a sum with a join in ${commit}`, quantile(theirs, 0.5), "s", { column });
+    readings.add("a sum with a join", quantile(ours, 0.5), "s", { column });
+    readings.add(`ratio to ${commit}`, quantile(ratios, 0.5), "", { column });
+  }
+}
+
+if (against === "") {
+  for (const format of ["jsonl", "csv", "parquet"]) measureExport(`export as ${format}`, total, "--format", format);
+  measureExport("export of one owner", ticketsPerOrg, "--owner", "orgs/org0");
+  report("a sum with a join", runSum(main));
+} else await compareSums(against);
 readings.save(save);

@@ -139,6 +139,13 @@ export class Reader {
     return name;
   }
 
+  skipString(): void {
+    const header = this.uint();
+    const length = header % 2 === 1 ? header - 1 : header / 2;
+    if (length > this.end - this.at) this.fail("string is longer than the input");
+    this.at += length;
+  }
+
   string(): string {
     const header = this.uint();
     const wide = header % 2 === 1;

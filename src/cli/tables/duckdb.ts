@@ -52,8 +52,10 @@ export function storedType({ type }: Column): string {
 export class MemoryDatabase {
   readonly api: DuckDbApi;
   readonly connection: DuckDb.DuckDBConnection;
+  readonly #instance: DuckDb.DuckDBInstance;
 
-  constructor(api: DuckDbApi, connection: DuckDb.DuckDBConnection) {
+  constructor(api: DuckDbApi, instance: DuckDb.DuckDBInstance, connection: DuckDb.DuckDBConnection) {
+    this.#instance = instance;
     this.api = api;
     this.connection = connection;
   }
@@ -70,7 +72,12 @@ export class MemoryDatabase {
     });
     const connection = await instance.connect();
     await connection.run("SET GLOBAL TimeZone = 'UTC'");
-    return new MemoryDatabase(api, connection);
+    return new MemoryDatabase(api, instance, connection);
+  }
+
+  close(): void {
+    this.connection.closeSync();
+    this.#instance.closeSync();
   }
 
   /** During `action`, DuckDB moves what exceeds `maxBytes` into a private folder in `parent`. The folder is removed at a signal too. */

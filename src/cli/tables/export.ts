@@ -7,7 +7,7 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { withNode } from "../command/log-option.ts";
 import { parseMoment } from "../command/moment-option.ts";
-import { atOption } from "../command/node-states.ts";
+import { atOption, warnOfOutdated } from "../command/node-states.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { csvField, csvText, jsonRowWriter } from "./cells.ts";
@@ -52,7 +52,9 @@ async function run(input: CommandInput): Promise<number> {
   try {
     folder = new ExportFolder(given);
     const request = { at, owner, spoolDirectory: folder.unfinished };
-    ({ tables } = await withNode(input, (node) => readTables(node, request), { fetchesOnDemand: true }));
+    const found = await withNode(input, (node) => readTables(node, request), { fetchesOnDemand: true });
+    warnOfOutdated(found.outdatedCount);
+    tables = found.tables;
     const files = new Map(tables.map((each) => [each, folder!.add(fileOf(each))]));
     if (database !== undefined) await writeParquet(database, files, folder.unfinished);
     else for (const [each, path] of files) writeText(path, format === "csv" ? csvOf(each) : jsonLinesOf(each));

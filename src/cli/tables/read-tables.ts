@@ -12,7 +12,7 @@ import { type KindDefinition, type Kinds, prefixBelow } from "../../service/kind
 import { maySleep } from "../../turn/view/key-view.ts";
 import { inPart, type NodeLogs } from "../command/each-part.ts";
 import type { TurnOrTime } from "../command/moment-option.ts";
-import { statesOf, warnOfOutdated } from "../command/node-states.ts";
+import { statesOf } from "../command/node-states.ts";
 import { KeyProgress } from "../operate/long-output.ts";
 import { SpooledTable, UniqueNames } from "./table.ts";
 
@@ -24,12 +24,16 @@ export interface TableRequest {
   readonly owner?: string | undefined;
   /** Given the names of all tables, returns those to read. Default: all. */
   readonly choose?: (names: readonly string[]) => readonly string[];
+  /** The names of the columns to read, in lower case. The tables may get some more. Default: all. */
+  readonly columns?: ReadonlySet<string> | undefined;
 }
 
 export interface NodeTables {
   readonly tables: readonly SpooledTable[];
   /** The names of the tables that were not chosen too. */
   readonly names: readonly string[];
+  /** How many of the rows are sleeping keys that an earlier version of the app has stored. */
+  readonly outdatedCount: number;
 }
 
 const keysPerProgress = 256;
@@ -61,8 +65,7 @@ export async function readTables(node: NodeLogs, request: TableRequest): Promise
     throw new MaceKenError("MK_USAGE", `the node has no owner ${JSON.stringify(request.owner)}, or is erasing it`, {
       remedy: "An owner is the top of a path, such as orgs/acme. `maceken keys DIR` lists the keys.",
     });
-  warnOfOutdated(reader.outdatedCount);
-  return { tables, names: reader.names };
+  return { tables, names: reader.names, outdatedCount: reader.outdatedCount };
 }
 
 /** An owner's keys are all in one part. Only the app knows whether a plain name is a key, or a named service in part 0. */
@@ -109,8 +112,9 @@ class TableReader {
   }
 
   #declare(id: string, name: string, path: string | undefined, params: readonly string[]): void {
-    if (!this.#tables.has(id))
-      this.#tables.set(id, new SpooledTable(this.#names.take(name), path, params, this.#request.spoolDirectory));
+    if (this.#tables.has(id)) return;
+    const { spoolDirectory, columns } = this.#request;
+    this.#tables.set(id, new SpooledTable(this.#names.take(name), path, params, spoolDirectory, columns));
   }
 
   #fill(id: string): SpooledTable {
@@ -123,7 +127,7 @@ class TableReader {
     const table = this.#fill(kind?.storedAs ?? "");
     for (const key of keys.ofKind(kinds, kind, prefix)) {
       const { name, storedVersion } = key;
-      addRow(table, name, paramsOf(kinds, name), key.readService());
+      addRow(table, name, paramsOf(kinds, name), key.readService(table.fieldFilter));
       if (storedVersion === undefined) continue;
       if (storedVersion !== state.version) this.outdatedCount++;
       this.#sleepersRead++;

@@ -6,13 +6,14 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { withNode } from "../command/log-option.ts";
 import { parseMoment } from "../command/moment-option.ts";
-import { atOption } from "../command/node-states.ts";
+import { atOption, warnOfOutdated } from "../command/node-states.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { csvText } from "./cells.ts";
-import { MemoryDatabase, quoteName, storedType } from "./duckdb.ts";
+import { type DuckDbApi, MemoryDatabase, quoteName, storedType } from "./duckdb.ts";
 import { type NodeTables, readTables, type TableRequest } from "./read-tables.ts";
 import { formatRows, printAsCsv, printAsJson, printAsPlan, printAsTable, resultOf } from "./sql-result.ts";
+import { columnsIn, tablesIn } from "./statement-needs.ts";
 import type { SpooledTable } from "./table.ts";
 
 export const command: CommandSpec = {
@@ -41,46 +42,61 @@ export const command: CommandSpec = {
 /** The node may run on the same machine, so DuckDB gets only this share of its memory. */
 const memoryShare = 1 / 4;
 
+type ReadNode = (request: Omit<TableRequest, "at">) => Promise<NodeTables>;
+
+interface SqlAnswer {
+  readonly api: DuckDbApi;
+  readonly answer: DuckDb.DuckDBMaterializedResult;
+}
+
 async function run(input: CommandInput): Promise<number> {
   const { csv = false, json = false } = input.flags;
   if (csv && json) throw usage(command, "use either --csv or --json");
   const at = parseMoment(command, input.values["at"]);
-  const read = (request: Omit<TableRequest, "at">): Promise<NodeTables> =>
+  const read: ReadNode = (request) =>
     withNode(input, (node) => readTables(node, { ...request, at }), { fetchesOnDemand: true });
   const statement = input.arguments["STATEMENT"];
   if (statement === undefined) {
-    await printTables((await read({ spoolDirectory: undefined })).tables, input);
+    const { tables, outdatedCount } = await read({ spoolDirectory: undefined });
+    warnOfOutdated(outdatedCount);
+    await printTables(tables, input);
     return exitCode.ok;
   }
+  const { api, answer } = await answerOf(statement, read);
+  const result = resultOf(api, answer);
+  if (json) await printAsJson(result);
+  else if (csv) await printAsCsv(result);
+  else if (answer.statementType === api.StatementType.EXPLAIN) await printAsPlan(result);
+  else await printAsTable(result);
+  return exitCode.ok;
+}
+
+/**
+ * Reads only the columns that the statement needs, unless `isRetry`. A statement that fails runs again with all columns, because
+ * DuckDB's message may name any of them, such as the one that was misspelled.
+ */
+export async function answerOf(statement: string, read: ReadNode, isRetry = false): Promise<SqlAnswer> {
   const database = await MemoryDatabase.open("`maceken sql`");
   // A mistake of syntax is reported before a million keys are read.
   const statements = await database.connection.extractStatements(statement).catch((error: unknown) => {
     throw /Error: /.test(messageOf(error)) ? asSqlError(error) : usage(command, "the statement is empty");
   });
-  const found = await read({ spoolDirectory: tmpdir(), choose: (names) => tablesIn(statement, names) });
+  const columns = isRetry ? undefined : await columnsIn(database, statement);
+  const found = await read({ spoolDirectory: tmpdir(), choose: (names) => tablesIn(statement, names), columns });
+  if (!isRetry) warnOfOutdated(found.outdatedCount);
   const maxBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity) * memoryShare;
-  const answer = await database
-    .withMemoryLimit(maxBytes, tmpdir(), async () => {
+  try {
+    const answer = await database.withMemoryLimit(maxBytes, tmpdir(), async () => {
       for (const each of found.tables) await createTable(database, each);
       await database.seal();
       return runQuery(database, statements);
-    })
-    .catch((error: unknown) => Promise.reject(asSqlError(error, found)));
-  const result = resultOf(database.api, answer);
-  if (json) await printAsJson(result);
-  else if (csv) await printAsCsv(result);
-  else if (answer.statementType === database.api.StatementType.EXPLAIN) await printAsPlan(result);
-  else await printAsTable(result);
-  return exitCode.ok;
-}
-
-/** With these words, a statement can reach a table that it does not name. */
-const readsCatalog = /\b(?:show|pragma|information_schema|(?:duckdb|pg|pragma|sqlite)_\w+|query(?:_table)?\s*\()/i;
-
-/** The tables that the statement may read. A name in a string or a comment only costs time. */
-function tablesIn(statement: string, names: readonly string[]): readonly string[] {
-  if (readsCatalog.test(statement)) return names;
-  return names.filter((name) => new RegExp(`(?<!\\w)${name.replaceAll(".", "\\.")}(?!\\w)`, "i").test(statement));
+    });
+    return { api: database.api, answer };
+  } catch (error) {
+    if (found.tables.every(({ isWhole }) => isWhole)) throw asSqlError(error, found);
+  }
+  database.close();
+  return answerOf(statement, read, true);
 }
 
 /** A column without any value is an untyped NULL in a view, so that a report also runs on a day when no row has a date or a number there. */

@@ -1,9 +1,11 @@
 /**
  * The rows of one kind or service. The columns and their types are known only after the last row, so the rows wait in a spool, and
- * memory does not grow with their number.
+ * memory does not grow with their number. A column that is not needed gets no cells, but keeps its name from the others.
  */
 import { visibleLine } from "../../base/visible-text.ts";
-import { fieldsOf } from "../../observe/format/view.ts";
+import type { FieldFilter } from "../../heap/loading/group-reader.ts";
+import { sameKeys } from "../../heap/objects/shapes.ts";
+import { dataOf, fieldNamesOf } from "../../observe/format/view.ts";
 import { Spool } from "../operate/spool.ts";
 import { type CellType, cellOf, commonType, textJson, withoutLoneSurrogates } from "./cells.ts";
 
@@ -15,7 +17,8 @@ export interface Column {
 interface GrowingColumn {
   /** The parameter's or the field's own name. */
   readonly name: string;
-  readonly index: number;
+  /** The position of its cell in a row; undefined if the column is not needed. */
+  readonly index: number | undefined;
   type: CellType;
   /** For a field that has the name of a parameter: the index of that parameter. Otherwise -1. */
   readonly param: number;
@@ -33,6 +36,8 @@ export class SpooledTable {
   readonly name: string;
   /** The path of the kind; undefined for other tables. */
   readonly path: string | undefined;
+  /** The fields whose values `add` uses; undefined for all. */
+  readonly fieldFilter: FieldFilter | undefined;
   rowCount = 0;
   /** The characters of the longest row, and of all rows. */
   maxRowLength = 0;
@@ -40,6 +45,12 @@ export class SpooledTable {
   #isAscii = true;
   readonly #params: readonly string[];
   readonly #columns: GrowingColumn[] = [];
+  /** The stems of the needed columns; undefined for all. */
+  readonly #needed: ReadonlySet<string> | undefined;
+  #cellCount = 0;
+  /** The fields of the last row, and their columns. Most rows have the same fields. */
+  #lastFields: readonly string[] = [];
+  #lastColumns: readonly (GrowingColumn | undefined)[] = [];
   /** A class and its base may both have a private field of one name. */
   readonly #byField = new Map<string, GrowingColumn[]>();
   #others: GrowingColumn | undefined;
@@ -47,34 +58,29 @@ export class SpooledTable {
   readonly #spool: Spool<string> | undefined;
   #batch = "";
 
-  /** The rows are kept in a file in `spoolDirectory`. Without one, they are only counted. */
-  constructor(name: string, path: string | undefined, params: readonly string[], spoolDirectory: string | undefined) {
+  /**
+   * The rows are kept in a file in `spoolDirectory`. Without one, they are only counted. `columns` has the names of the needed
+   * columns in lower case. The first column is always needed, because a table cannot be without one.
+   */
+  constructor(
+    name: string,
+    path: string | undefined,
+    params: readonly string[],
+    spoolDirectory: string | undefined,
+    columns?: ReadonlySet<string>,
+  ) {
     this.name = name;
     this.path = path;
     this.#params = params;
     this.#spool = spoolDirectory === undefined ? undefined : new Spool(undefined, 1, spoolDirectory);
+    const stems = columns && new Set(Array.from(columns, stemOf));
+    this.#needed = stems?.has(otherFields) === true ? undefined : stems;
+    this.fieldFilter = this.#needed && ((field) => this.#isNeeded(field, params.indexOf(field)));
     for (const param of params) this.#addColumn(param, -1).type = "VARCHAR";
   }
 
   add(params: readonly string[], service: object): void {
-    const cells = params.map(textJson);
-    const put = (column: GrowingColumn, value: unknown): void => {
-      const { json, type } = cellOf(value, service, column.name);
-      cells[column.index] = json;
-      column.type = commonType(column.type, type);
-      column.isShown ||= value !== undefined && value !== params[column.param];
-    };
-    const others: [string, unknown][] = [];
-    for (const field of fieldsOf(service)) {
-      const column = this.#columnOf(field[0], cells);
-      if (column === undefined) others.push(field);
-      else put(column, field[1]);
-    }
-    if (others.length > 0) {
-      this.#others ??= this.#addColumn(otherFields, -1);
-      put(this.#others, new Map(others));
-    }
-    const line = cells.join("\t");
+    const line = this.#cellsOf(params, service).join("\t");
     this.rowCount++;
     this.length += line.length;
     this.maxRowLength = Math.max(this.maxRowLength, line.length);
@@ -86,15 +92,59 @@ export class SpooledTable {
     this.#batch = "";
   }
 
+  #cellsOf(params: readonly string[], service: object): string[] {
+    const cells: string[] = [];
+    for (let i = 0; i < params.length; i++) if (this.#columns[i]!.index !== undefined) cells.push(textJson(params[i]!));
+    const put = (column: GrowingColumn, value: unknown): void => {
+      const { json, type } = cellOf(value, service, column.name);
+      cells[column.index!] = json;
+      column.type = commonType(column.type, type);
+      column.isShown ||= value !== undefined && value !== params[column.param];
+    };
+    const { names, others: privates } = fieldNamesOf(service);
+    const fields = privates.length === 0 ? names : [...names, ...privates.map(([name]) => name)];
+    const valueAt = (i: number): unknown =>
+      i < names.length ? dataOf(service, names[i]!) : privates[i - names.length]![1];
+    const columns = this.#columnsOf(fields);
+    const others: [string, unknown][] = [];
+    for (let i = 0; i < columns.length; i++) {
+      const column = columns[i];
+      if (column === undefined) others.push([fields[i]!, valueAt(i)]);
+      else if (column.index !== undefined) put(column, valueAt(i));
+    }
+    if (others.length > 0) {
+      this.#others ??= this.#addColumn(otherFields, -1);
+      if (this.#others.index !== undefined) put(this.#others, new Map(others));
+    }
+    return cells;
+  }
+
+  /** Whether no column was left out. */
+  get isWhole(): boolean {
+    return this.#cellCount === this.#columns.length;
+  }
+
   /** Whether all rows are. */
   get isAscii(): boolean {
     return this.#isAscii && Buffer.byteLength(this.#batch) === this.#batch.length;
   }
 
-  /** `cells` are those that the row has so far. Undefined if the table has too many columns for another. */
-  #columnOf(field: string, cells: readonly string[]): GrowingColumn | undefined {
+  #columnsOf(fields: readonly string[]): readonly (GrowingColumn | undefined)[] {
+    if (sameKeys(fields, this.#lastFields)) return this.#lastColumns;
+    const taken = new Set<GrowingColumn | undefined>();
+    this.#lastFields = fields;
+    this.#lastColumns = fields.map((field) => {
+      const column = this.#columnOf(field, taken);
+      taken.add(column);
+      return column;
+    });
+    return this.#lastColumns;
+  }
+
+  /** `taken` has the columns of the row's earlier fields. Undefined if the table has too many columns for another. */
+  #columnOf(field: string, taken: ReadonlySet<GrowingColumn | undefined>): GrowingColumn | undefined {
     const known = this.#byField.get(field) ?? [];
-    for (const column of known) if (cells[column.index] === undefined) return column;
+    for (const column of known) if (!taken.has(column)) return column;
     if (this.#columns.length >= maxColumns) return undefined;
     const column = this.#addColumn(field, this.#params.indexOf(field));
     this.#byField.set(field, [...known, column]);
@@ -102,9 +152,15 @@ export class SpooledTable {
   }
 
   #addColumn(name: string, param: number): GrowingColumn {
-    const column: GrowingColumn = { name, index: this.#columns.length, type: "NULL", param, isShown: param < 0 };
+    const index = this.#columns.length === 0 || this.#isNeeded(name, param) ? this.#cellCount : undefined;
+    if (index !== undefined) this.#cellCount++;
+    const column: GrowingColumn = { name, index, type: "NULL", param, isShown: param < 0 };
     this.#columns.push(column);
     return column;
+  }
+
+  #isNeeded(name: string, param: number): boolean {
+    return this.#needed?.has(stemOf(preferredName(name, param).toLowerCase())) ?? true;
   }
 
   /** The parameters, then the fields. Call it after the last `add`. */
@@ -115,15 +171,15 @@ export class SpooledTable {
     const own = shown.map(({ name, param }) =>
       param < 0 && name === printable(name) ? names.tryTake(name) : undefined,
     );
-    return shown.map(({ name, param, type }, index) => ({
-      name: own[index] ?? names.take(param < 0 ? printable(name) : `${name}_field`),
-      type,
-    }));
+    return shown.flatMap(({ name, param, type, index }, at) => {
+      const unique = own[at] ?? names.take(preferredName(name, param));
+      return index === undefined ? [] : [{ name: unique, type }];
+    });
   }
 
   /** The rows in batches, each row with a JSON text for each column. `forUtf8`: see `withoutLoneSurrogates`. It can be called once. */
   *batches({ forUtf8 }: { readonly forUtf8: boolean }): Generator<string[][], void> {
-    const indexes = this.#columns.filter(({ isShown }) => isShown).map(({ index }) => index);
+    const indexes = this.#columns.filter(({ isShown }) => isShown).flatMap(({ index }) => index ?? []);
     const rowsIn = (batch: string): string[][] =>
       (forUtf8 ? withoutLoneSurrogates(batch) : batch).split("\n").map((line) => {
         const cells = line.split("\t");
@@ -132,6 +188,16 @@ export class SpooledTable {
     for (const batch of this.#spool!.drain()) yield rowsIn(batch);
     if (this.#batch !== "") yield rowsIn(this.#batch);
   }
+}
+
+/** The name that a column gets unless another one has it. */
+function preferredName(name: string, param: number): string {
+  return param < 0 ? printable(name) : `${name}_field`;
+}
+
+/** A name without the numbers that `UniqueNames` may have added. Only columns with the same stem compete for a name. */
+function stemOf(name: string): string {
+  return name.replace(/(?:_\d+)+$/, "");
 }
 
 /** A name that SQL and a header of CSV can hold. */

@@ -55,6 +55,11 @@ export abstract class ContentReader {
     }
   }
 
+  /** `_position` counts the properties of the object's shape, and then its private fields. */
+  protected readField(reader: Reader, _position: number): unknown {
+    return this.readSlot(reader);
+  }
+
   /** Reads the rest of an announcement. Returns a function that makes the object, if its shape is not enough for that. */
   protected readMaker(reader: Reader, { kind }: Shape): (() => object) | undefined {
     if (kind === "arrayBuffer") {
@@ -80,7 +85,7 @@ export abstract class ContentReader {
   protected fill(reader: Reader, object: object, shape: Shape): void {
     const { kind, keys } = shape;
     if (fillsPlainly(shape)) {
-      for (let i = 0; i < keys.length; i++) (object as Properties)[keys[i]!] = this.readSlot(reader);
+      for (let i = 0; i < keys.length; i++) (object as Properties)[keys[i]!] = this.readField(reader, i);
       return;
     }
     if (kind === "array" || shape.attributes !== "") restoreKeys(object, kind, undefined, [], []);
@@ -187,12 +192,14 @@ export abstract class ContentReader {
     const { record, keys } = shape;
     const values: unknown[] = [];
     for (let i = 0; i < keys.length; i++)
-      values.push(isAppended(reader) ? readAppended(reader, (object as Properties)[keys[i]!]) : this.readSlot(reader));
+      values.push(
+        isAppended(reader) ? readAppended(reader, (object as Properties)[keys[i]!]) : this.readField(reader, i),
+      );
     const withPrivates = record !== undefined && (shape.hasPrivates || record.withPrivates.length > 0);
     const plan = withPrivates ? this.classes.privatesOf(shape) : undefined;
     const privates: unknown[] = [];
     for (let i = 0; plan !== undefined && i < plan.count; i++) {
-      if (!isAppended(reader)) privates.push(this.readSlot(reader));
+      if (!isAppended(reader)) privates.push(this.readField(reader, keys.length + i));
       else privates.push(readAppended(reader, applies ? plan.valueAt(object, i) : undefined));
     }
     if (!applies) return;

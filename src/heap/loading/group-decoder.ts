@@ -22,7 +22,7 @@ export interface DecodedGroup {
 export type FindShared = (number: number) => object | undefined;
 
 /** Takes the place of an object that is announced, but not made. */
-const notMade: object = Object.freeze({});
+export const notMade: object = Object.freeze({});
 
 const noGroup: DecodedGroup = { roots: [], objects: [], shapes: [] };
 

@@ -15,11 +15,14 @@ import { restoreIntegrity } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { decodeLoaded, undecodable } from "./decode-loaded.ts";
 import { isProgramConstant } from "./content-reader.ts";
-import { type DecodedGroup, type FindShared, GroupDecoder } from "./group-decoder.ts";
+import { FieldDecoder, type FieldFilter } from "./field-decoder.ts";
+import { type DecodedGroup, type FindShared, GroupDecoder, notMade } from "./group-decoder.ts";
 import type { ListedObjects } from "./loaded-objects.ts";
 import { forgetLast } from "../changes/barrier.ts";
 import { OutdatedObjects, type PastCode } from "./outdated-objects.ts";
 import { collectionKind } from "./uniform-fields.ts";
+
+export type { FieldFilter };
 
 /** The objects of an image as they were stored, without the program's constants and the shared objects. */
 export interface StoredGroup {
@@ -31,6 +34,7 @@ export interface StoredGroup {
 export class GroupReader {
   readonly #heap: ImagedHeap;
   readonly #decoder: GroupDecoder;
+  readonly #fieldDecoder: FieldDecoder;
   /**
    * A cache for each earlier version of the code under which keys went to sleep. `model` knows the fields that each
    * shape misses, and `current` has the shapes whose objects need no change.
@@ -40,6 +44,7 @@ export class GroupReader {
   constructor(heap: ImagedHeap, findShared: FindShared) {
     this.#heap = heap;
     this.#decoder = new GroupDecoder(heap.shapes, findShared);
+    this.#fieldDecoder = new FieldDecoder(heap.shapes, findShared);
   }
 
   /**
@@ -50,8 +55,14 @@ export class GroupReader {
     return this.#finish(this.#decoder.decode(reader), decodes);
   }
 
-  #finish(decoded: DecodedGroup, decodes: string | undefined): StoredGroup {
-    const group = decoded.shapes.some(isProgramConstant) ? withoutConstants(decoded) : decoded;
+  /** Like `read`, for some fields of the first root (field-decoder.ts). Undefined if they cannot be read without the others. */
+  readFields(reader: Reader, filter: FieldFilter, decodes: string): StoredGroup | undefined {
+    const group = this.#fieldDecoder.decodeFields(reader, filter);
+    return group && this.#finish(group, decodes);
+  }
+
+  #finish(group: DecodedGroup, decodes: string | undefined): StoredGroup {
+    keepNewObjects(group);
     const { objects, shapes } = group;
     let hasEncoded = false;
     for (let i = 0; i < shapes.length; i++) {
@@ -97,9 +108,19 @@ export class GroupReader {
   }
 }
 
-function withoutConstants({ roots, objects, shapes }: DecodedGroup): StoredGroup {
-  const isOwn = (_: unknown, index: number): boolean => !isProgramConstant(shapes[index]!);
-  return { roots, objects: objects.filter(isOwn), shapes: shapes.filter(isOwn) };
+/** Removes the program's constants, and the objects that were passed over. */
+function keepNewObjects({ objects, shapes }: DecodedGroup): void {
+  let count = 0;
+  for (let i = 0; i < objects.length; i++) {
+    if (objects[i] === notMade || isProgramConstant(shapes[i]!)) continue;
+    objects[count] = objects[i]!;
+    shapes[count] = shapes[i]!;
+    count++;
+  }
+  while (objects.length > count) {
+    objects.pop();
+    shapes.pop();
+  }
 }
 
 /** Call it when the objects have all their stored fields: makes volatile fields, and freezes what was frozen. */

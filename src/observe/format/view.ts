@@ -258,7 +258,10 @@ export function lazyFieldsOf(object: object): { readonly size: number; each(): I
 }
 
 /** The names of the own properties, and the other fields with their values. */
-function fieldNamesOf(object: object): { readonly names: readonly string[]; readonly others: [string, unknown][] } {
+export function fieldNamesOf(object: object): {
+  readonly names: readonly string[];
+  readonly others: [string, unknown][];
+} {
   const shown = shownAs(object);
   if (shown !== undefined) return { names: [], others: [["encoded", shown.encoded]] };
   const names =
@@ -285,7 +288,8 @@ export function keyText(key: unknown): string {
   return typeof key === "bigint" ? `${bigintText(key)}n` : String(key);
 }
 
-function dataOf(object: object, name: string): unknown {
+/** The value of an own property. It runs no getter. */
+export function dataOf(object: object, name: string): unknown {
   const descriptor = Object.getOwnPropertyDescriptor(object, name);
   return descriptor !== undefined && "value" in descriptor ? descriptor.value : undefined;
 }

@@ -1,5 +1,6 @@
 /** Reads one key for the view, from the heap or from its image. A copy of a sleeper is not added to the node's state, so no key wakes. */
-import { type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
+import { Reader } from "../../codec/reader.ts";
+import { type FieldFilter, type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
 import { callsOfKey, findCallOfKey } from "../sleep/sleeper-operations.ts";
 import { workTablesOf } from "../sleep/sleeper-work.ts";
 import { isFrameTag } from "../sorted/code-tags.ts";
@@ -69,8 +70,16 @@ export class SleepingKey implements FoundSleeper {
     return group;
   }
 
-  readService(): object {
-    return this.#load().roots[0]!;
+  /** Undefined if the whole key is needed. Whether an outdated object gets its new fields depends on all the others. */
+  #loadFields(filter: FieldFilter): StoredGroup | undefined {
+    const { sleepers } = this.#source;
+    const group = sleepers.groups.readFields(new Reader(this.#sleeper.image), filter, this.name);
+    return group !== undefined && sleepers.findOutdated(this.#sleeper, group) === undefined ? group : undefined;
+  }
+
+  readService(filter?: FieldFilter): object {
+    const projected = filter && this.#loadFields(filter);
+    return (projected ?? this.#load()).roots[0]!;
   }
 
   read({ isMeasured = false }: KeyReadOptions = {}): KeyContent {

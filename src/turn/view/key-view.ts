@@ -5,6 +5,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Scan } from "../../base/first-items.ts";
+import type { FieldFilter } from "../../heap/loading/group-reader.ts";
 import { type KindDefinition, Kinds } from "../../service/kinds.ts";
 import type { KeyIndexes } from "../keys/key-indexes.ts";
 import { countSleepers, countTags, totalsOf } from "../sleep/sleeper-work.ts";
@@ -38,8 +39,11 @@ export interface FoundKey {
   /** Only for a sleeper: the version of the app that has stored it. */
   readonly storedVersion: number | undefined;
   read(options?: KeyReadOptions): KeyContent;
-  /** Like `read().service`, in half the time, for readers of many keys that need no report of their work. */
-  readService(): object;
+  /**
+   * Like `read().service`, in half the time, for readers of many keys that need no report of their work. The service has all its
+   * fields, but those that `filter` rejects may be undefined. Pass the same function for all keys.
+   */
+  readService(filter?: FieldFilter): object;
 }
 
 /** The sorts of timers and calls by which the state counts the work of sleepers. */
