@@ -11,24 +11,22 @@ export const notPlain: unique symbol = Symbol("not plain");
 const maxDepth = 16;
 /** Up to this many objects are found faster in an array than in a Set. */
 const maxLinearSearch = 32;
+/** A longer string is shared, because a second copy of it may not fit into a heap that is nearly full. */
+export const maxCopiedLength = 1024 * 1024;
 /** From this length on, the engine makes a slice of a string as a view, which keeps the whole string in memory. */
 const minSliceLength = 13;
+const bytesPerValue = 4;
 
 type Properties = Record<string, unknown>;
 
-export function copyPlain(value: unknown): unknown {
-  return new PlainCopy().copy(value, 0);
-}
-
-/** `args` is a list as rest parameters give it: elements only, without holes. */
-export function copyPlainArguments(args: readonly unknown[]): unknown[] | typeof notPlain {
-  return new PlainCopy().copyElements(args, 0);
-}
-
-class PlainCopy {
+/** Make one for each value. Its methods return `notPlain` where the codec has to make the copy. */
+export class PlainCopy {
+  /** About how many bytes the codec would have written. */
+  length = 0;
   #seen: object[] | Set<object> | undefined;
 
-  copy(value: unknown, depth: number): unknown {
+  copy(value: unknown, depth = 0): unknown {
+    this.length += bytesPerValue + (typeof value === "string" ? value.length : 0);
     if (typeof value === "string") return copyText(value);
     if (typeof value === "function" || typeof value === "symbol") return notPlain;
     if (typeof value !== "object" || value === null) return value;
@@ -41,7 +39,8 @@ class PlainCopy {
     return prototype === Date.prototype ? new Date((value as Date).getTime()) : notPlain;
   }
 
-  copyElements(array: readonly unknown[], depth: number): unknown[] | typeof notPlain {
+  /** The array must have no named properties, like the list of a rest parameter. */
+  copyElements(array: readonly unknown[], depth = 0): unknown[] | typeof notPlain {
     const copy = [...array];
     for (let i = 0; i < copy.length; i++) {
       if (copy[i] === undefined && !(i in array)) return notPlain;
@@ -59,6 +58,7 @@ class PlainCopy {
       const value = name === "__proto__" ? notPlain : this.copy(object[name], depth);
       if (value === notPlain) return notPlain;
       copy[name] = value;
+      this.length += name.length;
     }
     return copy;
   }
@@ -80,5 +80,5 @@ function hasOnlyElements(value: object): value is unknown[] {
 
 /** Joining makes a flat string, so a key that stores a word of a large document does not keep the document. */
 function copyText(text: string): string {
-  return text.length < minSliceLength ? text : [text[0], text.slice(1)].join("");
+  return text.length < minSliceLength || text.length > maxCopiedLength ? text : [text[0], text.slice(1)].join("");
 }

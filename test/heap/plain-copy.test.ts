@@ -2,10 +2,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import { copyPlain, notPlain } from "#maceken/heap/plain-copy.js";
+import { notPlain, PlainCopy } from "#maceken/heap/plain-copy.js";
 import { ref } from "#maceken/index.js";
 import { copyAnswer, copyArguments, copyValue } from "#maceken/turn/state/payload.js";
 import fc from "../lib/fast-check.ts";
+
+const copyPlain = (value: unknown) => new PlainCopy().copy(value);
 
 function outcomeOf(copy: () => unknown): string {
   try {

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, direct, list, type Messages, Service } from "#maceken/index.js";
+import { KeyRecord } from "#maceken/turn/state/service-table.js";
 import { RecentKeys } from "#maceken/turn/sleep/recent-keys.js";
 import { ChurnMap } from "#maceken/turn/state/churn-map.js";
 import { Random } from "../lib/random.ts";
@@ -86,18 +87,24 @@ test("ChurnMap and RecentKeys agree with a Map", () => {
   const model = new Map<string, number>();
   const map = new ChurnMap<string, number>();
   const recent = new RecentKeys();
+  const records = Array.from({ length: 300 }, (_, number) => new KeyRecord(`${number}`));
   for (let step = 0; step < 20_000; step++) {
-    const key = `${random.below(300)}`;
-    assert.deepEqual([map.get(key), map.has(key), recent.has(key)], [model.get(key), model.has(key), model.has(key)]);
+    const record = records[random.below(records.length)]!;
+    const key = record.name;
+    assert.deepEqual(
+      [map.get(key), map.has(key), recent.has(record)],
+      [model.get(key), model.has(key), model.has(key)],
+    );
     model.delete(key);
     if (random.chance(50)) {
       map.delete(key);
-      recent.forget(key);
+      recent.forget(record);
     } else {
       model.set(key, step);
       map.set(key, step);
-      recent.use(key);
+      recent.use(record);
     }
   }
+  assert.equal(recent.size, model.size);
   assert.deepEqual(recent.beginSweep(), [...model.keys()].reverse());
 });

@@ -4,7 +4,7 @@ import type { Kinds } from "../../service/kinds.ts";
 import { Lists } from "../lists/lists.ts";
 import { KeyNames } from "../state/key-names.ts";
 import type { NodeState } from "../state/node-state.ts";
-import { indexServiceNames } from "../state/service-table.ts";
+import { indexServiceNames, keyRecordOf } from "../state/service-table.ts";
 import { type TableIndex, TableWatcher } from "../state/table-watcher.ts";
 import { KeyWork } from "../work/key-work.ts";
 import { AllKeyNames } from "../sorted/all-key-names.ts";
@@ -33,9 +33,9 @@ export class KeyIndexes {
   /** Follows the table of keys that are awake. */
   readonly #awakeKeys: TableIndex<string, object> = {
     add: (name) => this.names.add(name),
-    remove: (name) => {
+    remove: (name, service) => {
       this.names.remove(name);
-      this.recent.forget(name);
+      this.recent.forget(keyRecordOf(service)!);
     },
   };
 

@@ -206,10 +206,7 @@ export class FallingAsleep {
     for (const name of names) {
       if (this.#sharing.work >= this.#sliceEnd) yield this.#endSlice();
       this.#sharing.work += imageWorkFactor;
-      if (!this.#state.keyed!.has(name)) {
-        this.#indexes.recent.forget(name);
-        continue;
-      }
+      if (!this.#state.keyed!.has(name)) continue;
       const rowBytes = bytesOfRows(rowsOfKey(this.#state, name).values());
       const bytes = this.#sharing.claim(this.#rootsOf(name)) + rowBytes + bytesPerKey;
       this.awakeBytes += bytes;
@@ -437,9 +434,8 @@ export class FallingAsleep {
   }
 
   #forget(left: readonly PackedKey[]): void {
-    for (const { name, bytes, objects } of left) {
+    for (const { bytes, objects } of left) {
       markAsleep(this.#heap, objects);
-      this.#indexes.recent.forget(name);
       this.awakeBytes -= bytes;
       this.freedBytes += bytes;
     }

@@ -15,7 +15,7 @@ import type { KeyCopy } from "../running/entered-keys.ts";
 import { eraOf } from "../sorted/code-tags.ts";
 import { type Sleeper, spaceOf } from "../sorted/sleeper-format.ts";
 import type { NodeState } from "../state/node-state.ts";
-import { UseLink, UseOrder } from "./use-order.ts";
+import { UseLink, UseOrder } from "../state/use-order.ts";
 
 /** A larger key is cached only for reading, because each write to a copy logs its whole image. */
 export const maxImageBytes = 16 * 1024;

@@ -1,26 +1,14 @@
 /** The keys in the heap that may sleep, in the order of their last use (LRU). The order is not stored, and a start begins with any. */
-import { UseLink, UseOrder } from "./use-order.ts";
-
-class Link extends UseLink {
-  readonly name: string;
-
-  constructor(name: string) {
-    super();
-    this.name = name;
-  }
-}
+import type { KeyRecord } from "../state/service-table.ts";
+import { UseOrder } from "../state/use-order.ts";
 
 export class RecentKeys {
-  readonly #links = new Map<string, Link>();
-  readonly #order = new UseOrder<Link>();
+  size = 0;
+  readonly #order = new UseOrder<KeyRecord>();
   /** The keys that were used since a sweep began; undefined between sweeps. */
   #usedInSweep: Set<string> | undefined;
   /** Whether a key was used since the last sweep began. */
   hasNewUse = false;
-
-  get size(): number {
-    return this.#links.size;
-  }
 
   /** The `turnCount` at the last use of the key that has been idle longest. */
   get oldestUse(): number {
@@ -31,24 +19,23 @@ export class RecentKeys {
     return this.#order.newestFirst().findLastIndex(({ usedAt }) => usedAt >= turnCount) + 1;
   }
 
-  has(name: string): boolean {
-    return this.#links.has(name);
+  has(key: KeyRecord): boolean {
+    return key.orderedBy === this;
   }
 
-  use(name: string): void {
-    let link = this.#links.get(name);
-    if (link === undefined) {
-      link = new Link(name);
-      this.#links.set(name, link);
-    }
-    this.#order.use(link);
-    this.#usedInSweep?.add(name);
+  use(key: KeyRecord): void {
+    if (!this.has(key)) this.size++;
+    key.orderedBy = this;
+    this.#order.use(key);
+    this.#usedInSweep?.add(key.name);
     this.hasNewUse = true;
   }
 
-  forget(name: string): void {
-    this.#links.get(name)?.unlink();
-    this.#links.delete(name);
+  forget(key: KeyRecord): void {
+    if (!this.has(key)) return;
+    this.size--;
+    key.orderedBy = undefined;
+    key.unlink();
   }
 
   /** Returns the names, the most recently used first. */

@@ -12,7 +12,7 @@ import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
 import { refuseWhileWriting, writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
 import { DecodeError, ExcessError, Reader } from "../../codec/reader.ts";
 import { maxUintBytes, Writer } from "../../codec/writer.ts";
-import { copyPlain, copyPlainArguments, notPlain } from "../../heap/plain-copy.ts";
+import { maxCopiedLength, notPlain, PlainCopy } from "../../heap/plain-copy.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import { byteOf, outcomeByte, outcomeFrom } from "../../codec/outcome-bytes.ts";
 
@@ -95,35 +95,33 @@ export function finishRequest(
 /** The arguments as a message would deliver them: they share nothing with the original. Errors: MK_VALUE_NOT_SENDABLE. */
 export function copyArguments(args: readonly unknown[], what: string): unknown[] {
   refuseWhileWriting();
-  const plain = copyPlainArguments(args);
+  const plain = new PlainCopy().copyElements(args);
   if (plain !== notPlain) return plain;
   scratch.reset();
   writeArguments(scratch, args, `${what}: arguments`);
   return readArguments(new Reader(scratch.bytes, 0, scratch.length));
 }
 
-/** The length of what copyValue has just copied, and its bytes: a view, valid until the next message. */
-export const copiedLength = (): number => scratch.length;
+let lastLength = 0;
+/** The encoded length of the value that was copied last. It is an estimate if the copy has needed no codec. */
+export const copiedLength = (): number => lastLength;
+/** The bytes of what `copyValue` has just copied: a view, valid until the next message. */
 export const copiedBytes = (): Uint8Array => scratch.view();
-/** Strings up to this length are copied, because a slice would keep the whole of its string in memory. */
-const maxCopiedLength = 1024 * 1024;
 
-/**
- * A copy of one value through the message codec, as copyArguments makes of several. Error messages call the value
- * `what`.
- */
+/** A copy of one value through the message codec. Error messages call the value `what`. */
 export function copyValue(value: unknown, what: string): unknown {
   scratch.reset();
   writeMessageValue(scratch, value, what);
-  // A string cannot change, and a second copy of a very long one may not fit into a heap that is nearly full.
+  lastLength = scratch.length;
   if (typeof value === "string" && value.length > maxCopiedLength) return value;
   return readMessageValue(new Reader(scratch.bytes, 0, scratch.length));
 }
 
 /** Like `copyValue`, for the answer of the message `what`, where nobody needs its bytes. */
 export function copyAnswer(value: unknown, what: string): unknown {
-  if (typeof value === "string" && value.length > maxCopiedLength) return value;
-  const plain = copyPlain(value);
+  const copier = new PlainCopy();
+  const plain = copier.copy(value);
+  lastLength = copier.length;
   return plain === notPlain ? copyValue(value, `${what}: answer`) : plain;
 }
 
@@ -133,12 +131,13 @@ function needsNoCopy({ ok, value }: Outcome<unknown>): boolean {
 }
 
 /**
- * A copy through the message codec. An outcome that leaves a turn shares nothing with the heap, and one that cannot be
- * sent is refused here. Afterwards `copiedLength` is its length, or 0 for a small primitive.
+ * An outcome that leaves a turn shares nothing with the heap, and one that cannot be sent is refused here. Afterwards
+ * `copiedLength` is its length, or 0 for a small primitive. With `needsBytes`, `copiedBytes` has that many bytes.
  */
-export function copyOutcome(outcome: Outcome<unknown>, what: string): Outcome<unknown> {
-  scratch.reset();
+export function copyOutcome(outcome: Outcome<unknown>, what: string, needsBytes = false): Outcome<unknown> {
+  lastLength = 0;
   if (needsNoCopy(outcome)) return outcome;
+  if (outcome.ok && !needsBytes) return { ok: true, value: copyAnswer(outcome.value, what) };
   const value = copyValue(outcome.ok ? outcome.value : outcome.error, `${what}: ${nameOfOutcome(outcome)}`);
   if (outcome.ok) return { ok: true, value };
   const error = value as MaceKenError;

@@ -4,6 +4,7 @@
  */
 import { Returned } from "../../heap/objects/mark.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import { UseLink } from "./use-order.ts";
 
 /** The tables of a node's state that hold services. */
 interface ServiceTables {
@@ -16,21 +17,39 @@ export function findService({ services, keyed }: ServiceTables, name: string): o
   return services.get(name) ?? keyed?.get(name);
 }
 
-/** A keyed service carries its name in a private field, like its mark in the heap. A WeakMap of a million keys would slow each garbage collection. */
-class KeyName extends Returned {
-  #name: string | undefined;
+/** What the process knows about a keyed service: its name, and its place in the order of last use (sleep/recent-keys.ts). */
+export class KeyRecord extends UseLink {
+  name: string;
+  /** The index whose order has the key, if there is one. */
+  orderedBy: object | undefined;
 
-  static get(service: object): string | undefined {
-    return #name in service ? service.#name : undefined;
-  }
-
-  static set(service: object, name: string): void {
-    const named = #name in service ? service : new KeyName(service);
-    named.#name = name;
+  constructor(name: string) {
+    super();
+    this.name = name;
   }
 }
 
-export const noteKeyed: (service: object, name: string) => void = KeyName.set;
+/** A service carries its record in a private field, like its mark in the heap. A table of a million keys would miss the processor's cache. */
+class RecordField extends Returned {
+  readonly #record: KeyRecord;
+
+  constructor(service: object, name: string) {
+    super(service);
+    this.#record = new KeyRecord(name);
+  }
+
+  static get(service: object): KeyRecord | undefined {
+    return #record in service ? service.#record : undefined;
+  }
+}
+
+export const keyRecordOf: (service: object) => KeyRecord | undefined = RecordField.get;
+
+export function noteKeyed(service: object, name: string): void {
+  const record = keyRecordOf(service);
+  if (record === undefined) new RecordField(service, name);
+  else record.name = name;
+}
 
 /** The tables all of whose names are noted. A turn notes each service that it makes, so they stay complete. */
 const indexedTables = new WeakSet<object>();
@@ -44,7 +63,9 @@ export function indexServiceNames({ keyed, ended }: ServiceTables): void {
 }
 
 /** The name that a keyed service has, or had before it ended. */
-export const lastNameOf: (service: object) => string | undefined = KeyName.get;
+export function lastNameOf(service: object): string | undefined {
+  return keyRecordOf(service)?.name;
+}
 
 /** The name under which this node has the service; undefined if it does not have it. */
 export function nameOfService({ services, keyed }: ServiceTables, service: object): string | undefined {

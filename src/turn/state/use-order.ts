@@ -1,6 +1,6 @@
 /**
  * The order of last use (LRU), as a doubly linked ring. Keeping the order in a Map would make each use of a busy key slower than the last
- * (state/churn-map.ts).
+ * (churn-map.ts).
  */
 import { turnCount } from "../../heap/changes/barrier.ts";
 
