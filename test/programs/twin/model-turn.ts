@@ -48,6 +48,8 @@ const byPath = (a: { path: string }, b: { path: string }): number => (a.path < b
 export class ModelTurn {
   readonly keys: Map<string, Key>;
   readonly effects: string[] = [];
+  /** A job whose event has happened goes on in a turn of its own, unless this turn erases its key. */
+  readonly laterEffects: [from: string, text: string][] = [];
   readonly told: [from: string, text: string][] = [];
   /** The turns whose deferred replies this one has resolved. */
   readonly released: string[] = [];
@@ -204,7 +206,9 @@ export class ModelTurn {
   }
 
   #endJob(key: Key, outcome: string): void {
-    if (key.job !== "effect") this.effects.push(`job of ${key.path} has ended`);
+    const text = `job of ${key.path} has ended`;
+    if (outcome === "done") this.laterEffects.push([key.path, text]);
+    else if (key.job !== "effect") this.effects.push(text);
     endJob(key, outcome);
   }
 

@@ -5,7 +5,7 @@
 import { convert, show } from "./data.ts";
 import { type DirectMethod, linesOfError } from "./interpreter.ts";
 import { endJob, failure, Findings, type Key, labelOf, ModelTurn } from "./model-turn.ts";
-import { kindOf, type Message, paths, type Program, type Script } from "./program.ts";
+import { kindOf, type Message, ownerOf, paths, type Program, type Script } from "./program.ts";
 
 interface Outcome {
   readonly ok: boolean;
@@ -135,6 +135,8 @@ export class Model {
     }
     for (const asked of turn.released) this.#answer(asked, ["released"]);
     for (const text of turn.effects) this.outputs.push([text]);
+    for (const [from, text] of turn.laterEffects)
+      if (!turn.erased.has(from) && !turn.erased.has(ownerOf(from))) this.outputs.push([text]);
     for (const [from, text] of turn.told) this.told.set(from, [...(this.told.get(from) ?? []), text]);
     this.erased.push(...turn.erased);
     this.globalStates.push(this.globalRows());

@@ -68,3 +68,13 @@ test("the second run of a turn does not wait for the disk, if the first one has 
   });
   assert.deepEqual(violations, []);
 });
+
+test("a job does not go on if the turn that resolves its event also erases its key or its owner", async () => {
+  const erase = { op: "erase" } as const;
+  const history = [erase, { op: "make", to: "", body: [erase] } as const].flatMap((last) => [
+    { op: "request", to: "b/items/1", via: "make", body: [{ op: "job", n: 0 }] } as const,
+    { op: "request", to: "b/items/1", via: "make", body: [{ op: "release" }, last] } as const,
+  ]);
+  const { violations } = await runTwins({ seed: 5269, watched: [], history });
+  assert.deepEqual(violations, []);
+});
