@@ -34,7 +34,8 @@ class Plain extends Service {
   }
 }
 class Item extends Plain {
-  static readonly lists = { all: list(({ count }: Item) => ({ row: count })) };
+  static readonly lists = { all: list((item: Item) => ({ row: [item.count, item.tags?.sort()] })) };
+  tags: string[] | undefined = undefined;
 }
 class Session extends Plain {
   uses = volatile(() => ({ count: 0 }));
@@ -205,6 +206,11 @@ test("only a key's own code can change its cached objects", () => {
       [1],
     );
   }
+});
+
+test("a list may sort a new array that is sorted already, as it may for a key in the heap", () => {
+  const keys = withSleepers(["items/1"]);
+  assert.deepEqual([keys.run("items/1", (key) => (key.tags = ["a", "b"]).length), keys.inHeap], [2, 0]);
 });
 
 test("a cached key that ends or is erased is gone, and its name can be used again", () => {

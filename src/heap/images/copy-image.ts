@@ -7,11 +7,10 @@
 import { refAddress } from "../../codec/ref-value.ts";
 import { codecOf } from "../../codec/value-codec.ts";
 import { Writer } from "../../codec/writer.ts";
-import { forgetLast } from "../changes/barrier.ts";
 import { forgetOrder } from "../changes/key-order.ts";
 import { isTracked, track } from "../changes/tracked-collections.ts";
 import { entriesBytes, objectBytes } from "./load-size.ts";
-import { idOf, mark, setState, shapeIn, stateOf, unloggedLengthState, unmark } from "../objects/mark.ts";
+import { idOf, mark, setState, shapeIn, stateOf, unloggedLengthState } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { sleepingShape } from "../objects/sleeping-shape.ts";
 import { isError } from "./error-copies.ts";
@@ -27,10 +26,15 @@ interface CopyObjects {
 
 export interface CopyImage extends CopyObjects {
   readonly bytes: Uint8Array;
+  /** Whether the turn has added objects. The barrier does not see writes to those. */
+  readonly hasNewObjects: boolean;
 }
 
 export class CopyImageWriter extends ImageWriter {
   #members = new GroupMembers();
+  #hasNewObjects = false;
+  /** The new objects in the images of the running turn. No two images may have the same one. */
+  #taken: Set<object> | undefined;
 
   constructor(heap: ImagedHeap) {
     super(new Writer(4096), heap);
@@ -44,6 +48,7 @@ export class CopyImageWriter extends ImageWriter {
     const { writer, shapes: table } = this;
     const { objects, shapes } = this.#members;
     const shapeCount = table.size;
+    this.#hasNewObjects = false;
     writer.reset();
     try {
       this.writeRoots(roots);
@@ -52,7 +57,7 @@ export class CopyImageWriter extends ImageWriter {
         this.writeContent(objects[i]!, shapes[i]!);
         if (writer.length > maxBytes || table.size > shapeCount) return undefined;
       }
-      return { bytes: writer.copy(), objects, shapes };
+      return { bytes: writer.copy(), objects, shapes, hasNewObjects: this.#hasNewObjects };
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       return undefined;
@@ -62,6 +67,10 @@ export class CopyImageWriter extends ImageWriter {
       // One large value must not hold memory for ever.
       if (writer.length > maxBytes) this.writer = new Writer(4096);
     }
+  }
+
+  endTurn(): void {
+    this.#taken = undefined;
   }
 
   #announce(object: object, shape: Shape): void {
@@ -84,7 +93,15 @@ export class CopyImageWriter extends ImageWriter {
     if (loaded !== undefined && stateOf(object) >= 0) return this.#announce(object, loaded);
     const usual = usualShapeOf(this.shapes, object);
     if (usual === undefined && refAddress(object) !== undefined) return super.writeNew(object);
+    if (loaded === undefined) this.#take(object);
     this.#announce(object, usual ?? this.#unusualShapeOf(object, loaded === undefined));
+  }
+
+  #take(object: object): void {
+    this.#taken ??= new Set();
+    if (this.#taken.has(object)) throw new Refused(object);
+    this.#taken.add(object);
+    this.#hasNewObjects = true;
   }
 
   #unusualShapeOf(object: object, isNew: boolean): Shape {
@@ -99,23 +116,16 @@ export class CopyImageWriter extends ImageWriter {
   }
 }
 
-/** Seals the objects that the running turn has added to an image, so that no list changes them and no other image takes them. Appends them to `sealed`. */
-export function sealNewObjects({ objects, shapes }: CopyImage, sealed: object[]): void {
+/** Call it after the commit, so that later turns notice the changes of the collections that this one has added. */
+export function trackNewObjects({ objects, shapes, hasNewObjects }: CopyImage): void {
+  if (!hasNewObjects) return;
   for (let i = 0; i < objects.length; i++) {
+    const { kind, isKeyed } = shapes[i]!;
     const object = objects[i]!;
     if (shapeIn(object) !== undefined) continue;
-    const { kind, isKeyed } = shapes[i]!;
     if (isTracked(kind)) track(object, kind);
     if (isKeyed) forgetOrder(object);
-    mark(object, 0, sleepingShape);
-    sealed.push(object);
   }
-  forgetLast();
-}
-
-/** Takes back `sealNewObjects` after an undo. */
-export function unsealNewObjects(sealed: readonly object[]): void {
-  for (const object of sealed) unmark(object);
 }
 
 /** Seals are small integers that differ from the states which `mark` gives. */

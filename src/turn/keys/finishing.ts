@@ -95,7 +95,7 @@ function updateRows(turn: ActiveTurn, { kinds, lists }: KeyIndexes, heap: Heap, 
   if (image === undefined && turn.state.keyed!.get(name) !== service) return;
   const listed = { name, params: path.params, service };
   const runsLists = key.computedRows?.size !== path.kind.lists.length;
-  const hasUnwatched = runsLists && image === undefined && hasUnstoredObjects(service);
+  const hasUnwatched = runsLists && (image?.hasNewObjects ?? hasUnstoredObjects(service));
   const before = hasUnwatched ? new UnstoredImage(heap, service) : undefined;
   const isStrict = key.changedBy === "handler";
   for (const list of path.kind.lists) {

@@ -72,7 +72,7 @@ export class KeyIndexes {
 
   /** Call it when a turn is over, however it has ended. */
   forgetTurn(isUndone: boolean): void {
-    this.visits.endTurn(isUndone);
+    this.visits.endTurn();
     this.cache.endTurn(isUndone);
     this.work.forgetUncommitted();
     this.lists.forgetTurn();

@@ -58,7 +58,7 @@ const imageWorkFactor = 20;
 const maxObjectsInBatch = 20_000;
 const objectsPerKey = 10;
 /** What the tables and indexes need for a key, beside its objects. */
-const bytesPerKey = 400;
+export const bytesPerKey = 400;
 
 /** Why an idle key stays awake. */
 export type AwakeReason = "shared" | "effect" | "deferred" | "exclusive" | "held" | "ended" | "timer" | "erasing";

@@ -9,6 +9,8 @@ export class RecentKeys {
   #usedInSweep: Set<string> | undefined;
   /** Whether a key was used since the last sweep began. */
   hasNewUse = false;
+  /** How many keys have come in this process. */
+  addedCount = 0;
 
   /** The `turnCount` at the last use of the key that has been idle longest. */
   get oldestUse(): number {
@@ -24,7 +26,10 @@ export class RecentKeys {
   }
 
   use(key: KeyRecord): void {
-    if (!this.has(key)) this.size++;
+    if (!this.has(key)) {
+      this.size++;
+      this.addedCount++;
+    }
     key.orderedBy = this;
     this.#order.use(key);
     this.#usedInSweep?.add(key.name);
