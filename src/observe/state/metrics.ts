@@ -270,7 +270,7 @@ export function sleepMetricsText(figures: SleepFigures, isMemoryShort: boolean):
   const byWork = Object.entries<number>(failures).map(([work, count]): Sample => [`{work="${work}"}`, count]);
   const all: Parameters<typeof metricText>[] = [
     ["gauge", "keys_awake", "Keys that are in memory.", figures.awake],
-    ["gauge", "keys_asleep", "Keys that sleep in the sorted files.", figures.asleep],
+    ["gauge", "keys_asleep", "Keys that are only in the sorted files.", figures.asleep],
     ["gauge", "keys_outdated", "Sleeping keys that an earlier version of the app has stored.", figures.outdated],
     ["gauge", "keys_upgrade_due", "Sleeping keys that an upgrade has yet to wake, at most.", figures.upgradeDue],
     ["gauge", "keys_upgrade_failed", "Sleeping keys that an upgrade could not wake.", figures.upgradeFailed],
@@ -279,11 +279,11 @@ export function sleepMetricsText(figures: SleepFigures, isMemoryShort: boolean):
     [
       "counter",
       "key_wakings",
-      "How often an input woke a sleeping key. Upgrades and rebuilds of lists do not count.",
+      "How often an input moved a key out of the sorted files. Cached copies, upgrades and rebuilds of lists do not count.",
       wakings,
     ],
     ["counter", "key_sleeps", "How often a key fell asleep.", sleeps],
-    ["counter", "key_visits", "How often a turn changed a sleeping key without waking it.", figures.visits ?? 0],
+    ["counter", "key_visits", "How often a turn changed a cached copy of a stored key.", figures.visits ?? 0],
     ["counter", "buffer_flushes", "Sorted files that were made of the write buffer.", figures.flushes ?? 0],
     ["gauge", "idempotency_keys_on_disk", "Idempotency keys that are in the sorted files.", figures.idempotencyKeys],
     ["gauge", "sorted_files", "Sorted files that belong to the state.", figures.files],

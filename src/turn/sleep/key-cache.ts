@@ -1,7 +1,7 @@
 /**
  * The *key cache* has the decoded copies of the sleepers that were used last. It is written through (visits.ts), so dropping a copy writes
  * nothing, and the log knows nothing of it. To programs and operators, a cached key is awake. The cache gets the part of the budget for
- * awake keys that the keys in the heap leave (kernel/sleep/sweeper.ts).
+ * awake keys that the keys in the heap leave (kernel/sleep/cache-budget.ts).
  *
  * Eviction is a segmented LRU. A new copy is on *probation* until its second use, and a full cache drops most of those that have none.
  * So a scan displaces few keys, and its copies die before the garbage collector has to move them.

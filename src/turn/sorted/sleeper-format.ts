@@ -108,13 +108,23 @@ export function decodeSleeper(name: string, bytes: Uint8Array): Sleeper {
   const shifts = reader.uint();
   const tags = readTexts(reader);
   const entries = readTexts(reader);
+  const rows = readRows(reader);
+  return { name, version, shifts, tags, entries, rows, image: reader.raw(reader.remaining) };
+}
+
+/** Cached keys without rows share this, because an empty Map takes about 200 bytes. */
+export const noRows: Sleeper["rows"] = new Map();
+
+function readRows(reader: Reader): Sleeper["rows"] {
+  const count = reader.count();
+  if (count === 0) return noRows;
   const rows = new Map<number, StoredRows>();
-  for (let left = reader.count(); left > 0; left--) {
+  for (let left = count; left > 0; left--) {
     const table = reader.uint();
     const texts = readTexts(reader);
     rows.set(table, texts.length === 1 ? texts[0]! : texts);
   }
-  return { name, version, shifts, tags, entries, rows, image: reader.raw(reader.remaining) };
+  return rows;
 }
 
 // ---- timers, calls and dead letters
