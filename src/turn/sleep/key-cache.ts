@@ -19,8 +19,8 @@ import { UseLink, UseOrder } from "../state/use-order.ts";
 
 /** A larger key is cached only for reading, because each write to a copy logs its whole image. */
 export const maxImageBytes = 16 * 1024;
-/** What the cache needs for a key beside its objects, image and rows. Most of it is the decoded header. */
-const bytesPerKey = 1_200;
+/** What the cache needs for a key beside its objects, image and rows. It is measured on the keys of `npm run bench -- tpcc`. */
+const bytesPerKey = 1_400;
 const maxOnProbation = 64;
 /** A full cache keeps one in so many of the keys whose probation ends, so that it follows a working set that changes. */
 const admissionPeriod = 8;
