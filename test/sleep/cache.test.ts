@@ -266,6 +266,16 @@ test("a new key enters the heap if it has work, may not sleep, or shares an obje
   assert.deepEqual([failure, keys.read("items/lost", countOf)], ["MK_VALUE_NOT_PERSISTENT", "MK_NO_SUCH_KEY"]);
 });
 
+test("all new keys of a kind can share an object of their module, although the budget is full", () => {
+  const keys = overflowed();
+  const shared = { count: 0 };
+  for (const id of range(0, 5)) keys.run(`sessions/${id}`, (key) => (key.value = shared).count++);
+  assert.deepEqual(
+    keys.sleep().each(range(0, 5), (key) => key.value.count, "read", Session),
+    [5, 5, 5, 5, 5],
+  );
+});
+
 test("new keys wait while the write buffer is full and being flushed", () => {
   const keys = overflowed();
   const { inHeap, node } = keys;

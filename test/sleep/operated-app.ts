@@ -87,6 +87,8 @@ export class Order extends Service {
     this.isBroken = false;
   }
   share() {
+    // A timer brings the key into the heap, where keys can share objects.
+    this.turn.schedule(this.repair, 1).cancel();
     this.tariff = tariff;
   }
   rename(title: string) {

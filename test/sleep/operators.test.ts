@@ -143,8 +143,6 @@ test("a live query on a sleeping key gets an event only when its answer changes"
 
 test("keys that share a buffer are reported with its path, and so is a disk without room for a merge", async () => {
   await post("/gate/fill", 6, 6, "bolt");
-  // The second write wakes a key.
-  for (const id of [5, 6]) await post(`/orders/${id}/rename`, "bolt");
   await Promise.all([post("/orders/5/share"), post("/orders/6/share")]);
   await until("two keys are stuck", async () => (await metric('keys_stuck{reason="shared"}')) === 2);
   const [stuck, disk] = sleepTroubles(kernel(), 0);

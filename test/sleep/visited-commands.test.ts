@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { app, type Messages, Service, startNode } from "#maceken/index.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
+import { nodeInternals } from "#maceken/node/node.js";
 import { Folder } from "../cli/harness.ts";
 import { cartsApp, keptData } from "../fixtures/formats/write-buffer-app.ts";
 import { unpackData } from "../fixtures/releases.ts";
@@ -53,11 +54,16 @@ test("the log shows the birth of a key that has never been in the heap", async (
     data: join(folder.path, "book"),
     awakeMemoryBytes: 2 ** 20,
   });
-  for (let id = 0; id <= 90; id++) await node.client("pages")(`${id}`).write(`page ${id}`);
+  const { keys } = nodeInternals(node).kernel.view;
+  let id = 0;
+  while (id < 500 && keys.findCached(`pages.--${id}`) === undefined) {
+    id++;
+    await node.client("pages")(`${id}`).write(`page ${id}`);
+  }
   await node.stop();
-  assert.ok(!readDirectory(join(folder.path, "book")).kernel.view.state.keyed!.has("pages.--90"));
-  const log = await output("log", "book", "--service", "pages/90");
-  assert.match(log, /title.*"page 90"/);
+  assert.ok(id < 500, "a key is born into the cache");
+  const log = await output("log", "book", "--service", `pages/${id}`);
+  assert.match(log, new RegExp(`title.*"page ${id}"`));
   assert.doesNotMatch(log, /ended|asleep/);
 });
 
