@@ -204,6 +204,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "kernel-observer",
     "kernel-options",
     "kernel-view",
+    "linked-map",
     "standby-reads",
     "stopped-kernel",
   ],

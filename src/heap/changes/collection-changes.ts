@@ -48,7 +48,7 @@ export class MapChanges extends KeyedChanges {
   }
 
   remove(key: unknown): void {
-    noteDelete(this.collection);
+    noteDelete(this.collection, key);
     mapDelete.call(this.collection, key);
   }
 
@@ -92,7 +92,7 @@ export class SetChanges extends KeyedChanges {
   }
 
   remove(key: unknown): void {
-    noteDelete(this.collection);
+    noteDelete(this.collection, key);
     setDelete.call(this.collection, key);
   }
 

@@ -3,6 +3,7 @@
  * An insert takes the next slot, and a delete leaves a hole. When no slot is left, the engine makes a new table without the
  * holes, while the old one still exists. Only deletes have to be reported, because the size shows the inserts.
  */
+import { countDelete, fillSlots } from "./deleted-keys.ts";
 
 /** A smaller collection needs a few megabytes at most when it grows. */
 export const minLargeSize = 50_000;
@@ -36,6 +37,13 @@ export class HashTable {
     if (size - 1 < this.capacity / 4) this.#replace(this.capacity / 2);
   }
 
+  /** Turns up to `max` free slots into holes, and returns how many. The next table is left to an insert, which asks for its memory. */
+  takeFreeSlots(size: number, max: number): number {
+    const count = Math.min(max, this.freeSlots(size));
+    this.#holes += count;
+    return count;
+  }
+
   #replace(capacity: number): void {
     this.capacity = capacity;
     this.#holes = 0;
@@ -56,8 +64,10 @@ export function tableOf(collection: Sized): HashTable {
 }
 
 /** Call it before a key that exists is deleted. */
-export function noteDelete(collection: Sized): void {
+export function noteDelete(collection: Map<unknown, unknown> | Set<unknown>, key: unknown): void {
   const { size } = collection;
+  const slots = countDelete(collection, key);
+  if (slots > 0) fillSlots(collection, size < minLargeSize ? slots : tableOf(collection).takeFreeSlots(size, slots));
   if (size > minLargeSize) tableOf(collection).beforeDelete(size);
   else if (size === minLargeSize) tables.delete(collection);
 }

@@ -50,7 +50,7 @@ export function keyedTarget(object: object, beforeGrowth?: BeforeGrowth): KeyedT
         mapSet.call(object, key, value);
       },
       delete(key) {
-        noteDelete(object);
+        noteDelete(object, key);
         mapDelete.call(object, key);
       },
       clear() {
@@ -68,7 +68,7 @@ export function keyedTarget(object: object, beforeGrowth?: BeforeGrowth): KeyedT
         setAdd.call(object, key);
       },
       delete(key) {
-        noteDelete(object);
+        noteDelete(object, key);
         setDelete.call(object, key);
       },
       clear() {

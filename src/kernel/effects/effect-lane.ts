@@ -5,8 +5,8 @@
 import { topOfName } from "../../base/service-key.ts";
 import type { LastTry, SleepingEffect } from "../../turn/sleep/sleeper-work.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
-import { type Due, DueHeap } from "./due-heap.ts";
-import { type Linked, LinkedList } from "./linked-list.ts";
+import { type Due, DueHeap } from "../collections/due-heap.ts";
+import { type Linked, LinkedList } from "../collections/linked-list.ts";
 import type { StartGate } from "./start-gate.ts";
 
 export type RunPhase =
@@ -101,7 +101,8 @@ function isOlder(run: Run, other: Run): boolean {
 
 /** The list has the queued runs that have arrived in the order of their age. The lane is itself an item of its queue's rotation. */
 export class EffectLane extends LinkedList<Run> implements Due, Linked<EffectLane> {
-  readonly id: string;
+  /** The ID that its entries have in the sorted files. */
+  readonly name: string;
   /** How many runs belong to it, in any phase, and how many of them have a slot. */
   runCount = 0;
   takenSlots = 0;
@@ -116,9 +117,9 @@ export class EffectLane extends LinkedList<Run> implements Due, Linked<EffectLan
   /** The queued runs that have arrived after younger ones, as those of a key that wakes do. Most lanes never have any. */
   #late: DueHeap<Run> | undefined = undefined;
 
-  constructor(id: string, gate: StartGate | undefined) {
+  constructor(name: string, gate: StartGate | undefined) {
     super();
-    this.id = id;
+    this.name = name;
     this.gate = gate;
   }
 

@@ -12,9 +12,9 @@ import { ownCopy } from "../../heap/own-copy.ts";
 import type { EffectPolicy, Rate } from "../../service/effect.ts";
 import { laneOfKey, laneOfOwner, ownerOfLane, type QueuePlace, queueEntryKey } from "../../turn/sleep/sleeper-work.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
-import { DueHeap } from "./due-heap.ts";
+import { DueHeap } from "../collections/due-heap.ts";
 import { EffectLane, ownerOfEffect, Run } from "./effect-lane.ts";
-import { LinkedList } from "./linked-list.ts";
+import { Rotation } from "../collections/rotation.ts";
 import { type SleepingLanePorts, SleepingLanes } from "./sleeping-lanes.ts";
 import { shareOfRate, StartGate } from "./start-gate.ts";
 
@@ -32,9 +32,8 @@ export class EffectQueue {
   /** How many runs wait for a slot, for their time or for an operator, without those that sleep. */
   waitingCount = 0;
   readonly #ports: QueuePorts;
-  readonly #lanes = new Map<string, EffectLane>();
-  /** The lanes that could start a run when they were added. */
-  readonly #rotation = new LinkedList<EffectLane>();
+  /** The ready lanes could start a run when they joined the line. */
+  readonly #lanes = new Rotation<EffectLane>();
   readonly #timedLanes = new DueHeap<EffectLane>();
   readonly #timedRuns = new DueHeap<Run>();
   readonly #paused = new Set<Run>();
@@ -61,7 +60,7 @@ export class EffectQueue {
 
   /** Why the run must fail without a try; undefined if it may run. */
   mistakeOf({ effect, lane }: Run): string | undefined {
-    const key = ownerOfLane(lane.id) === undefined ? undefined : this.#keyOf(effect);
+    const key = ownerOfLane(lane.name) === undefined ? undefined : this.#keyOf(effect);
     return typeof key === "object" ? key.mistake : undefined;
   }
 
@@ -81,7 +80,7 @@ export class EffectQueue {
     if (lane === undefined) {
       const rate = this.policy.perKeyRate;
       lane = new EffectLane(id, rate && new StartGate([rate]));
-      this.#lanes.set(id, lane);
+      this.#lanes.add(lane);
     }
     return lane;
   }
@@ -163,7 +162,7 @@ export class EffectQueue {
   /** Where the run would wait if its key fell asleep. Undefined unless it waits. */
   placeOf({ phase, lane, dueAt, history }: Run): QueuePlace | undefined {
     if (phase !== "queued" && phase !== "delayed" && phase !== "paused") return undefined;
-    return { lane: lane.id, process: this.#ports.process(), dueAt, lastTry: history };
+    return { lane: lane.name, process: this.#ports.process(), dueAt, lastTry: history };
   }
 
   /** Call it before the run is removed. */
@@ -194,7 +193,7 @@ export class EffectQueue {
 
   /** When a waiting run is tried next, if a failed try or a throttling provider has set a time for that. */
   nextTryAt({ phase, dueAt, lane }: Run): number | undefined {
-    return phase === "queued" || phase === "delayed" ? this.nextTryIn(lane.id, dueAt) : undefined;
+    return phase === "queued" || phase === "delayed" ? this.nextTryIn(lane.name, dueAt) : undefined;
   }
 
   nextTryIn(lane: string, dueAt: number): number | undefined {
@@ -218,7 +217,7 @@ export class EffectQueue {
       this.detach(run);
       this.enqueue(run);
     }
-    for (const lane of this.#lanes.values()) this.#review(lane);
+    for (const lane of this.#lanes.all) this.#review(lane);
   }
 
   // ---- what starts next
@@ -243,15 +242,15 @@ export class EffectQueue {
   }
 
   get hasReadyLanes(): boolean {
-    return this.#rotation.first !== undefined;
+    return this.#lanes.first !== undefined;
   }
 
   /** The lane whose turn it is, which then goes to the end of the rotation. */
   nextLane(): EffectLane | undefined {
-    for (let lane = this.#rotation.first; lane !== undefined; lane = this.#rotation.first) {
-      this.#rotation.remove(lane);
+    for (let lane = this.#lanes.first; lane !== undefined; lane = this.#lanes.first) {
+      this.#lanes.dequeue(lane);
       this.#review(lane);
-      if (this.#rotation.has(lane)) return lane;
+      if (this.#lanes.isReady(lane)) return lane;
     }
     return undefined;
   }
@@ -288,7 +287,7 @@ export class EffectQueue {
   /** Infinity while the lane waits for a slot of its own, or for an operator. */
   #opensAt(lane: EffectLane): number {
     if (!this.hasRoomIn(lane)) return Infinity;
-    const owner = ownerOfLane(lane.id);
+    const owner = ownerOfLane(lane.name);
     if (owner !== undefined && this.#ports.isOwnerPaused(this.name, owner)) return Infinity;
     return lane.gate?.opensAt(this.#ports.now()) ?? 0;
   }
@@ -297,9 +296,9 @@ export class EffectQueue {
   #review(lane: EffectLane): void {
     const now = this.#ports.now();
     const workAt = lane.oldest === undefined ? (lane.window?.dueAt ?? Infinity) : 0;
-    if (this.#rotation.has(lane)) {
+    if (this.#lanes.isReady(lane)) {
       if (workAt <= now) return;
-      this.#rotation.remove(lane);
+      this.#lanes.dequeue(lane);
     }
     this.#timedLanes.remove(lane);
     const readyAt = workAt === Infinity ? Infinity : Math.max(workAt, this.#opensAt(lane));
@@ -309,8 +308,8 @@ export class EffectQueue {
     lane.dueAt = isUnused ? (lane.gate?.idleAt ?? 0) : readyAt;
     if (lane.dueAt === Infinity) return;
     if (lane.dueAt > now) this.#timedLanes.add(lane);
-    else if (!isUnused) this.#rotation.push(lane);
-    else if (this.#lanes.get(lane.id) === lane) this.#lanes.delete(lane.id);
+    else if (!isUnused) this.#lanes.enqueue(lane);
+    else if (this.#lanes.get(lane.name) === lane) this.#lanes.delete(lane);
   }
 
   // ---- for operators
@@ -321,7 +320,7 @@ export class EffectQueue {
     const visit = (run: Run | undefined): void => {
       oldest = Math.min(oldest, run?.effect.at ?? Infinity);
     };
-    for (const lane of this.#lanes.values()) visit(lane.oldest);
+    for (const lane of this.#lanes.all) visit(lane.oldest);
     for (const runs of [this.slots, this.#timedRuns.items, this.#paused]) for (const run of runs) visit(run);
     return oldest;
   }

@@ -64,7 +64,7 @@ export class SleepingLanes {
   add(lane: EffectLane, effect: Pick<SleepingEffect, "entry" | "at"> & QueuePlace): void {
     const dueAt = this.dueAtOf(effect);
     const window =
-      lane.window ?? (this.#isFull ? undefined : this.#openLane(lane, laneRange(this.#name, lane.id).from));
+      lane.window ?? (this.#isFull ? undefined : this.#openLane(lane, laneRange(this.#name, lane.name).from));
     if (window === undefined) return this.#passOver(dueAt, effect.at);
     window.dueAt = Math.min(window.dueAt, dueAt);
     window.oldestAt = Math.min(window.oldestAt, effect.at);
@@ -105,9 +105,9 @@ export class SleepingLanes {
   searchAgain(rereads: boolean): void {
     this.#closedDueAt = 0;
     this.#noPassBefore = 0;
-    for (const { id, window } of rereads ? this.#open : []) {
+    for (const { name, window } of rereads ? this.#open : []) {
       if (!window!.hasSkipped) continue;
-      Object.assign(window!, { from: laneRange(this.#name, id).from, ahead: [], dueAt: 0, hasSkipped: false });
+      Object.assign(window!, { from: laneRange(this.#name, name).from, ahead: [], dueAt: 0, hasSkipped: false });
     }
   }
 
@@ -161,7 +161,7 @@ export class SleepingLanes {
     const { store, damaged, maxLanes, isOwnerPaused } = this.#ports;
     const max = Math.min(Math.ceil((2 * maxLanes) / this.#open.size), maxReadAhead);
     const read: SleepingEffect[] = [];
-    const range = { ...laneRange(this.#name, lane.id), from: window.from };
+    const range = { ...laneRange(this.#name, lane.name), from: window.from };
     for (const effect of sleepingEffectsIn(store, range, damaged)) if (read.push(effect) === max) break;
     if (read.length > 0) window.from = `${read.at(-1)!.entry}\0`;
     else if (window.hasSkipped) window.dueAt = Infinity;

@@ -7,6 +7,8 @@
  * waiter of each kind is *probed*, however many there are. If it gets past its condition, that counts as a signal, and the next one is
  * probed at once: the first waiter may be stuck for a reason of its own.
  */
+import { type Linked, LinkedList } from "../collections/linked-list.ts";
+import { LinkedMap } from "../collections/linked-map.ts";
 
 export type ConditionKind =
   | "read"
@@ -38,7 +40,8 @@ const probeIntervalMs: Partial<Record<ConditionKind, number>> = {
   letters: 10_000,
 };
 
-export interface ConditionWait<W> {
+export interface ConditionWait<W> extends Linked<ConditionWait<W>> {
+  readonly waiter: W;
   readonly ofKind: KindWaiters<W>;
   readonly ofTopic: TopicWaiters<W>;
   /** Why the waiter is being tried; undefined while it waits. */
@@ -54,16 +57,17 @@ export interface InputSource {
 interface TopicWaiters<W> {
   readonly topic: string;
   /** In the order of their arrival. */
-  readonly waiters: Set<W>;
-  /** The waiters that the last signal has not reached yet. */
-  rest: Iterator<W> | undefined;
+  readonly waits: LinkedList<ConditionWait<W>>;
+  /** The last signal has reached the waits up to this one. Undefined if those have all ended, and null if it has passed the last one. */
+  reached: ConditionWait<W> | undefined | null;
 }
 
 interface KindWaiters<W> {
   readonly kind: ConditionKind;
-  readonly waiters: Set<W>;
+  /** The keys are the waits, because the same waiter may come and go all the time. */
+  readonly waiters: Map<ConditionWait<W>, W>;
   readonly sources: Set<InputSource>;
-  readonly topics: Map<string, TopicWaiters<W>>;
+  readonly topics: LinkedMap<string, TopicWaiters<W>>;
   /** The waiters that have not been probed in this round. */
   rest: Iterator<W> | undefined;
   probeAt: number;
@@ -91,11 +95,11 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
     }
     this.remove(waiter);
     const ofKind = this.#waitersOf(kind, now);
-    const ofTopic = ofKind.topics.get(topic) ?? { topic, waiters: new Set(), rest: undefined };
+    const ofTopic: TopicWaiters<W> = ofKind.topics.get(topic) ?? { topic, waits: new LinkedList(), reached: null };
     ofKind.topics.set(topic, ofTopic);
-    ofKind.waiters.add(waiter);
-    ofTopic.waiters.add(waiter);
-    waiter.wait = { ofKind, ofTopic, wokenBy: undefined };
+    waiter.wait = { waiter, ofKind, ofTopic, wokenBy: undefined, previous: undefined, next: undefined };
+    ofKind.waiters.set(waiter.wait, waiter);
+    ofTopic.waits.push(waiter.wait);
   }
 
   addSource(source: InputSource, kind: ConditionKind, now: number): void {
@@ -107,7 +111,7 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
     let ofKind = this.#kinds.get(kind);
     if (ofKind === undefined) {
       const probeAt = now + (probeIntervalMs[kind] ?? Infinity);
-      ofKind = { kind, waiters: new Set(), sources: new Set(), topics: new Map(), rest: undefined, probeAt };
+      ofKind = { kind, waiters: new Map(), sources: new Set(), topics: new LinkedMap(), rest: undefined, probeAt };
       this.#kinds.set(kind, ofKind);
     }
     return ofKind;
@@ -122,13 +126,15 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
 
   /** Call it when the waiter has got past its condition, or its input is gone. */
   remove(waiter: W): void {
-    if (waiter.wait === undefined) return;
-    const { ofKind, ofTopic, wokenBy } = waiter.wait;
+    const { wait } = waiter;
+    if (wait === undefined) return;
+    const { ofKind, ofTopic, wokenBy } = wait;
     waiter.wait = undefined;
-    ofKind.waiters.delete(waiter);
-    ofTopic.waiters.delete(waiter);
+    ofKind.waiters.delete(wait);
+    if (ofTopic.reached === wait) ofTopic.reached = wait.previous;
+    ofTopic.waits.remove(wait);
     if (ofKind.waiters.size + ofKind.sources.size === 0) this.#kinds.delete(ofKind.kind);
-    if (ofTopic.waiters.size === 0) ofKind.topics.delete(ofTopic.topic);
+    if (ofTopic.waits.first === undefined) ofKind.topics.delete(ofTopic.topic);
     else if (wokenBy === "signal") this.#wakeNext(ofTopic);
     else if (wokenBy === "probe") this.#wakeFirst(ofTopic);
     if (wokenBy === "probe") ofKind.probeAt = 0;
@@ -146,20 +152,22 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
   broadcast(kind: ConditionKind, topic = ""): void {
     const ofKind = this.#kinds.get(kind);
     if (ofKind === undefined) return;
-    for (const waiter of ofKind.topics.get(topic)?.waiters ?? []) this.#wake(waiter);
+    for (const { waiter } of ofKind.topics.get(topic)?.waits ?? []) this.#wake(waiter);
     if (ofKind.sources.size > 0) this.#resumeSources(ofKind);
   }
 
   #wakeFirst(ofTopic: TopicWaiters<W>): void {
-    ofTopic.rest = ofTopic.waiters.values();
+    ofTopic.reached = undefined;
     this.#wakeNext(ofTopic);
   }
 
-  #wakeNext({ rest }: TopicWaiters<W>): void {
-    const next = rest!.next();
-    if (next.done === true) return;
-    next.value.wait!.wokenBy = "signal";
-    this.#wake(next.value);
+  #wakeNext(ofTopic: TopicWaiters<W>): void {
+    const { waits, reached } = ofTopic;
+    const next = reached === undefined ? waits.first : reached?.next;
+    ofTopic.reached = next ?? null;
+    if (next === undefined) return;
+    next.wokenBy = "signal";
+    this.#wake(next.waiter);
   }
 
   /** Probes the kinds that are due. */
@@ -183,7 +191,7 @@ export class Conditions<W extends { wait: ConditionWait<W> | undefined }> {
   }
 
   /** The waiters by kind. */
-  *all(): Iterable<[kind: ConditionKind, waiters: ReadonlySet<W>]> {
+  *all(): Iterable<[kind: ConditionKind, waiters: ReadonlyMap<unknown, W>]> {
     for (const [kind, { waiters }] of this.#kinds) yield [kind, waiters];
   }
 }

@@ -86,7 +86,7 @@ export class OrderedTimers implements DueTimers {
   }
 
   add(timer: DueEntry): void {
-    this.#awake.push(copyOfEntry(timer));
+    this.#awake.add(copyOfEntry(timer));
   }
 
   dueEntries(time: number): Iterable<DueEntry> {
@@ -113,7 +113,7 @@ export class OrderedTimers implements DueTimers {
     const ports = this.#ports;
     const asleep = ports.sleep()?.firstTimer;
     while (this.#awake.dueAt <= ports.now()) {
-      const next = this.#awake.next!;
+      const next = this.#awake.first!;
       if (asleep !== undefined && isDueBefore(asleep, next)) break;
       if (isCurrent(ports, next)) return this.#admits(next.id, undefined) ? { kind: "timer", id: next.id } : undefined;
       this.#awake.shift();

@@ -12,7 +12,8 @@ import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import { type DueTimers, isCurrent, type TimerCursor, type TimerPorts } from "./due-timers.ts";
 import { needOfDue } from "./needs.ts";
-import { rotateToChosen } from "./rotation.ts";
+import type { Linked } from "../collections/linked-list.ts";
+import { Rotation } from "../collections/rotation.ts";
 import { copyOfEntry, type DueEntry, isDueBefore, TimerQueue } from "./timer-queue.ts";
 
 /** How many timers one step deals, and how many it reads for a refill. Each takes 2 to 4 µs. */
@@ -24,7 +25,7 @@ const maxOwners = 10_000;
 /** An owner may have this many timers of sleeping keys in memory, whatever the others have. */
 const minWindow = 2;
 
-interface TimerOwner {
+interface TimerOwner extends Linked<TimerOwner> {
   readonly name: string;
   readonly due: TimerQueue<DueEntry | SleepingTimer>;
   /** How many entries of `due` are of sleeping keys. */
@@ -55,10 +56,8 @@ export class FairTimers implements DueTimers {
   #cursor: TimerCursor | undefined;
   #dealtBelow = "";
   #lastDealt: DueEntry = { dueAt: -Infinity, id: 0 };
-  /** Each of these is in exactly one of the next three collections. */
-  readonly #owners = new Map<string, TimerOwner>();
-  readonly #rotation = new Queue<TimerOwner>();
-  readonly #held = new Set<TimerOwner>();
+  /** Each owner is ready, held or starved. */
+  #owners = new Rotation<TimerOwner>();
   /** The owners that need a refill. */
   readonly #starved = new Set<TimerOwner>();
   #refill: Refill | undefined;
@@ -70,28 +69,30 @@ export class FairTimers implements DueTimers {
 
   get dueAt(): number {
     const needsRefill = this.#starved.size > 0 && this.#ports.onDisk.isReadable;
-    if (this.#rotation.length > 0 || needsRefill) return 0;
+    if (this.#owners.first !== undefined || needsRefill) return 0;
     if (this.#owners.size >= maxOwners) return Infinity;
     return Math.min(this.#undealt.dueAt, this.#nextAsleep()?.dueAt ?? Infinity);
   }
 
   get length(): number {
     let length = this.#undealt.length;
-    for (const { due } of this.#owners.values()) length += due.length;
+    for (const { due } of this.#owners.all) length += due.length;
     return length;
   }
 
   add(timer: DueEntry): void {
-    this.#undealt.push(copyOfEntry(timer));
+    this.#undealt.add(copyOfEntry(timer));
   }
 
   *dueEntries(time: number): Iterable<DueEntry> {
     yield* this.#undealt.dueBy(time);
-    for (const { due } of this.#owners.values()) yield* due.dueBy(time);
+    for (const { due } of this.#owners.all) yield* due.dueBy(time);
   }
 
   clear(): void {
-    for (const each of [this.#undealt, this.#owners, this.#rotation, this.#held, this.#starved]) each.clear();
+    this.#undealt.clear();
+    this.#owners = new Rotation();
+    this.#starved.clear();
     this.#asleepCount = 0;
     this.#cursor = undefined;
     this.#dealtBelow = "";
@@ -125,8 +126,7 @@ export class FairTimers implements DueTimers {
   }
 
   release(): void {
-    for (const owner of this.#held) this.#rotation.push(owner);
-    this.#held.clear();
+    this.#owners.release();
   }
 
   advance(): void {
@@ -143,13 +143,13 @@ export class FairTimers implements DueTimers {
 
   peek(): TurnInput | undefined {
     this.#deal(1);
-    for (let owner = this.#rotation.peek(); owner !== undefined; owner = this.#rotation.peek()) {
+    for (let owner = this.#owners.first; owner !== undefined; owner = this.#owners.first) {
       const timer = this.#headOf(owner);
       if (timer !== undefined && this.#mayBegin(owner, timer)) return inputFor(timer);
-      this.#rotation.shift();
-      if (timer !== undefined) this.#held.add(owner);
+      this.#owners.dequeue(owner);
+      if (timer !== undefined) this.#owners.hold(owner);
       else if (owner.skipped !== undefined) this.#starved.add(owner);
-      else this.#owners.delete(owner.name);
+      else this.#owners.delete(owner);
     }
     return undefined;
   }
@@ -157,7 +157,7 @@ export class FairTimers implements DueTimers {
   /** Drops outdated entries. Undefined if the owner has no timer that may fire before its skipped ones. */
   #headOf(owner: TimerOwner): DueEntry | SleepingTimer | undefined {
     const { due, skipped } = owner;
-    for (let timer = due.next; timer !== undefined; timer = due.next) {
+    for (let timer = due.first; timer !== undefined; timer = due.first) {
       if (skipped !== undefined && !isDueBefore(timer, skipped)) return undefined;
       if (this.#isCurrent(timer)) return timer;
       this.#pop(owner);
@@ -179,17 +179,17 @@ export class FairTimers implements DueTimers {
 
   /** An owner keeps its turn while its key wakes, so that no key waits in the heap for a whole rotation. */
   keyWoke(): void {
-    this.#pop(this.#rotation.peek()!);
+    this.#pop(this.#owners.first!);
   }
 
   shift(): void {
-    const owner = this.#rotation.shift()!;
+    const owner = this.#owners.first!;
     this.#pop(owner);
-    this.#rotation.push(owner);
+    this.#owners.enqueue(owner);
   }
 
   passTurns(choose: ChooseOwner): void {
-    rotateToChosen(this.#rotation, choose);
+    this.#owners.passTurns(choose);
   }
 
   // ---- dealing
@@ -198,7 +198,7 @@ export class FairTimers implements DueTimers {
   #deal(max: number): void {
     const now = this.#ports.now();
     for (let count = 0; ; ) {
-      const awake = this.#undealt.next;
+      const awake = this.#undealt.first;
       const asleep = this.#nextAsleep();
       const timer = asleep !== undefined && (awake === undefined || isDueBefore(asleep, awake)) ? asleep : awake;
       if (timer === undefined || timer.dueAt > now) return;
@@ -240,9 +240,9 @@ export class FairTimers implements DueTimers {
     const known = this.#owners.get(name);
     if (known !== undefined) return known;
     const due = new TimerQueue<DueEntry | SleepingTimer>();
-    const owner: TimerOwner = { name, due, asleepCount: 0, trimmedLength: 0, skipped: undefined, lastSkipped: "" };
-    this.#owners.set(name, owner);
-    this.#rotation.push(owner);
+    const owner: TimerOwner = { name, due, asleepCount: 0, trimmedLength: 0, skipped: undefined, lastSkipped: "", previous: undefined, next: undefined };
+    this.#owners.add(owner);
+    this.#owners.enqueue(owner);
     return owner;
   }
 
@@ -252,7 +252,7 @@ export class FairTimers implements DueTimers {
   }
 
   #push(owner: TimerOwner, timer: DueEntry | SleepingTimer): void {
-    owner.due.push(timer);
+    owner.due.add(timer);
     if ("entry" in timer) this.#countAsleep(owner, 1);
     this.#endStarving(owner);
   }
@@ -267,7 +267,7 @@ export class FairTimers implements DueTimers {
   }
 
   #endStarving(owner: TimerOwner): void {
-    if (this.#starved.delete(owner)) this.#rotation.push(owner);
+    if (this.#starved.delete(owner)) this.#owners.enqueue(owner);
   }
 
   // ---- refilling
@@ -295,7 +295,7 @@ export class FairTimers implements DueTimers {
 
   #beginRefill(): Refill {
     const owners = new Set<TimerOwner>();
-    for (const owner of this.#owners.values())
+    for (const owner of this.#owners.all)
       if (owner.skipped !== undefined && (this.#starved.has(owner) || this.#hasRoom(owner))) owners.add(owner);
     const cursor = this.#ports.sleep()!.timersFrom(this.#firstSkipped(owners));
     return { cursor, owners, readsUntilJump: Math.max(minReadsPerJump, owners.size) };

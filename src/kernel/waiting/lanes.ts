@@ -104,7 +104,7 @@ export class Lanes {
     if (condition !== undefined) this.conditions.add(lane, condition, now);
     else this.conditions.remove(lane);
     lane.pausedUntil = until;
-    if (until !== Infinity) this.#deadlines.push({ dueAt: until, id: ++this.#lastDeadlineId, lane });
+    if (until !== Infinity) this.#deadlines.add({ dueAt: until, id: ++this.#lastDeadlineId, lane });
   }
 
   #resume(lane: Lane): void {
@@ -124,7 +124,7 @@ export class Lanes {
   /** When `advance` has to be called next; Infinity when no lane is paused. */
   get nextResumeAt(): number {
     const deadlines = this.#deadlines;
-    while (deadlines.next !== undefined && deadlines.next.lane.pausedUntil !== deadlines.dueAt) deadlines.shift();
+    while (deadlines.first !== undefined && deadlines.first.lane.pausedUntil !== deadlines.dueAt) deadlines.shift();
     return Math.min(deadlines.dueAt, this.conditions.nextProbeAt);
   }
 

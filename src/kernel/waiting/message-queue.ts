@@ -8,7 +8,8 @@
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
-import { rotateToChosen } from "./rotation.ts";
+import type { Linked } from "../collections/linked-list.ts";
+import { Rotation } from "../collections/rotation.ts";
 import { ChurnMap } from "../../turn/state/churn-map.ts";
 
 /** Who has sent a message, and the service that it is for, if that is known. */
@@ -26,8 +27,8 @@ interface Entry {
   nextForReceiver: Entry | undefined;
 }
 
-/** It is in the rotation or held, for as long as it is in the map of senders. */
-interface SendingOwner {
+/** It is either ready or held. */
+interface SendingOwner extends Linked<SendingOwner> {
   readonly name: string;
   first: Entry | undefined;
   last: Entry | undefined;
@@ -37,10 +38,8 @@ export class MessageQueue {
   /** The messages without a route. They run before all others. */
   readonly #inOrder = new Queue<number>();
   #isHeld = false;
-  readonly #senders = new Map<string, SendingOwner>();
-  readonly #rotation = new Queue<SendingOwner>();
-  /** The owners whose next message was not admitted. */
-  #held: SendingOwner[] = [];
+  /** An owner is held if its next message was not admitted. */
+  readonly #senders = new Rotation<SendingOwner>();
   readonly #newestFor = new ChurnMap<string, Entry>();
   /** The entry that `peek` has chosen. */
   #chosen: Entry | undefined;
@@ -53,7 +52,7 @@ export class MessageQueue {
 
   /** Whether no message can run. */
   get isEmpty(): boolean {
-    return this.#inOrder.length > 0 ? this.#isHeld : this.#rotation.length === 0;
+    return this.#inOrder.length > 0 ? this.#isHeld : this.#senders.first === undefined;
   }
 
   /** The first of the messages that have no route. */
@@ -80,9 +79,9 @@ export class MessageQueue {
   }
 
   #addSender(name: string): SendingOwner {
-    const sender: SendingOwner = { name, first: undefined, last: undefined };
-    this.#senders.set(name, sender);
-    this.#rotation.push(sender);
+    const sender: SendingOwner = { name, first: undefined, last: undefined, previous: undefined, next: undefined };
+    this.#senders.add(sender);
+    this.#senders.enqueue(sender);
     return sender;
   }
 
@@ -95,12 +94,12 @@ export class MessageQueue {
   }
 
   #choose(): Entry | undefined {
-    while (this.#chosen === undefined && this.#rotation.length > 0) {
-      const sender = this.#rotation.peek()!;
+    while (this.#chosen === undefined && this.#senders.first !== undefined) {
+      const sender = this.#senders.first;
       const entry = sender.first && this.#firstInTheWay(sender.first);
       if (entry === undefined) this.#rotate();
       else if (this.#admits(entry.id)) this.#chosen = entry;
-      else this.#held.push(this.#rotation.shift()!);
+      else this.#senders.hold(sender);
     }
     return this.#chosen;
   }
@@ -131,27 +130,26 @@ export class MessageQueue {
   }
 
   #rotate(): void {
-    const sender = this.#rotation.shift()!;
-    if (sender.first === undefined) this.#senders.delete(sender.name);
-    else this.#rotation.push(sender);
+    const sender = this.#senders.first!;
+    if (sender.first === undefined) this.#senders.delete(sender);
+    else this.#senders.enqueue(sender);
   }
 
   passTurns(choose: ChooseOwner): void {
     this.#chosen = undefined;
-    rotateToChosen(this.#rotation, choose);
+    this.#senders.passTurns(choose);
   }
 
   /** The messages that were not admitted are asked about again. */
   release(): void {
     this.#isHeld = false;
-    for (const sender of this.#held) this.#rotation.push(sender);
-    this.#held = [];
+    this.#senders.release();
   }
 
   /** The messages that will probably run soon. */
   *upcoming(): Iterable<number> {
     yield* this.#inOrder;
-    for (const { first } of this.#rotation) if (first !== undefined) yield first.id;
+    for (const { first } of this.#senders.ready) if (first !== undefined) yield first.id;
     for (let entry = this.#chosen?.nextOfSender; entry !== undefined; entry = entry.nextOfSender) yield entry.id;
   }
 }

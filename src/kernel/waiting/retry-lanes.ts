@@ -14,6 +14,7 @@ import { lengthOfArguments } from "../../turn/state/payload.ts";
 import { callOfInput, serviceName, type TurnInput, requestOf } from "../../turn/contract/turn-input.ts";
 import { keyToWake } from "../../turn/running/upkeep-messages.ts";
 import { makeLane, type Lane } from "./lanes.ts";
+import { LinkedMap } from "../collections/linked-map.ts";
 
 /**
  * An input that waits in a table of the state. Other inputs are not tried again, or first become a message of the node
@@ -46,7 +47,7 @@ interface Group {
 }
 
 export class RetryLanes {
-  readonly #groups = new Map<string, Group>();
+  readonly #groups = new LinkedMap<string, Group>();
   readonly #byLane = new WeakMap<Lane, Group>();
   readonly #ports: RetryPorts;
   #length = 0;

@@ -4,10 +4,11 @@
  */
 import type { Condition } from "./conditions.ts";
 import type { Lane, Lanes } from "./lanes.ts";
+import { LinkedMap } from "../collections/linked-map.ts";
 
 export class WaitingDeferred {
   /** The side lane of each such message, by `SERVICE.METHOD`. */
-  readonly #byHandler = new Map<string, Lane>();
+  readonly #byHandler = new LinkedMap<string, Lane>();
   readonly #handlers = new WeakMap<Lane, string>();
   readonly #lanes: Lanes;
   readonly #deferredLane: Lane;

@@ -61,7 +61,7 @@ export class WaitingInputs {
   /** For each stored input that waits for a condition: which one, and the owner of its service. Inputs behind it are not listed. */
   *conditions(): Iterable<{ readonly kind: ConditionKind; readonly owner: string }> {
     for (const [kind, lanes] of this.#queue.lanes.conditions.all())
-      for (const lane of lanes) {
+      for (const lane of lanes.values()) {
         const input = this.#queue.aside.headOf(lane);
         if (input !== undefined) yield { kind, owner: topOfName(this.#ports.receiverOf(input) ?? "") };
       }

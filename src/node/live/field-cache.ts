@@ -4,6 +4,7 @@
  */
 import type { Outcome } from "../../base/rejection.ts";
 import { type AnswerOf, hashOf, type LiveAnswer, liveAnswer } from "./live-answer.ts";
+import { LinkedMap } from "../../kernel/collections/linked-map.ts";
 
 /** A shorter field is serialised sooner than it is compared. */
 const minFieldLength = 1_024;
@@ -24,7 +25,7 @@ export class FieldCache {
   readonly #answerOf: AnswerOf;
   readonly #hasRoom: (bytes: number) => boolean;
   /** The large fields of the queries that have run last, the oldest first. */
-  readonly #kept = new Map<object, ReadonlyMap<string, Field>>();
+  readonly #kept = new LinkedMap<object, ReadonlyMap<string, Field>>();
   #keptLength = 0;
 
   constructor(answerOf: AnswerOf, hasRoom: (bytes: number) => boolean) {
@@ -71,7 +72,7 @@ export class FieldCache {
     this.#keptLength += lengthOf(fields);
     const fits = (): boolean =>
       this.#keptLength <= maxKeptLength && this.#hasRoom(bytesPerCharacter * this.#keptLength);
-    while (this.#kept.size > 0 && !fits()) this.forget(this.#kept.keys().next().value!);
+    while (this.#kept.size > 0 && !fits()) this.forget(this.#kept.first!.key);
   }
 
   forget(query: object): ReadonlyMap<string, Field> | undefined {

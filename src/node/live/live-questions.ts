@@ -20,6 +20,8 @@ import { FieldCache } from "./field-cache.ts";
 import { liveAnswer, outageOf, type AnswerOf, type LiveAnswer } from "./live-answer.ts";
 import type { LiveMemory } from "./live-memory.ts";
 import { TokenBucketQueue, type ThrottledJob } from "./token-bucket-queue.ts";
+import { LinkedMap } from "../../kernel/collections/linked-map.ts";
+import { ChurnMap } from "../../turn/state/churn-map.ts";
 
 const slowMs = 20;
 /** For so long after a slow run, new queries for the same message count as slow. */
@@ -57,7 +59,7 @@ interface Question {
   readonly subscription: Subscription;
   /** For people, such as `orders.list`. */
   readonly name: string;
-  readonly users: Map<string, UserQuestion>;
+  readonly users: LinkedMap<string, UserQuestion>;
   /** Whether the handler may have read its sender in its last run, so that each user needs a separate run. */
   isPersonal: boolean;
   /** How many of its last runs were slow; undefined before the first. */
@@ -119,7 +121,7 @@ export class LiveQuestions {
   slowRuns = 0;
   readonly #options: QuestionsOptions;
   readonly #fields: FieldCache;
-  readonly #questions = new Map<string, Question>();
+  readonly #questions = new ChurnMap<string, Question>();
   /** The messages that were slow lately, by name. The program's handlers bound the size of this map. */
   readonly #slowMessages = new Map<string, { atMs: number; readonly note: (note: Note) => void }>();
   /** The queries that got 503, and are retried at the next tick. */
@@ -127,8 +129,8 @@ export class LiveQuestions {
   /** The queries whose data have changed since their last runs. */
   readonly #changed = new Set<UserQuestion>();
   /** When queries are refreshed, the earliest first. Each interval has its own map, which keeps that order. */
-  readonly #refreshes = new Map<UserQuestion, number>();
-  readonly #volatileRefreshes = new Map<UserQuestion, number>();
+  readonly #refreshes = new LinkedMap<UserQuestion, number>();
+  readonly #volatileRefreshes = new LinkedMap<UserQuestion, number>();
 
   constructor(options: QuestionsOptions) {
     this.#options = options;
@@ -151,7 +153,7 @@ export class LiveQuestions {
     let question = this.#questions.get(key);
     if (question === undefined) {
       const name = `${this.#options.labelOf(subscription.service)}.${subscription.method}`;
-      question = { key, subscription, name, users: new Map(), isPersonal: false, slowRuns: undefined };
+      question = { key, subscription, name, users: new LinkedMap(), isPersonal: false, slowRuns: undefined };
       this.#questions.set(key, question);
     }
     const user = userOf(subscription);
@@ -184,14 +186,14 @@ export class LiveQuestions {
   remove(asked: UserQuestion, listener: QuestionListener): void {
     if (!asked.listeners.delete(listener) || asked.listeners.size > 0) return;
     const { question } = asked;
-    const [first] = question.users.values();
+    const first = question.users.first?.value;
     this.#cancel(asked);
     this.#keep(asked, undefined);
     this.#fields.forget(asked);
     this.size--;
     this.#options.memory.count(-bytesOf(asked));
     question.users.delete(asked.user);
-    const [other] = question.users.values();
+    const other = question.users.first?.value;
     if (other === undefined) this.#questions.delete(question.key);
     // The run of the removed user may have been meant to serve all users.
     else if (!question.isPersonal && (asked === first || asked.read !== undefined)) this.ask(other, true);
@@ -218,7 +220,7 @@ export class LiveQuestions {
         if (dueMs > nowMs) break;
         refreshes.delete(asked);
         // Another user's run may serve this one by now.
-        const isRunner = asked.question.isPersonal || asked === asked.question.users.values().next().value;
+        const isRunner = asked.question.isPersonal || asked === asked.question.users.first?.value;
         if (isRunner) this.background.add(asked.job);
         else this.ask(asked);
       }
@@ -232,7 +234,7 @@ export class LiveQuestions {
   /** Schedules a run. If the answer is the same for all users, the query runs as the first of them. */
   ask(wanted: UserQuestion, isUrgent = false): void {
     const { question } = wanted;
-    const asked = question.isPersonal ? wanted : question.users.values().next().value!;
+    const asked = question.isPersonal ? wanted : question.users.first!.value;
     if (asked.isRunning) asked.isWanted = true;
     else this.#queueFor(question).add(asked.job, isUrgent);
   }
@@ -323,7 +325,8 @@ export class LiveQuestions {
     else this.#refreshes.set(asked, beginMs + refreshMs);
     const wasPersonal = question.isPersonal;
     question.isPersonal = run.isPersonal || !outcome.ok;
-    for (const each of servedBy(asked)) this.#give(each, answer, run);
+    // A listener that gets its answer may end other queries.
+    for (const each of servedBy(asked)) if (each.listeners.size > 0) this.#give(each, answer, run);
     if (question.isPersonal && !wasPersonal)
       for (const other of question.users.values()) if (other !== asked) this.ask(other, other.run === undefined);
     if (isWanted) this.ask(asked, true);
@@ -336,7 +339,7 @@ export class LiveQuestions {
     asked.refusedSinceMs ??= performance.now();
     const needsOwner = this.#options.needsOwner();
     if (!needsOwner && performance.now() - asked.refusedSinceMs < outageAfterMs) return;
-    for (const each of [...servedBy(asked)]) {
+    for (const each of servedBy(asked)) {
       this.setOutage(each, error);
       if (needsOwner) for (const listener of [...each.listeners]) listener.onMisrouted();
     }
@@ -412,8 +415,8 @@ export class LiveQuestions {
 }
 
 /** The users who get the answer of this user's runs. */
-function servedBy(asked: UserQuestion): Iterable<UserQuestion> {
-  return asked.question.isPersonal ? [asked] : asked.question.users.values();
+function servedBy(asked: UserQuestion): UserQuestion[] {
+  return asked.question.isPersonal ? [asked] : [...asked.question.users.values()];
 }
 
 function keyOf({ service, method, args }: Subscription): string {

@@ -6,6 +6,7 @@
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { setImmediate, setTimeout } from "../../base/timers-node.ts";
+import { LinkedMap } from "../../kernel/collections/linked-map.ts";
 
 export type ThrottledJob = (work: TokenBucketQueue) => void;
 
@@ -21,8 +22,8 @@ export class TokenBucketQueue {
   /** A moving average of the time that one job takes. */
   meanJobMs = 0.1;
   readonly #burstMs: number;
-  readonly #urgent = new Set<ThrottledJob>();
-  readonly #usual = new Set<ThrottledJob>();
+  readonly #urgent = new LinkedMap<ThrottledJob, true>();
+  readonly #usual = new LinkedMap<ThrottledJob, true>();
   #savedMs: number;
   #savedAtMs = performance.now();
   /** Granted time that no slice has used. It makes the next slice longer. */
@@ -37,7 +38,7 @@ export class TokenBucketQueue {
 
   /** A job that is already queued keeps its position. Urgent and other jobs run alternately. */
   add(job: ThrottledJob, isUrgent = false): void {
-    (isUrgent ? this.#urgent : this.#usual).add(job);
+    (isUrgent ? this.#urgent : this.#usual).set(job, true);
     this.#schedule();
   }
 
@@ -87,7 +88,7 @@ export class TokenBucketQueue {
     const maxJobs = (jobsPerSlice * lengthMs) / sliceMs;
     for (let jobs = 0; this.#savedMs > 0 && jobs < maxJobs && performance.now() - beginMs < lengthMs; jobs++) {
       this.#tookUrgent = this.#urgent.size > 0 && (!this.#tookUrgent || this.#usual.size === 0);
-      const [job] = this.#tookUrgent ? this.#urgent : this.#usual;
+      const job = (this.#tookUrgent ? this.#urgent : this.#usual).first?.key;
       if (job === undefined) break;
       this.delete(job);
       const jobBeginMs = performance.now();

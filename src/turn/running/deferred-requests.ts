@@ -17,6 +17,7 @@ import type { NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
 import type { TurnWatch } from "../contract/turn-ports.ts";
+import { ChurnMap } from "../state/churn-map.ts";
 
 interface Target {
   readonly service: string;
@@ -40,7 +41,7 @@ export class DeferredRequests {
   /** Behind its first entry, a queue may still contain requests that are gone. */
   readonly #byMethod = new Map<string, Queue<number>>();
   /** The queues that are not asked until `unlock`, by service and by method. They are not in `#byMethod`. */
-  readonly #lockedOut = new Map<string, Map<string, Queue<number>>>();
+  readonly #lockedOut = new ChurnMap<string, Map<string, Queue<number>>>();
   readonly #ports: DeferredPorts;
 
   constructor(ports: DeferredPorts) {

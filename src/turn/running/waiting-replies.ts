@@ -7,6 +7,7 @@ import { isPersistent } from "../../heap/objects/mark.ts";
 import { EventState, type NodeState, type ReplyState } from "../state/node-state.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { callOfInput, type TurnInput } from "../contract/turn-input.ts";
+import { noteDelete } from "../../heap/changes/hash-tables.ts";
 
 export class WaitingReplies {
   readonly #stateNow: () => NodeState;
@@ -46,7 +47,10 @@ export class WaitingReplies {
 
   /** After the patch of the turn that consumed the call's outcome is written. */
   settled(call: number): void {
-    if (call !== 0) this.#open.delete(call);
+    if (call === 0 || !this.#open.has(call)) return;
+    // An effect that yields has the same call for each of its batches.
+    noteDelete(this.#open, call);
+    this.#open.delete(call);
   }
 
   /** After the patch of the turn that gave up these calls is written. */

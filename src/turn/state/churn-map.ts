@@ -8,6 +8,8 @@
 
 /** A small map defers fewer, so that an empty one holds nothing. */
 const maxDeferredDeletions = 1_024;
+/** In a map of this size the walk is short, so nothing is deferred. */
+const maxSmallSize = 32;
 
 export class ChurnMap<K, V> {
   readonly #entries = new Map<K, V | undefined>();
@@ -26,6 +28,10 @@ export class ChurnMap<K, V> {
   }
 
   delete(key: K): void {
+    if (this.#entries.size <= maxSmallSize && this.#deferred.length === 0) {
+      this.#entries.delete(key);
+      return;
+    }
     this.#entries.set(key, undefined);
     this.#deferred.push(key);
     if (this.#deferred.length >= Math.min(maxDeferredDeletions, this.#entries.size / 8)) this.#removeVacant();

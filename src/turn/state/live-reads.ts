@@ -5,6 +5,7 @@
  * A key gets only copies from other services, so its answers depend only on the keys that it calls. Named services may share objects,
  * so they are one topic.
  */
+import { ChurnMap } from "./churn-map.ts";
 
 /** One run of a live query. It is notified at most once. */
 export class LiveRead {
@@ -63,7 +64,7 @@ interface Subscription {
 }
 
 export class LiveReads {
-  readonly #byTopic = new Map<Topic, Set<Subscription>>();
+  readonly #byTopic = new ChurnMap<Topic, Set<Subscription>>();
   readonly #byRead = new Map<LiveRead, Subscription[]>();
 
   /** Whether any run is subscribed. Otherwise turns need not publish. */

@@ -24,6 +24,15 @@ export class LinkedList<T extends Linked<T>> {
     item.next = undefined;
   }
 
+  /** A loop over the list may remove the current item, but no later one. */
+  *[Symbol.iterator](): Iterator<T> {
+    for (let item = this.first; item !== undefined; ) {
+      const { next } = item;
+      yield item;
+      item = next;
+    }
+  }
+
   #join(previous: T | undefined, next: T | undefined): void {
     if (previous === undefined) this.first = next;
     else previous.next = next;
