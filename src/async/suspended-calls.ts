@@ -257,12 +257,17 @@ export interface SuspendedFunction {
  * contains.
  */
 export function describeFrame(frame: object): SuspendedFunction {
+  const title = titleOfFrame(frame);
   const locals = localsOf(frame);
   const facts = (frame as Partial<CallFrame>).$facts;
-  if (facts !== undefined)
-    return { title: facts.title, file: fileOf(facts), line: facts.lines[(frame as CallFrame).$at] ?? 0, locals };
-  const name = classOfInstance(frame)?.name ?? "";
-  return { title: splitClassName(name)[1].replace(/@.*/, ""), file: "", line: 0, locals };
+  if (facts === undefined) return { title, file: "", line: 0, locals };
+  return { title, file: fileOf(facts), line: facts.lines[(frame as CallFrame).$at] ?? 0, locals };
+}
+
+/** The name of the frame's function, such as `Bank.transfer`. */
+export function titleOfFrame(frame: object): string {
+  const facts = (frame as Partial<CallFrame>).$facts;
+  return facts?.title ?? splitClassName(classOfInstance(frame)?.name ?? "")[1].replace(/@.*/, "");
 }
 
 /**

@@ -16,7 +16,7 @@ import {
   backpressureOutcome,
   type KernelInput,
   type Operation,
-  type OperatorRequest,
+  type GatheredInput,
 } from "../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
 import { isExhaustion } from "../log/disk/log-error.ts";
@@ -57,8 +57,8 @@ export class Driver {
   #node!: DrivenNode;
   #begun = false;
   readonly #inputs: KernelInput[] = [];
-  /** The requests that arrived in this round of the event loop. They run as one batch, before the queued inputs. */
-  #gathered: (ExternalRequest | OperatorRequest)[] = [];
+  /** The requests and outcomes of this round of the event loop. They run as one batch, before the queued inputs. */
+  #gathered: GatheredInput[] = [];
   /** While this is set, inputs are only queued, because another process may take over the node. */
   #isSuspended = false;
   #keepsSegments = false;
@@ -171,8 +171,7 @@ export class Driver {
       take: (request) => {
         const why = this.heldBack;
         if (why !== undefined) return this.answer(request.request, backpressureOutcome(request, why));
-        this.#gathered.push(request);
-        this.#queueRound();
+        this.gather(request);
       },
       answered: (request, outcome) => this.answer(request, outcome),
       changed: () => this.onDurable?.(),
@@ -225,6 +224,11 @@ export class Driver {
       effects,
     };
     if (!more) return this.step(input, true);
+    this.gather(input);
+  }
+
+  /** Feeds the input with others in one step: at the end of this round, or before the next input that is not gathered. */
+  gather(input: GatheredInput): void {
     this.#gathered.push(input);
     this.#queueRound();
   }
@@ -242,8 +246,7 @@ export class Driver {
   /** The operation runs at the end of the round. A command may ask for many, and a step for each would starve all callers. */
   operate(operation: Operation, answered: Answered): void {
     if (this.#failed) return answered(hasStopped());
-    this.#gathered.push({ kind: "operate", request: this.#callers.add(answered), operation });
-    this.#queueRound();
+    this.gather({ kind: "operate", request: this.#callers.add(answered), operation });
   }
 
   /**

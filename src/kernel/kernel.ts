@@ -6,7 +6,7 @@
 import type { GroupCensus } from "../turn/lists/group-census.ts";
 import type { Heap } from "../heap/heap.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
-import type { ExternalRequest, KernelInput, OperatorRequest, TimeOfStep } from "./contract/kernel-input.ts";
+import type { GatheredInput, KernelInput, TimeOfStep } from "./contract/kernel-input.ts";
 import type { KernelOptions } from "./contract/kernel-options.ts";
 import { KernelCore } from "./kernel-core.ts";
 import type { KernelSnapshot, SnapshotOptions } from "./kernel-snapshot.ts";
@@ -25,10 +25,10 @@ export interface Kernel {
   birth(time: TimeOfStep): KernelEffect[];
   step(input: KernelInput, time: TimeOfStep): KernelEffect[];
   /**
-   * Adds a request to the next step, which has to follow at once. A batch of requests takes less time than a step for
-   * each.
+   * Adds a request, or the outcome of an effect, to the next step, which has to follow at once. A batch takes less time
+   * than a step for each.
    */
-  addRequest(input: ExternalRequest | OperatorRequest): void;
+  addRequest(input: GatheredInput): void;
   /** Also answers the repeated requests that wait in the kernel of an earlier start in this process. */
   joinRequestsOf(earlier: Kernel, stillWaits: (request: number) => boolean): void;
 

@@ -63,7 +63,7 @@ export type KernelEffect =
   /** The outcome of an external request or an operation. */
   | { readonly kind: "answer"; readonly request: number; readonly outcome: Outcome<unknown> }
   /** Run one try of an outside effect, a function of the program, in this context. Send `effectDone` or `effectEvent` when it ends. */
-  | (EffectRequest & { readonly kind: "outside"; readonly context?: AsyncContext })
+  | (EffectRequest & { readonly kind: "outside"; readonly context?: AsyncContext | undefined })
   /** The loop of an effect that yields asks for the values behind this position. Only after a batch with `goesOn`. */
   | { readonly kind: "askValues"; readonly key: string; readonly position: YieldPosition }
   /** Nobody waits for this effect any more: end it if it still runs. `isConsumed`: a durable turn has taken its outcome. */
@@ -81,18 +81,18 @@ export interface EffectRequest {
   readonly name: string;
   readonly args: readonly unknown[];
   /** The program's own idempotency key. */
-  readonly givenKey?: string;
-  readonly trace?: string;
+  readonly givenKey?: string | undefined;
+  readonly trace?: string | undefined;
   /** A try may have begun before, in this process or another. */
-  readonly mayHaveRun?: true;
+  readonly mayHaveRun?: true | undefined;
   /** How many tries have failed before, without those that do not count. */
-  readonly tries?: number;
+  readonly tries?: number | undefined;
   /** Given if a call of this try to a node has to name it and these effects that wait for it (effects/slot-lending.ts). */
-  readonly callers?: readonly string[];
+  readonly callers?: readonly string[] | undefined;
   /** Why the effect fails without being called. */
-  readonly mistake?: string;
+  readonly mistake?: string | undefined;
   /** Only for an effect that yields: its loop asks for the values behind this position. */
-  readonly position?: YieldPosition;
+  readonly position?: YieldPosition | undefined;
 }
 
 /** A message for people and metrics. Nothing depends on it. */

@@ -171,3 +171,6 @@ export interface MachineRun {
   readonly boot: string | undefined;
   readonly uptimeMs: number;
 }
+
+/** The inputs of which several can share a step (`Kernel.addRequest`). */
+export type GatheredInput = ExternalRequest | OperatorRequest | EffectDone;

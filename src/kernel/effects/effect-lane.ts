@@ -71,6 +71,11 @@ export class Run implements Due, Linked<Run> {
     return this.dueAt > dueAt || (this.dueAt === dueAt && this.effect.call > call);
   }
 
+  /** Whether it has a slot, or an outcome that waits for its turn. */
+  get isBusy(): boolean {
+    return this.hasSlot || this.activity?.hasOutcome === true;
+  }
+
   get hasSlot(): boolean {
     return this.phase === "released" || this.phase === "running" || this.phase === "resting";
   }

@@ -18,8 +18,12 @@ import { Rotation } from "../collections/rotation.ts";
 import { type SleepingLanePorts, SleepingLanes } from "./sleeping-lanes.ts";
 import { shareOfRate, StartGate } from "./start-gate.ts";
 
+/** With fewer waiting runs, the slots could run dry before the turns that ask for further ones are durable. */
+const minBacklog = 128;
+
 export interface QueuePorts extends SleepingLanePorts {
   readonly part: NodePart | undefined;
+  hasPausedOwners(): boolean;
 }
 
 export class EffectQueue {
@@ -241,6 +245,12 @@ export class EffectQueue {
     return undefined;
   }
 
+  /** Whether tries are running, and a backlog waits for their slots. */
+  get isBehind(): boolean {
+    const hasBacklog = this.waitingCount >= minBacklog || this.sleeping.hasOpenLanes;
+    return hasBacklog && this.hasReadyLanes && this.slots.size >= this.policy.concurrency;
+  }
+
   get hasReadyLanes(): boolean {
     return this.#lanes.first !== undefined;
   }
@@ -267,7 +277,7 @@ export class EffectQueue {
   }
 
   #isPaused({ effect }: Run): boolean {
-    return this.#ports.isOwnerPaused(this.name, ownerOfEffect(effect));
+    return this.#ports.hasPausedOwners() && this.#ports.isOwnerPaused(this.name, ownerOfEffect(effect));
   }
 
   /** Whether the lane and the owner of a run allow it to start ahead of its turn. */
@@ -287,7 +297,7 @@ export class EffectQueue {
   /** Infinity while the lane waits for a slot of its own, or for an operator. */
   #opensAt(lane: EffectLane): number {
     if (!this.hasRoomIn(lane)) return Infinity;
-    const owner = ownerOfLane(lane.name);
+    const owner = this.#ports.hasPausedOwners() ? ownerOfLane(lane.name) : undefined;
     if (owner !== undefined && this.#ports.isOwnerPaused(this.name, owner)) return Infinity;
     return lane.gate?.opensAt(this.#ports.now()) ?? 0;
   }

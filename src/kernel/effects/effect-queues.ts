@@ -33,6 +33,7 @@ import { EffectFigures, type QueuedEffectsView } from "./effect-figures.ts";
 import { type AddedWork, HeldLoops } from "./held-loops.ts";
 import { SlotLending } from "./slot-lending.ts";
 import { beginningOfMarks, type LogAtStart, markingOf, mayHaveRunBefore } from "./start-marks.ts";
+import { BusyRuns } from "./busy-runs.ts";
 
 /**
  * After this many releases the event loop gets a round. Effects that never wait would otherwise start each other until their
@@ -87,8 +88,6 @@ type Unsynced =
       readonly isConsumed: boolean;
     };
 
-const busyKeyOf = (name: string, owner: string): string => `${owner} ${name}`;
-
 export class EffectQueues implements QueuedEffectsView {
   readonly #kernel: EffectQueuePorts;
   readonly #queuePorts: QueuePorts;
@@ -105,9 +104,8 @@ export class EffectQueues implements QueuedEffectsView {
   readonly #unsynced = new Queue<Unsynced>();
   /** The runs of this step that need a mark. */
   #unmarked: Run[] = [];
-  /** By effect and owner (`busyKeyOf`): how many runs have a slot, or an outcome that waits for its turn. */
-  readonly #busyCounts = new Map<string, number>();
-  readonly #busy = new Set<Run>();
+  /** Undefined until a shortage of memory first needs it. */
+  #busy: BusyRuns | undefined;
   /** How many runs have a generator or values in the driver. */
   #senderCount = 0;
   #limit: ReleaseLimit = "all";
@@ -142,6 +140,7 @@ export class EffectQueues implements QueuedEffectsView {
       process: () => this.#firstTurn,
       now,
       isOwnerPaused,
+      hasPausedOwners: () => kernel.state.pausedOwners !== undefined,
       damaged: (error) => this.#onDisk.report(error),
     };
     this.#figures = new EffectFigures(kernel, this.#runs, this.#queues, (name) => this.#queueOf(name));
@@ -306,15 +305,8 @@ export class EffectQueues implements QueuedEffectsView {
   #settle(run: Run): void {
     this.#hasChanged = true;
     this.#lending.review(run);
-    const isBusy = run.hasSlot || run.activity?.hasOutcome === true;
-    if (!isBusy && run.activity?.hasSender === false) run.activity = undefined;
-    if (isBusy === this.#busy.has(run)) return;
-    if (isBusy) this.#busy.add(run);
-    else this.#busy.delete(run);
-    const key = busyKeyOf(run.effect.name, ownerOfEffect(run.effect));
-    const count = (this.#busyCounts.get(key) ?? 0) + (isBusy ? 1 : -1);
-    if (count === 0) this.#busyCounts.delete(key);
-    else this.#busyCounts.set(key, count);
+    if (!run.isBusy && run.activity?.hasSender === false) run.activity = undefined;
+    this.#busy?.review(run);
   }
 
   // ---- what the driver reports
@@ -421,6 +413,12 @@ export class EffectQueues implements QueuedEffectsView {
   get #durable(): number {
     const { options, durable, executed } = this.#kernel;
     return options.durable ? durable : executed;
+  }
+
+  /** Whether some effect has a backlog that only waits for its slots. */
+  get isBehind(): boolean {
+    for (const queue of this.#queues.values()) if (queue.isBehind) return true;
+    return false;
   }
 
   /** Whether another step would start more runs. */
@@ -608,21 +606,19 @@ export class EffectQueues implements QueuedEffectsView {
     this.#settle(run);
     const callers = this.#lending.callersOf(run);
     const isCrowded = queue.slots.size + queue.waitingCount >= queue.policy.concurrency || !queue.hasRoomIn(lane);
-    const mistake = queue.mistakeOf(run);
-    const context = contextOf(effect);
     this.#kernel.emit({
       kind: "outside",
       key,
       name,
       args,
-      ...(activity.mayHaveRun ? { mayHaveRun: true } : {}),
-      ...(history === undefined ? {} : { tries: history.tries }),
-      ...(isCrowded || callers.length > 0 ? { callers } : {}),
-      ...(mistake === undefined ? {} : { mistake }),
-      ...(position === undefined ? {} : { position }),
-      ...(givenKey === undefined ? {} : { givenKey }),
-      ...(trace === undefined ? {} : { trace }),
-      ...(context === undefined ? {} : { context }),
+      mayHaveRun: activity.mayHaveRun || undefined,
+      tries: history?.tries,
+      callers: isCrowded || callers.length > 0 ? callers : undefined,
+      mistake: queue.mistakeOf(run),
+      position,
+      givenKey,
+      trace,
+      context: contextOf(effect),
     });
   }
 
@@ -630,7 +626,13 @@ export class EffectQueues implements QueuedEffectsView {
 
   /** Whether this owner has a run of the effect with a slot, or with an outcome that waits for its turn. */
   hasReleased(name: string, owner: string): boolean {
-    return this.#busyCounts.has(busyKeyOf(name, owner));
+    if (this.#busy === undefined) {
+      this.#busy = new BusyRuns();
+      for (const run of this.#runs.values()) this.#busy.review(run);
+      // An abandoned run may still have its slot.
+      for (const { slots } of this.#queues.values()) for (const run of slots) this.#busy.review(run);
+    }
+    return this.#busy.has(name, owner);
   }
 
   /** Tries that are under way go on. */

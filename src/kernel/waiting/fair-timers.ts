@@ -5,7 +5,6 @@
  * window of those, and the dealing skips the rest to reach the other owners. When an owner has used up its window, a *refill* reads the
  * skipped part again, for all owners that have room. So nothing is stored for fairness, and it also works for the keys of older releases.
  */
-import { Queue } from "../../base/queue.ts";
 import { topOfName } from "../../base/service-key.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
@@ -240,7 +239,16 @@ export class FairTimers implements DueTimers {
     const known = this.#owners.get(name);
     if (known !== undefined) return known;
     const due = new TimerQueue<DueEntry | SleepingTimer>();
-    const owner: TimerOwner = { name, due, asleepCount: 0, trimmedLength: 0, skipped: undefined, lastSkipped: "", previous: undefined, next: undefined };
+    const owner: TimerOwner = {
+      name,
+      due,
+      asleepCount: 0,
+      trimmedLength: 0,
+      skipped: undefined,
+      lastSkipped: "",
+      previous: undefined,
+      next: undefined,
+    };
     this.#owners.add(owner);
     this.#owners.enqueue(owner);
     return owner;

@@ -44,6 +44,8 @@ import { type NeedPorts, WorkOnDisk } from "./work-on-disk.ts";
 const maxMisses = 3;
 /** What the entry of a sleeping key's timer takes in the heap. */
 const sleepingTimerBytes = 160;
+/** While effects are behind, timers wake this many keys for each tick. That is well below the 16 tries that an effect starts in a round. */
+const pacedWakings = 4;
 
 type LocalInput = Extract<TurnInput, { kind: "local" }>;
 type DeferredInput = Extract<TurnInput, { kind: "deferred" }>;
@@ -110,6 +112,8 @@ export class TurnQueue {
   /** The size of each outbox, and the number of dead letters, when an input last began to wait for room there. */
   readonly #fullOutboxBytes = new Map<string, number>();
   #fullLetterCount = 0;
+  /** How many keys may wake for their timers before the next tick. */
+  #wakingsLeft = Infinity;
   /** During a pause: the effect whose outcome runs, and the kernel's `addedBytes` before its turn. */
   #finishing: { readonly effect: EffectState; readonly addedBytes: number } | undefined;
   /**
@@ -139,7 +143,7 @@ export class TurnQueue {
     }),
     timer: makeLane("timers", true, {
       isEmpty: () => this.timers.dueAt > this.#ports.now(),
-      peek: () => this.timers.peek(),
+      peek: () => this.#nextTimer(),
       take: () => {
         this.timers.shift();
         this.backlog.timerTaken();
@@ -428,8 +432,23 @@ export class TurnQueue {
     return this.#mayStay && this.#ports.sleep()?.sweeper.isBehind(isForRequest) === true;
   }
 
+  /**
+   * Call it at each tick. Timers that outrun the effects which they start make their keys fall asleep and wake a second time. So they
+   * leave most of each round to effects that are behind. They never wait for a slow provider, because the next tick follows at once.
+   */
+  paceWakings(areEffectsBehind: boolean): void {
+    this.#wakingsLeft = areEffectsBehind ? pacedWakings : Infinity;
+  }
+
+  #nextTimer(): TurnInput | undefined {
+    const input = this.timers.peek();
+    const needsKey = input?.kind === "timer" && input.need !== undefined;
+    return needsKey && this.#wakingsLeft <= 0 ? undefined : input;
+  }
+
   /** Call it when the need of the timer at the head of its lane is met. The timer fires at the lane's next turn. */
   keyWokeFor(timer: number): void {
+    this.#wakingsLeft--;
     this.backlog.keyWakesFor(timer);
     this.timers.keyWoke?.();
     this.lanes.wake(this.#laneOf.timer);
@@ -586,7 +605,7 @@ export class TurnQueue {
   }
 
   get hasReady(): boolean {
-    if (!this.#ports.memory.verdict.isPaused) return this.lanes.hasReady;
+    if (!this.#ports.memory.verdict.isPaused) return this.lanes.hasReady || this.#wakingsLeft <= 0;
     return this.#systemTurns.length > 0 || this.#finishingLane() !== undefined;
   }
 

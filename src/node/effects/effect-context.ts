@@ -16,31 +16,30 @@ export const effectsHeader = "maceken-effects";
 const maxKeys = 32;
 const maxHeaderLength = 4_000;
 
-interface EffectContext {
+export interface WaitingEffects {
   readonly keys: readonly string[];
   /** Whether the effect has called a node. */
   hasAsked: boolean;
 }
 
-const effectContext = new AsyncLocalStorage<EffectContext>();
+const effectContext = new AsyncLocalStorage<WaitingEffects>();
 let running = 0;
 
-/** Calls the function of an effect. `above`: the effects that wait for it. `asked` is called at the end if the effect has called a node. */
-export async function runInEffectContext<T>(
-  key: string,
-  above: readonly string[],
-  call: () => Promise<T>,
-  asked: () => void,
-): Promise<T> {
-  const context = { keys: [key, ...above].slice(0, maxKeys), hasAsked: false };
+/** Begins to track a try. `above`: the effects that wait for it. Call `endTracking` when the try is over. */
+export function beginTracking(key: string, above: readonly string[]): WaitingEffects {
   listenToFetch();
   running++;
-  try {
-    return await effectContext.run(context, call);
-  } finally {
-    if (context.hasAsked) asked();
-    if (--running === 0) effectContext.disable();
-  }
+  return { keys: [key, ...above].slice(0, maxKeys), hasAsked: false };
+}
+
+/** Calls the function of the effect. */
+export function runTracked<T>(waiting: WaitingEffects, call: () => T): T {
+  return effectContext.run(waiting, call);
+}
+
+export function endTracking(): void {
+  running--;
+  if (running === 0) effectContext.disable();
 }
 
 /** The value of the header for a call that is made now: the effects that wait for it. Undefined if there are none. */

@@ -19,12 +19,12 @@ import type { TryCounts } from "../../observe/state/metrics.ts";
 import { programStack } from "../../observe/format/program-frames.ts";
 import { type EffectPolicy, hasPolicy, maxTimerMs, policyOf } from "../../service/effect.ts";
 import type { Outside } from "../../service/turn-context.ts";
-import { copyValue } from "../../turn/state/payload.ts";
+import { copiedLength, copyValue } from "../../turn/state/payload.ts";
 import type { YieldPosition } from "../../turn/state/yielded-values.ts";
 import type { EffectRequest } from "../../kernel/contract/kernel-effect.ts";
-import type { EffectEvent, EffectInput, TryFailure } from "../../kernel/contract/kernel-input.ts";
+import type { EffectDone, EffectEvent, EffectInput, TryFailure } from "../../kernel/contract/kernel-input.ts";
 import { BatchSender } from "./batch-sender.ts";
-import { runInEffectContext } from "./effect-context.ts";
+import { beginTracking, endTracking, runTracked, type WaitingEffects } from "./effect-context.ts";
 import { EffectMistake, type EffectTimers, Try } from "./effect-try.ts";
 import type { EffectWatch } from "./effect-watch.ts";
 import type { Watchdog } from "../watching/watchdog.ts";
@@ -36,6 +36,8 @@ export interface EffectTracer {
 
 export interface EffectPorts {
   readonly timers?: EffectTimers;
+  /** Passes an outcome to the kernel together with the next input, or at the end of this round of the event loop. */
+  gather?(outcome: EffectDone): void;
   readonly tracer?: EffectTracer | undefined;
   readonly watch?: Pick<EffectWatch, "call"> | undefined;
   readonly watchdog?: Pick<Watchdog, "effectBegins" | "effectEnds"> | undefined;
@@ -75,11 +77,15 @@ interface Run {
   batches: BatchSender | undefined;
   /** Undefined between two tries. */
   current: Try | undefined;
+  /** Undefined unless the calls of the current try are tracked (effect-context.ts). */
+  tracked: WaitingEffects | undefined;
   isAbandoned: boolean;
 }
 
 /** This many first tries of each effect are tracked although it has free slots, to find out early whether it calls a node. */
 const observedTries = 1_000;
+/** A larger result is not gathered with others, so that it does not wait in memory. */
+const maxGatheredBytes = 4_096;
 
 export class OutsideEffects {
   readonly #effects: Outside;
@@ -116,7 +122,7 @@ export class OutsideEffects {
   run(request: EffectRequest): void {
     if (this.#isStopped) return;
     const run = this.#known.get(request.key) ?? this.#add(request);
-    void enterContext(run.context, () => this.#try(run, request));
+    enterContext(run.context, () => this.#try(run, request));
   }
 
   #add({ key, name, givenKey = key, position }: EffectRequest): Run {
@@ -127,6 +133,7 @@ export class OutsideEffects {
       context: currentContext(),
       batches: undefined,
       current: undefined,
+      tracked: undefined,
       isAbandoned: false,
     };
     if (position !== undefined) run.batches = this.#senderFor(run, position);
@@ -191,27 +198,36 @@ export class OutsideEffects {
     }
   }
 
-  async #try(run: Run, request: EffectRequest): Promise<void> {
+  /** This and `#call` are no async functions, because each promise is costly while tries are tracked. */
+  #try(run: Run, request: EffectRequest): void {
     const policy = policyOf(this.#effects[run.name]);
     const startedMs = performance.now();
     const took = (how: "ok" | "failed"): void => this.times[how].of(run.name).add(performance.now() - startedMs);
-    let hasEnded = false;
-    try {
-      if (request.mistake !== undefined) throw new EffectMistake(request.mistake);
-      const value = await this.#call(run, request, policy.timeoutMs);
-      hasEnded = true;
-      if (isGenerator(value)) throw new EffectMistake(unexpectedGenerator(policy));
-      const outcome = { ok: true, value: copyValue(value, `the result of ${run.name}`) } as const;
-      took("ok");
-      if (this.#isStopped || run.isAbandoned) return;
-      if (policy.forget !== undefined && run.idempotencyKey === run.key)
-        this.#forget.set(run.key, () => policy.forget!(run.name, run.key));
-      this.#settle(run, outcome);
-    } catch (error) {
+    const threw = (error: unknown, hasEnded = false): void => {
+      this.#endCall(run);
       if (this.#isStopped || run.isAbandoned) return;
       took("failed");
       if (error instanceof Rejection) this.#settle(run, { ok: false, error: ownRejection(error) });
       else this.#failed(run, (request.tries ?? 0) + 1, error, hasEnded);
+    };
+    const returned = (value: unknown): void => {
+      this.#endCall(run);
+      try {
+        if (isGenerator(value)) throw new EffectMistake(unexpectedGenerator(policy));
+        const outcome = { ok: true, value: copyValue(value, `the result of ${run.name}`) } as const;
+        took("ok");
+        if (this.#isStopped || run.isAbandoned) return;
+        if (policy.forget !== undefined && run.idempotencyKey === run.key)
+          this.#forget.set(run.key, () => policy.forget!(run.name, run.key));
+        this.#settle(run, outcome, copiedLength() <= maxGatheredBytes);
+      } catch (error) {
+        threw(error, true);
+      }
+    };
+    try {
+      this.#call(run, request, policy.timeoutMs).then(returned, threw);
+    } catch (error) {
+      threw(error);
     }
   }
 
@@ -264,34 +280,47 @@ export class OutsideEffects {
    * Calls the function once, with a copy of the arguments, which it may change. A timeout or an abort does not wait for
    * a function that ignores its signal.
    */
-  async #call(of: Run, request: EffectRequest, timeoutMs: number): Promise<unknown> {
+  #call(of: Run, request: EffectRequest, timeoutMs: number): Promise<unknown> {
     const { name, idempotencyKey, batches } = of;
     const { args, trace, mayHaveRun = false, callers } = request;
-    const { tracer, watch, watchdog, runsFakes } = this.#ports;
+    const { tracer, watch, watchdog } = this.#ports;
     const effect = this.#effects[name];
+    if (request.mistake !== undefined) throw new EffectMistake(request.mistake);
     if (effect === undefined) throw new MaceKenError("MK_EFFECT_UNKNOWN", `the app has no effect ${name}`);
     const current = new Try(name, timeoutMs, this.#timers);
     of.current = current;
+    watchdog?.effectBegins();
     current.restartLimit();
     const context = hasPolicy(effect)
       ? current.contextOf(idempotencyKey, mayHaveRun)
       : { idempotencyKey, signal: this.#stopped.signal, effect: name, mayHaveRun };
     if (batches !== undefined) current.offerLast(context, batches.last);
-    watchdog?.effectBegins();
-    try {
-      const begin = (): unknown => effect(ownCopy(args), context);
-      const run = batches === undefined ? begin : () => batches.takeFrom(begin(), current);
-      const call = (): Promise<unknown> => current.untilEnded(watch === undefined ? run : () => watch.call(of, run));
-      const traced = (): Promise<unknown> => (tracer === undefined ? call() : tracer.effect(name, trace, call));
-      const observed = this.#observed.get(name) ?? observedTries;
-      if (runsFakes === true || (observed === 0 && callers === undefined)) return await traced();
-      if (observed > 0) this.#observed.set(name, observed - 1);
-      return await runInEffectContext(of.key, callers ?? [], traced, () => this.#observed.set(name, Infinity));
-    } finally {
-      watchdog?.effectEnds();
-      current.suspendLimit();
-      of.current = undefined;
-    }
+    const begin = (): unknown => effect(ownCopy(args), context);
+    const run = batches === undefined ? begin : () => batches.takeFrom(begin(), current);
+    const call = (): Promise<unknown> => current.untilEnded(watch === undefined ? run : () => watch.call(of, run));
+    const traced = tracer === undefined ? call : () => tracer.effect(name, trace, call);
+    of.tracked = this.#track(of, callers);
+    return of.tracked === undefined ? traced() : runTracked(of.tracked, traced);
+  }
+
+  #track({ key, name }: Run, callers: readonly string[] | undefined): WaitingEffects | undefined {
+    const observed = this.#observed.get(name) ?? observedTries;
+    if (this.#ports.runsFakes === true || (observed === 0 && callers === undefined)) return undefined;
+    if (observed > 0) this.#observed.set(name, observed - 1);
+    return beginTracking(key, callers ?? []);
+  }
+
+  /** Does nothing if no call is under way. */
+  #endCall(run: Run): void {
+    const { current, tracked } = run;
+    if (current === undefined) return;
+    run.current = undefined;
+    run.tracked = undefined;
+    current.suspendLimit();
+    this.#ports.watchdog?.effectEnds();
+    if (tracked === undefined) return;
+    if (tracked.hasAsked) this.#observed.set(run.name, Infinity);
+    endTracking();
   }
 
   /** The names of the effects that have a running try. */
@@ -299,7 +328,7 @@ export class OutsideEffects {
     return [...this.#known.values()].filter(({ current }) => current !== undefined).map(({ name }) => name);
   }
 
-  #settle(run: Run, outcome: Outcome<unknown>): void {
+  #settle(run: Run, outcome: Outcome<unknown>, isSmall = false): void {
     this.#count(run, outcome.ok || outcome.error instanceof Rejection ? "ok" : "failed");
     if (run.batches !== undefined) {
       run.batches.end(outcome);
@@ -308,7 +337,10 @@ export class OutsideEffects {
     }
     this.#known.delete(run.key);
     this.#unconsumed.set(run.key, { name: run.name, idempotencyKey: run.idempotencyKey });
-    this.#send({ kind: "effectDone", key: run.key, outcome });
+    const done: EffectDone = { kind: "effectDone", key: run.key, outcome };
+    // Other tries may end in this round too. One step for all keeps the kernel's code, and then the effect's, in the processor's caches.
+    if (isSmall && this.#known.size > 0 && this.#ports.gather !== undefined) this.#ports.gather(done);
+    else this.#send(done);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Finds what waits for a promise: the handler, with its name for people, and effects that have called this node or feed a loop. */
 import { firstWaiterOf, type DurablePromise } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
-import { describeFrame, type SuspendedFunction } from "../../async/suspended-calls.ts";
+import { describeFrame, type SuspendedFunction, titleOfFrame } from "../../async/suspended-calls.ts";
 import type { EffectState, NodeState, Origin } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
 import { YieldedValues } from "../state/yielded-values.ts";
@@ -11,15 +11,17 @@ type Frame = Waiter & { readonly $result: DurablePromise; readonly $this?: unkno
 type Link = Waiter & Partial<Frame>;
 
 /** The first waiter of the promise, the first one of what that settles, and so on outwards. */
-function* waitersAbove(promise: DurablePromise): Iterable<Link> {
-  const seen = new Set<DurablePromise>();
-  for (let at: DurablePromise | undefined = promise; at !== undefined && !seen.has(at); ) {
-    seen.add(at);
+function waitersAbove(promise: DurablePromise): Link[] {
+  const waiters: Link[] = [];
+  for (let at: DurablePromise | undefined = promise; at !== undefined; ) {
     const waiter = firstWaiterOf(at) as Link | undefined;
-    if (waiter === undefined) return;
-    yield waiter;
+    if (waiter === undefined) break;
+    // Functions may wait for each other in a cycle, which sooner or later leads back to the waiter in the middle (Floyd).
+    if (waiter === waiters[waiters.length >> 1]) return [...new Set(waiters)];
+    waiters.push(waiter);
     at = waiter.passesTo ?? waiter.$result;
   }
+  return waiters;
 }
 
 /**
@@ -38,7 +40,7 @@ export function whoWaitsFor(promise: DurablePromise, services: ReadonlyMap<strin
 
 /** The function's title, with the service's name in place of the class. */
 function nameOf(frame: Frame, services: ReadonlyMap<string, object>): string {
-  const { title } = describeFrame(frame);
+  const title = titleOfFrame(frame);
   for (const [name, service] of Map.prototype.entries.call(services) as Iterable<[string, object]>)
     if (service === frame.$this) return `${name}.${title.slice(title.indexOf(".") + 1)}`;
   return title;
