@@ -11,10 +11,13 @@ export interface RenewalSetup {
   readonly heapMebibytes: number;
   /** More options of `maceken run`. */
   readonly options: readonly string[];
+  /** The root of another version of the product, with a copy of the program. */
+  readonly tree?: URL;
 }
 
 const tenants = 100;
 const stallMs = 120_000;
+const dayMs = 24 * 3_600_000;
 
 async function withNode<T>(
   setup: RenewalSetup,
@@ -55,9 +58,35 @@ async function untilCount(node: BillingNode, goal: number, count: () => Promise<
   }
 }
 
+/** The value of the first metric whose name and labels match. */
+async function readMetric({ url }: BillingNode, pattern: string): Promise<number> {
+  const metrics = await (await fetch(`${url}/metrics`)).text();
+  return Number(new RegExp(`^${pattern}.* (\\d+)$`, "m").exec(metrics)?.[1] ?? 0);
+}
+
+/** How many renewals have run to their end. */
+async function countSettled(node: BillingNode): Promise<number> {
+  let count = 0;
+  for (let rank = 0; rank < tenants; rank++) count += await node.call<number>(`orgs/t${rank}/count`, true);
+  return count;
+}
+
+/** How long it takes to make one of so many subscriptions. */
+export function measureSubscribing(setup: RenewalSetup, count: number): Promise<number> {
+  return withNode(setup, async (node) => {
+    const beganAt = Date.now();
+    await subscribeAll(node, count, beganAt + dayMs);
+    return (Date.now() - beganAt) / count;
+  });
+}
+
 export interface Renewals {
   readonly perSecond: number;
   readonly visits: Visits;
+  /** How often a key has woken, for each renewal. */
+  readonly wakings: number;
+  /** How many charges have reached the provider again, with the same idempotency key. */
+  readonly repeatedCharges: number;
   /** How long it took to make one subscription. */
   readonly subscribeMs: number;
 }
@@ -82,8 +111,10 @@ export async function measureRenewals(setup: RenewalSetup, count: number, subscr
     });
     const perSecond = (1_000 * count) / (Date.now() - dueAt);
     const visits = await endVisits();
+    const wakings = (await readMetric(node, "maceken_key_wakings_total")) / count;
+    await untilCount(node, count, () => countSettled(node));
     if (provider.violations.length > 0) throw new Error(provider.violations[0]);
-    return { perSecond, visits, subscribeMs: tookMs };
+    return { perSecond, visits, wakings, repeatedCharges: provider.counts.repeated, subscribeMs: tookMs };
   });
   return typeof measured === "number" ? measureRenewals(setup, count, measured) : measured;
 }
@@ -93,10 +124,7 @@ export function measurePaused(setup: RenewalSetup, count: number): Promise<NodeJ
   return withNode(setup, async (node) => {
     await node.command("effects", "pause", ...node.place, "charge");
     await subscribeAll(node, count, 0);
-    await untilCount(node, count, async () => {
-      const metrics = await (await fetch(`${node.url}/metrics`)).text();
-      return Number(/^maceken_backlog\{.*queue="effect:charge".*\} (\d+)$/m.exec(metrics)?.[1] ?? 0);
-    });
+    await untilCount(node, count, () => readMetric(node, 'maceken_backlog[{].*queue="effect:charge"'));
     return node.call("gauge/memory");
   });
 }

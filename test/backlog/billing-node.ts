@@ -1,12 +1,12 @@
 /** The node of billing.ts as an operator has it: a process of `maceken run`, its HTTP port and the commands. */
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { postUntilAnswered } from "../lib/keyed-requests.ts";
 import { RunningNode } from "../lib/running-node.ts";
 import type { Plan } from "./billing.ts";
 
-const program = fileURLToPath(new URL("billing.ts", import.meta.url));
+/** Relative to the root of a tree. */
+export const program = "test/backlog/billing.ts";
 const maxWaitMs = 600_000;
 const subscriptionsPerRequest = 200;
 
@@ -20,6 +20,8 @@ export interface NodeSetup {
   readonly options: readonly string[];
   /** The URL of a database for the log. */
   readonly log?: string | undefined;
+  /** The root of another version of the product, with a copy of the program. */
+  readonly tree?: URL | undefined;
 }
 
 export class BillingNode {
@@ -58,12 +60,13 @@ export class BillingNode {
   }
 
   async start(): Promise<void> {
-    const { root, port, providerPort, heapMebibytes, options, log } = this.#setup;
+    const { root, port, providerPort, heapMebibytes, options, log, tree } = this.#setup;
     const storage = log === undefined ? ["--data", ...this.place] : ["--log", log];
     this.#node = new RunningNode([program, "--name", "billing", "--http", `${port}`, ...storage, ...options], {
       engine: [`--max-old-space-size=${heapMebibytes}`, "--max-semi-space-size=16", "--expose-gc"],
       env: { ...process.env, TMPDIR: root, BILLING_VERSION: `${this.version}`, BILLING_PROVIDER: `${providerPort}` },
       detached: true,
+      tree,
     });
     this.#isEnding = false;
     process.on("exit", this.#killAtExit);

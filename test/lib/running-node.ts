@@ -14,17 +14,19 @@ export interface RunOptions {
   readonly env?: NodeJS.ProcessEnv;
   /** Whether the process leads a group, so that its parts can be killed with it. */
   readonly detached?: boolean;
+  /** The root of another version of the product, which then runs the node. */
+  readonly tree?: URL | undefined;
 }
 
 export class RunningNode extends Started {
   readonly #env: NodeJS.ProcessEnv;
 
   /** `args` follow the word `run`. */
-  constructor(args: readonly string[], { engine = [], env = process.env, detached = false }: RunOptions) {
+  constructor(args: readonly string[], { engine = [], env = process.env, detached = false, tree }: RunOptions) {
     // Under a test runner, the default audit would remember every field.
     const command = [...engine, ...maceken, "run", ...args, "--audit", "rolling"];
     super(
-      spawn(process.execPath, command, { cwd: repository, env, detached, stdio: ["ignore", "pipe", "pipe"] }),
+      spawn(process.execPath, command, { cwd: tree ?? repository, env, detached, stdio: ["ignore", "pipe", "pipe"] }),
       20_000,
     );
     this.#env = env;
