@@ -6,6 +6,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, direct, list, type Messages, Service } from "#maceken/index.js";
 import { KeyRecord } from "#maceken/turn/state/service-table.js";
+import { noteDelete } from "#maceken/heap/changes/hash-tables.js";
+import { LinkedMap } from "#maceken/kernel/collections/linked-map.js";
+import { MessageQueue } from "#maceken/kernel/waiting/message-queue.js";
+import { LiveRead, LiveReads } from "#maceken/turn/state/live-reads.js";
 import { RecentKeys } from "#maceken/turn/sleep/recent-keys.js";
 import { ChurnMap } from "#maceken/turn/state/churn-map.js";
 import { Random } from "../lib/random.ts";
@@ -45,13 +49,18 @@ class Org extends Service {
 function repeatedDeletions(minSize: number, run: () => void): string[] {
   const counts = new Map<object, Map<unknown, number>>();
   const places: string[] = [];
-  const originals = [Map.prototype, Set.prototype].map((prototype) => ({ prototype, remove: prototype.delete }));
   const count = (table: Set<unknown>, key: unknown): void => {
     if (table.size < minSize || !table.has(key)) return;
     const ofTable = counts.get(table) ?? new Map<unknown, number>();
     counts.set(table, ofTable.set(key, (ofTable.get(key) ?? 0) + 1));
     if (ofTable.get(key) === 10) places.push(new Error().stack!.split("\n")[3]!);
   };
+  watchDeletions(count, run);
+  return places;
+}
+
+function watchDeletions(count: (table: Set<unknown>, key: unknown) => void, run: () => void): void {
+  const originals = [Map.prototype, Set.prototype].map((prototype) => ({ prototype, remove: prototype.delete }));
   // As text, because compiled code would announce the call to the write barrier.
   const counting = new Function(
     "count",
@@ -64,7 +73,6 @@ function repeatedDeletions(minSize: number, run: () => void): string[] {
   } finally {
     for (const { prototype, remove } of originals) prototype.delete = remove;
   }
-  return places;
 }
 
 test("no large index deletes a busy key, its owner or its group again and again", () => {
@@ -107,4 +115,63 @@ test("ChurnMap and RecentKeys agree with a Map", () => {
   }
   assert.equal(recent.size, model.size);
   assert.deepEqual(recent.beginSweep(), [...model.keys()].reverse());
+});
+
+test("neither the rotation of owners nor the topics of live queries delete a busy entry again and again", () => {
+  const queue = new MessageQueue((id) => id >= 200);
+  const reads = new LiveReads();
+  const add = (id: number, name: string): void => {
+    queue.add(id, { sender: name, receiver: name });
+    reads.subscribe(new LiveRead(() => {}), name);
+  };
+  for (let id = 0; id < 200; id++) add(id, `idle ${id}`);
+  const places = repeatedDeletions(100, () => {
+    for (let id = 200; id < 220; id++) {
+      add(id, "busy");
+      assert.equal(queue.peek(), id);
+      queue.shift();
+      reads.publish("busy");
+    }
+  });
+  assert.deepEqual(places, []);
+});
+
+test("LinkedMap has the entries of a Map, in the same order", () => {
+  const random = new Random(seed);
+  const model = new Map<number, number>();
+  const map = new LinkedMap<number, number>();
+  for (let step = 0; step < 5_000; step++) {
+    const key = random.below(100);
+    const deletes = random.chance(50);
+    for (const each of [model, map]) {
+      if (deletes) each.delete(key);
+      else each.set(key, step);
+    }
+    assert.deepEqual([map.size, map.get(key), map.first?.key], [model.size, model.get(key), model.keys().next().value]);
+  }
+  assert.deepEqual([...map], [...model]);
+});
+
+test("a stored table uses up its free slots only for a busy key, and keeps its entries and iterators", () => {
+  const keys = Array.from({ length: 5_000 }, (_, at) => -1 - at);
+  const table = new Set(keys);
+  const iterator = table.values();
+  const countFilled = (keyAt: (round: number) => number): number => {
+    let deletions = 0;
+    const renew = (): void => {
+      for (let round = 0; round < 2_000; round++) {
+        table.add(keyAt(round));
+        noteDelete(table, keyAt(round));
+        table.delete(keyAt(round));
+      }
+    };
+    watchDeletions((from) => (deletions += Number(from === table)), renew);
+    return deletions - 2_000;
+  };
+  assert.equal(
+    countFilled((round) => round),
+    0,
+  );
+  assert.ok(countFilled(() => 1) > keys.length);
+  assert.deepEqual([...iterator], keys);
 });

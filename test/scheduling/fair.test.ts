@@ -154,6 +154,41 @@ describe("timers", () => {
     assert.ok(node.files.scannedEntries < 10_000, `${node.files.scannedEntries} entries were read`);
   });
 
+  test("the owner that is dealt first does not keep the room of the others", () => {
+    const node = new Tenants(true, { awakeBytes: 4 * 300 * 160 });
+    const due = node.now + 60_000;
+    for (const owner of ["a", "b", "c"]) for (const id of range(300)) node.ask(`${seat(owner, id)}.ring`, [[due]]);
+    node.sweep();
+    node.jump(60_000);
+    const { timers } = node.kernel.queue;
+    const windowOf = (owner: string): number =>
+      [...timers.dueEntries(due)].filter((timer) => "name" in timer && `${timer.name}`.startsWith(org(owner))).length;
+    node.settleUntil(() => node.events.length > 0);
+    assert.ok(windowOf("a") <= 100, `it has ${windowOf("a")} timers in memory`);
+    node.settle();
+    assert.deepEqual(
+      node.events.filter((event) => event.startsWith("a")),
+      range(300).map((id) => `a/${id} ${due}`),
+    );
+  });
+
+  test("sleeping timers do not outrun the effects that they start, but do not wait for effects that hang", () => {
+    const node = new Tenants(true, { turnsPerStep: 50 });
+    for (const id of range(500)) node.ask(`${seat("big", id)}.mailAt`, [node.now + 60_000]);
+    node.settle();
+    node.sweep();
+    node.jump(60_000);
+    const { effects } = node.kernel.state;
+    node.settleUntil(() => effects.size >= 300);
+    let before = effects.size;
+    node.settleUntil(() => {
+      assert.ok(effects.size - before <= 4, `a step has fired ${effects.size - before} timers`);
+      before = effects.size;
+      return false;
+    });
+    assert.equal(effects.size, 500);
+  });
+
   test("the overdue timers of an owner that has to wait stay within its window, however often its keys are read", () => {
     const node = new Tenants(true, { ...tinyWindows, backlogBytes: 20_000 });
     const due = node.now + 60_000;

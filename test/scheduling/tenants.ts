@@ -11,6 +11,7 @@ const effects = { mail: effect(async (_, text: string) => text) };
 export class Seat extends Service<typeof effects> {
   static readonly messages: Messages<Seat> = {
     mailAll: true,
+    mailAt: true,
     ring: true,
     note: true,
     count: true,
@@ -29,6 +30,9 @@ export class Seat extends Service<typeof effects> {
   }
   mailAll(count: number) {
     for (let at = 0; at < count; at++) void this.turn.outside("mail", "x".repeat(1_000));
+  }
+  mailAt(at: number) {
+    this.turn.schedule(this.mailAll, at - this.turn.now(), 1);
   }
   private rung(at: number) {
     report(`${this.name} ${at}`);

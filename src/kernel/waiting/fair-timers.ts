@@ -23,6 +23,8 @@ const minReadsPerJump = 100;
 const maxOwners = 10_000;
 /** An owner may have this many timers of sleeping keys in memory, whatever the others have. */
 const minWindow = 2;
+/** A window shrinks when it is this many times as large as its share. */
+const maxOvershare = 1.5;
 
 interface TimerOwner extends Linked<TimerOwner> {
   readonly name: string;
@@ -106,11 +108,12 @@ export class FairTimers implements DueTimers {
       if (timer.entry >= this.#dealtBelow) continue;
       const owner = this.#ownerOf(timer.name);
       this.#push(owner, timer);
+      // The keys of an owner that has to wait may wake and fall asleep again and again.
       if (owner.due.length > 2 * (owner.trimmedLength + minWindow)) this.#trim(owner);
     }
   }
 
-  /** The keys of an owner that has to wait may wake and fall asleep again and again. This keeps their entries within its window. */
+  /** Drops outdated entries, and skips those that do not fit into the window. */
   #trim(owner: TimerOwner): void {
     const current = [...owner.due.dueBy(Infinity)].filter((timer) => this.#isCurrent(timer));
     const distinct = new Map(current.map((timer) => ["entry" in timer ? timer.entry : timer.id, timer]));
@@ -185,6 +188,8 @@ export class FairTimers implements DueTimers {
     const owner = this.#owners.first!;
     this.#pop(owner);
     this.#owners.enqueue(owner);
+    // The first owners were dealt large windows. If they kept them, the later ones would need a refill for every other timer.
+    if (owner.asleepCount > maxOvershare * this.#share + minWindow) this.#trim(owner);
   }
 
   passTurns(choose: ChooseOwner): void {
@@ -254,9 +259,13 @@ export class FairTimers implements DueTimers {
     return owner;
   }
 
+  get #share(): number {
+    return this.#maxAsleep / this.#owners.size;
+  }
+
   #hasRoom({ asleepCount }: TimerOwner): boolean {
     if (asleepCount < minWindow) return true;
-    return asleepCount < this.#maxAsleep / this.#owners.size && this.#asleepCount < this.#maxAsleep;
+    return asleepCount < this.#share && this.#asleepCount < this.#maxAsleep;
   }
 
   #push(owner: TimerOwner, timer: DueEntry | SleepingTimer): void {
