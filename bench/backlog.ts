@@ -20,7 +20,11 @@ const options = campaignOptions({
     heap: { default: 128, help: "the node's --max-old-space-size" },
     "awake-memory": { default: 16, help: "the node's option of this name, in MiB; 0 leaves it out" },
     once: { default: false, help: "runs only the renewals of the larger backlog" },
-    against: { default: "", help: "compares only those renewals with a commit, in alternating rounds", value: "COMMIT" },
+    against: {
+      default: "",
+      help: "compares only those renewals with a commit, in alternating rounds",
+      value: "COMMIT",
+    },
     rounds: { default: 3, help: "the number of these rounds" },
     save: saveOption,
   },

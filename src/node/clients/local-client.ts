@@ -20,6 +20,7 @@ import type { StatusChooser } from "../http/chosen-status.ts";
 import { forCaller } from "./call-errors.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { callerOf } from "../http/user.ts";
+import { notPlain, PlainCopy } from "../../heap/plain-copy.ts";
 
 const scratch = new Writer(1024);
 
@@ -40,6 +41,8 @@ export interface CallOptions<U = unknown> {
 
 /** Errors: MK_VALUE_NOT_SENDABLE. */
 function copyOf(args: readonly unknown[], name: string): readonly unknown[] {
+  const plain = new PlainCopy().copyElements(args);
+  if (plain !== notPlain) return plain;
   scratch.reset();
   writeMessageValue(scratch, args, name);
   return readMessageValue(new Reader(scratch.view())) as unknown[];
