@@ -3,8 +3,8 @@
  * *held* while it waits for `release`. Otherwise it is only known by its name, and its queue decides when it is ready again.
  */
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
-import { type Linked, LinkedList } from "./linked-list.ts";
-import { LinkedMap } from "./linked-map.ts";
+import { type Linked, LinkedList } from "../../turn/collections/linked-list.ts";
+import { LinkedMap } from "../../turn/collections/linked-map.ts";
 
 const maxCandidates = 32;
 

@@ -6,7 +6,7 @@ import { topOfName } from "../../base/service-key.ts";
 import type { LastTry, SleepingEffect } from "../../turn/sleep/sleeper-work.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
 import { type Due, DueHeap } from "../collections/due-heap.ts";
-import { type Linked, LinkedList } from "../collections/linked-list.ts";
+import { type Linked, LinkedList } from "../../turn/collections/linked-list.ts";
 import type { StartGate } from "./start-gate.ts";
 
 export type RunPhase =

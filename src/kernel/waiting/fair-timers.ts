@@ -11,7 +11,7 @@ import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import { type DueTimers, isCurrent, type TimerCursor, type TimerPorts } from "./due-timers.ts";
 import { needOfDue } from "./needs.ts";
-import type { Linked } from "../collections/linked-list.ts";
+import type { Linked } from "../../turn/collections/linked-list.ts";
 import { Rotation } from "../collections/rotation.ts";
 import { copyOfEntry, type DueEntry, isDueBefore, TimerQueue } from "./timer-queue.ts";
 

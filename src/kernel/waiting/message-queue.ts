@@ -8,9 +8,9 @@
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
-import type { Linked } from "../collections/linked-list.ts";
+import type { Linked } from "../../turn/collections/linked-list.ts";
 import { Rotation } from "../collections/rotation.ts";
-import { ChurnMap } from "../../turn/state/churn-map.ts";
+import { ChurnMap } from "../../turn/collections/churn-map.ts";
 
 /** Who has sent a message, and the service that it is for, if that is known. */
 export interface MessageRoute {

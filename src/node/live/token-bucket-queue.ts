@@ -6,7 +6,7 @@
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { setImmediate, setTimeout } from "../../base/timers-node.ts";
-import { LinkedMap } from "../../kernel/collections/linked-map.ts";
+import { LinkedMap } from "../../turn/collections/linked-map.ts";
 
 export type ThrottledJob = (work: TokenBucketQueue) => void;
 

@@ -12,7 +12,7 @@ import type { SortedBatch } from "../sorted/write-buffer.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { TableIndex } from "../state/table-watcher.ts";
 import { countKeyOf, findsDroppedRows, isRowKey } from "./row-entries.ts";
-import { ChurnMap } from "../state/churn-map.ts";
+import { ChurnMap } from "../collections/churn-map.ts";
 
 /**
  * A *sweep* writes a new file in slices between turns. One slice reads this many counts, or passes this many entries.

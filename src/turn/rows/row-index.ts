@@ -4,7 +4,7 @@ import type { StoredRows } from "../state/key-tables.ts";
 import { SortedTexts } from "../state/sorted-texts.ts";
 import type { TableIndex } from "../state/table-watcher.ts";
 import { groupOfRow, rowsIn } from "./row-format.ts";
-import { ChurnMap } from "../state/churn-map.ts";
+import { ChurnMap } from "../collections/churn-map.ts";
 
 export class RowIndex implements TableIndex<string, StoredRows>, RowSource {
   readonly #rows = new SortedTexts();

@@ -1,8 +1,8 @@
 /**
  * A map in the order of insertion, for keys that come and go all the time. A large Map gets slower whenever the same key returns
- * (turn/state/churn-map.ts), and finds its first entry only behind all those that were deleted. Here both take constant time.
+ * (churn-map.ts), and finds its first entry only behind all those that were deleted. Here both take constant time.
  */
-import { ChurnMap } from "../../turn/state/churn-map.ts";
+import { ChurnMap } from "./churn-map.ts";
 import { type Linked, LinkedList } from "./linked-list.ts";
 
 interface Entry<K, V> extends Linked<Entry<K, V>> {
