@@ -2,7 +2,7 @@
  * Divides the budget for awake keys between the heap and the key cache (turn/sleep/key-cache.ts). The cache gets what the keys in the heap
  * leave. Only a sweep can measure or move those keys, so this also says when a full cache should cause one. Sizes are of memory.
  */
-import type { KeyIndexes } from "../../turn/keys/key-indexes.ts";
+import type { TurnExecutor } from "../../turn/executor.ts";
 
 /** The cache has this share of the budget even if the keys in the heap need all of it. */
 const minCacheShare = 1 / 32;
@@ -13,7 +13,7 @@ const minGrownShare = 1 / 8;
 /** That happens at this use of the budget, so before the cache has to evict. */
 const nearlyFull = 15 / 16;
 
-type BudgetedKeys = Pick<KeyIndexes, "cache" | "recent">;
+type BudgetedKeys = Pick<NonNullable<TurnExecutor["keyIndexes"]>, "cache" | "recent">;
 
 export class CacheBudget {
   readonly #keys: BudgetedKeys;
