@@ -121,7 +121,9 @@ export function pathOfName(name: string): string[] | undefined {
 /** The name that decides which part has a service. For a path, it is the name that its first parameter has as a key. */
 export function shardName(name: string): string {
   if (!isPathName(name)) return name;
-  const escaped = name.split(pathSeparator, 2)[1]!;
+  const start = name.indexOf(pathSeparator) + pathSeparator.length;
+  const end = name.indexOf(pathSeparator, start);
+  const escaped = name.slice(start, end < 0 ? name.length : end);
   return isName(escaped) ? escaped : escapedKeyPrefix + escaped;
 }
 

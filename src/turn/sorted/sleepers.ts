@@ -169,8 +169,9 @@ export class Sleepers {
       this.#addToCounts({ tags: [before] }, -1);
       this.#addToCounts({ tags: [after] }, 1);
     }
-    const next = { ...sleeper, version, tags, rows, image };
-    this.store.replace(sleeperKey(sleeper.name), viewOfSleeper(next, image));
+    const { name, shifts, entries } = sleeper;
+    const next = { name, version, shifts, tags, entries, rows, image };
+    this.store.replace(sleeperKey(name), viewOfSleeper(next, image));
     return next;
   }
 
