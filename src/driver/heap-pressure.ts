@@ -16,6 +16,11 @@ export interface EngineHeap {
    * suspects a leak. This switches that off for the whole process; a heap that is really full still ends it.
    */
   allowNearlyFull(): void;
+  /**
+   * The engine allocates objects in the old generation if those from the same line of code have survived so far (pretenuring). This
+   * switches that off for the whole process.
+   */
+  stopPretenuring(): void;
   collectYoung(): void;
   collectAll(): void;
 }

@@ -41,6 +41,7 @@ class Guarded {
         programBytes: () => this.live * mebibyte,
         freeInPagesBytes: () => this.freeInPages * mebibyte,
         allowNearlyFull: () => {},
+        stopPretenuring: () => {},
         collectYoung: () => {},
         collectAll: () => {
           this.garbage = 0;

@@ -1,5 +1,6 @@
 /** The engine's heap: how much of it is in use, and its garbage collector. */
 import type { HeapSpaceInfo } from "node:v8";
+import { keepCodeCache } from "../../compile/loader/code-cache-keeper.ts";
 import type { EngineHeap } from "../../driver/heap-pressure.ts";
 
 type Collect = (options?: { readonly type: "minor" }) => void;
@@ -50,6 +51,17 @@ function engineLimitBytes(): number {
   return process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit;
 }
 
+let isPretenuring = true;
+
+function stopPretenuring(): void {
+  // Bun has another engine.
+  if (!isPretenuring || process.versions["bun"] !== undefined) return;
+  isPretenuring = false;
+  // The next start would reject a code cache that was made under other flags.
+  keepCodeCache("recovery");
+  process.getBuiltinModule("node:v8").setFlagsFromString("--no-allocation-site-pretenuring");
+}
+
 export const engineHeap: EngineHeap = {
   usedBytes: () => process.getBuiltinModule("node:v8").getHeapStatistics().used_heap_size,
   programBytes,
@@ -59,6 +71,7 @@ export const engineHeap: EngineHeap = {
     isNearlyFullAllowed = true;
     process.getBuiltinModule("node:v8").setFlagsFromString("--no-detect-ineffective-gcs-near-heap-limit");
   },
+  stopPretenuring,
   collectYoung: () => collector()({ type: "minor" }),
   collectAll: collectGarbage,
 };

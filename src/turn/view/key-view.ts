@@ -125,6 +125,10 @@ export class KeyView {
     return this.#indexes?.cache.peek(name)?.service;
   }
 
+  get cachedCount(): number {
+    return this.#indexes?.cache.size ?? 0;
+  }
+
   cachedNames(): Iterable<string> {
     return this.#indexes?.cache.names() ?? [];
   }
@@ -132,7 +136,7 @@ export class KeyView {
   /** A cached key counts as awake, although the scans of `asleep` find it. */
   count(): KeyCount {
     const { state } = this.#source;
-    const cached = this.#indexes?.cache.size ?? 0;
+    const cached = this.cachedCount;
     return { awake: (state.keyed?.size ?? 0) + cached, asleep: countSleepers(state) - cached };
   }
 
