@@ -84,3 +84,19 @@ test("long text with every value of a byte is what it was", () => {
     assert.equal(new Reader(defined(text)).string(), text);
   }
 });
+
+test("narrow text is the same with and without the coders of Buffer, also in several chunks", async (t) => {
+  const url = import.meta.resolve("#maceken/codec/narrow-text.js");
+  const write = t.mock.method(Buffer.prototype, "latin1Write", () => 0);
+  const portable = await import(`${url}?portable`);
+  write.mock.restore();
+  assert.ok(write.mock.callCount() > 0, "the module has tried the coders");
+  for (const { putNarrow, readNarrow } of [portable, await import(url)])
+    for (const text of ["\0\x80\x9f\xff".repeat(20), "abc".repeat(200_000), "\xc3\xa9a".repeat(200_000)]) {
+      const bytes = new Uint8Array(text.length + 3).subarray(1);
+      assert.equal(putNarrow(bytes, 1, text), true);
+      assert.ok(Buffer.from(`\0${text}\0`, "latin1").equals(bytes));
+      assert.ok(readNarrow(bytes, 1, 1 + text.length) === text);
+      assert.equal(putNarrow(bytes, 1, `${text}\u0100`), false);
+    }
+});

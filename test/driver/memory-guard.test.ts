@@ -21,6 +21,8 @@ class Guarded {
   /** The part of what turns have added that is gaps. */
   gaps = 0;
   collections = 0;
+  cachedCount = 0;
+  isPretenuring = true;
   collectionMs = 0;
   sweepFailure: MaceKenError | undefined;
   readonly sweeper = { sleptCount: 0, hasMeasuredKeys: false };
@@ -41,7 +43,7 @@ class Guarded {
         programBytes: () => this.live * mebibyte,
         freeInPagesBytes: () => this.freeInPages * mebibyte,
         allowNearlyFull: () => {},
-        stopPretenuring: () => {},
+        stopPretenuring: () => (this.isPretenuring = false),
         collectYoung: () => {},
         collectAll: () => {
           this.garbage = 0;
@@ -65,7 +67,10 @@ class Guarded {
       isDurable,
       kernel: () => ({
         sleep: this.sweepFailure || budget ? ({ sweeper: this.sweeper } as any) : undefined,
-        keys: { asleep: { failures: { last: new Map([["sweep", this.sweepFailure]]) } } } as any,
+        keys: {
+          cachedCount: this.cachedCount,
+          asleep: { failures: { last: new Map([["sweep", this.sweepFailure]]) } },
+        } as any,
         memory: this.#memory,
         heap: { growthBytes: this.growth * mebibyte, patchGapBytes: this.gaps * mebibyte } as any,
       }),
@@ -283,4 +288,13 @@ test("a start that has loaded more than its budget takes a snapshot after the fi
   node.endSnapshot(2);
   assert.equal(node.guard.isOverBudget, false);
   assert.match(node.notes.join(), /a start now needs about 18 MiB/);
+});
+
+test("pretenuring ends only when many keys are cached", () => {
+  const node = new Guarded({ budget: 32 });
+  for (const count of [0, 10, 1_000]) {
+    node.cachedCount = count;
+    node.pass(1_000);
+    assert.equal(node.isPretenuring, count < 1_000);
+  }
 });

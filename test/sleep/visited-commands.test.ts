@@ -34,7 +34,7 @@ test("the log says what a visit has changed", async () => {
   assert.match(woken, /state: "open" -> "late"[^]*timer carts\/2\.change/);
 });
 
-test("the log shows the birth of a key that has never been in the heap", async () => {
+test("the log shows the birth of a key that has never been in the heap, and its next write", async () => {
   class Page extends Service {
     static readonly messages: Messages<Page> = { write: { creates: true } };
     title = "";
@@ -60,11 +60,13 @@ test("the log shows the birth of a key that has never been in the heap", async (
     id++;
     await node.client("pages")(`${id}`).write(`page ${id}`);
   }
+  await node.client(`pages.--${id}`).write("again");
   await node.stop();
   assert.ok(id < 500, "a key is born into the cache");
   const log = await output("log", "book", "--service", `pages/${id}`);
   assert.match(log, new RegExp(`title.*"page ${id}"`));
-  assert.doesNotMatch(log, /ended|asleep/);
+  assert.match(log, new RegExp(`title: "page ${id}" -> "again"`));
+  assert.doesNotMatch(log, /ended|asleep|wakes/);
 });
 
 test("a backup and the parts of a division have the buffered keys and rows", async () => {

@@ -290,6 +290,36 @@ test("entries that change while they are flushed keep their newest value", () =>
   );
 });
 
+test("a flush that is under way keeps no idempotency key in the heap", () => {
+  const { node, run, buffered } = start(2);
+  run(0, add);
+  node.files.isBusy = true;
+  let isFlushed = false;
+  node.kernel.sleep!.sweeper.flush(() => (isFlushed = true));
+  run(0, add);
+  const repeat = () => node.call("notes.--1.run", [], { key: "once" });
+  assert.deepEqual([repeat(), node.kernel.state.keys.size, isFlushed], [1, 0, false]);
+  node.files.isBusy = false;
+  node.settle();
+  assert.ok(isFlushed && buffered() > 0);
+  node.restart();
+  assert.equal(repeat(), 1);
+});
+
+test("a buffered key that is written again keeps its place in the table", () => {
+  const { node, run, read } = start(2);
+  const keys = () => [...node.kernel.state.sorted!.buffer!.entries.keys()];
+  for (const id of [0, 1]) run(id, (note) => (note.value = "first"));
+  const before = keys();
+  run(0, (note) => (note.value = "second"));
+  assert.deepEqual([keys(), before.length], [before, 2]);
+  node.restart();
+  assert.equal(
+    read(0, (note) => note.value),
+    "second",
+  );
+});
+
 test("the buffer keeps its bound on a full disk, and nothing is lost", () => {
   const awakeBytes = 400_000;
   const { node, run, read, buffered } = start(150, { limits: { awakeBytes } });

@@ -24,7 +24,7 @@ export interface SortedBatch {
   committed?(): void;
 }
 
-/** A batch is full at either limit, so that its turn stays short. */
+/** A batch is full at either limit, so that its turn stays short. That of a flush may have half as many entries again. */
 export const maxBatch = { entries: 8_000, bytes: 8 * 1024 * 1024 } as const;
 
 /** What the table needs for an entry, beside the characters of its key and value. */
