@@ -129,6 +129,26 @@ test("sql has a table for each kind and service, prints three formats, and reads
   ]);
 });
 
+test("some columns are as in the whole table, also after an upgrade, and its note is printed once", async () => {
+  await text("restore", "backup", "upgraded");
+  folder.write(
+    "desk.ts",
+    program.replace("version: 1", "version: 2").replace("minutes = 0;", "minutes = 0; rank = 3;"),
+  );
+  const node = start("desk.ts", "--data", "upgraded");
+  await node.url();
+  await node.kill("SIGTERM");
+  folder.write("desk.ts", program);
+  const some = 'SELECT id, "#secret", price, rank, tags, timer FROM tickets JOIN orgs USING (org) ORDER BY org, id';
+  const rows = await json("sql", "upgraded", some);
+  assert.deepEqual([rows.length, rows[0]["#secret"], rows[0].rank], [5, 7, 3]);
+  assert.deepEqual(rows, await json("sql", "upgraded", `SELECT * FROM (${some})`));
+  assert.match(
+    await refusal("sql", "upgraded", "SELECT minuts FROM tickets"),
+    /^sleeping keys that are read as an earlier version .*: 5\nMK_QUERY_FAILED: [^]*"minutes"/,
+  );
+});
+
 test("a statement changes nothing, reaches no file and loads no extension", async () => {
   const state = (): string[] =>
     filesIn("data").map((name) => `${name} ${statSync(join(folder.path, "data", name)).mtimeMs}`);

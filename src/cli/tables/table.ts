@@ -4,8 +4,9 @@
  */
 import { visibleLine } from "../../base/visible-text.ts";
 import type { FieldFilter } from "../../heap/loading/group-reader.ts";
+import type { Properties } from "../../heap/objects/own-properties.ts";
 import { sameKeys } from "../../heap/objects/shapes.ts";
-import { dataOf, fieldNamesOf } from "../../observe/format/view.ts";
+import { fieldNamesOf } from "../../observe/format/view.ts";
 import { Spool } from "../operate/spool.ts";
 import { type CellType, cellOf, commonType, textJson, withoutLoneSurrogates } from "./cells.ts";
 
@@ -80,7 +81,7 @@ export class SpooledTable {
   }
 
   add(params: readonly string[], service: object): void {
-    const line = this.#cellsOf(params, service).join("\t");
+    const line = lineOf(this.#cellsOf(params, service));
     this.rowCount++;
     this.length += line.length;
     this.maxRowLength = Math.max(this.maxRowLength, line.length);
@@ -95,26 +96,24 @@ export class SpooledTable {
   #cellsOf(params: readonly string[], service: object): string[] {
     const cells: string[] = [];
     for (let i = 0; i < params.length; i++) if (this.#columns[i]!.index !== undefined) cells.push(textJson(params[i]!));
-    const put = (column: GrowingColumn, value: unknown): void => {
-      const { json, type } = cellOf(value, service, column.name);
-      cells[column.index!] = json;
-      column.type = commonType(column.type, type);
-      column.isShown ||= value !== undefined && value !== params[column.param];
-    };
     const { names, others: privates } = fieldNamesOf(service);
     const fields = privates.length === 0 ? names : [...names, ...privates.map(([name]) => name)];
-    const valueAt = (i: number): unknown =>
-      i < names.length ? dataOf(service, names[i]!) : privates[i - names.length]![1];
     const columns = this.#columnsOf(fields);
     const others: [string, unknown][] = [];
     for (let i = 0; i < columns.length; i++) {
       const column = columns[i];
-      if (column === undefined) others.push([fields[i]!, valueAt(i)]);
-      else if (column.index !== undefined) put(column, valueAt(i));
+      if (column !== undefined && column.index === undefined) continue;
+      // A stored object has no accessors of its own.
+      const value = i < names.length ? (service as Properties)[names[i]!] : privates[i - names.length]![1];
+      if (column === undefined) others.push([fields[i]!, value]);
+      else {
+        putCell(cells, column, value, service);
+        column.isShown ||= value !== undefined && value !== params[column.param];
+      }
     }
     if (others.length > 0) {
       this.#others ??= this.#addColumn(otherFields, -1);
-      if (this.#others.index !== undefined) put(this.#others, new Map(others));
+      if (this.#others.index !== undefined) putCell(cells, this.#others, new Map(others), service);
     }
     return cells;
   }
@@ -182,12 +181,36 @@ export class SpooledTable {
     const indexes = this.#columns.filter(({ isShown }) => isShown).flatMap(({ index }) => index ?? []);
     const rowsIn = (batch: string): string[][] =>
       (forUtf8 ? withoutLoneSurrogates(batch) : batch).split("\n").map((line) => {
-        const cells = line.split("\t");
+        const cells = cellsIn(line);
         return indexes.map((index) => cells[index] || "null");
       });
     for (const batch of this.#spool!.drain()) yield rowsIn(batch);
     if (this.#batch !== "") yield rowsIn(this.#batch);
   }
+}
+
+function putCell(cells: string[], column: GrowingColumn, value: unknown, service: object): void {
+  const { json, type } = cellOf(value, service, column.name);
+  cells[column.index!] = json;
+  column.type = commonType(column.type, type);
+}
+
+/** Like `join`, as `cellsIn` is like `split`. For rows of two cells, those two took 6 % of the time of a sum. */
+function lineOf(cells: readonly string[]): string {
+  let line = cells[0]!;
+  for (let i = 1; i < cells.length; i++) line += `\t${cells[i] ?? ""}`;
+  return line;
+}
+
+function cellsIn(line: string): string[] {
+  const cells: string[] = [];
+  let start = 0;
+  for (let end = line.indexOf("\t"); end >= 0; end = line.indexOf("\t", start)) {
+    cells.push(line.slice(start, end));
+    start = end + 1;
+  }
+  cells.push(line.slice(start));
+  return cells;
 }
 
 /** The name that a column gets unless another one has it. */

@@ -246,6 +246,7 @@ export class StandInRecord extends ClassRecord {
   /** Whether the program was not loaded at all, so that it probably still has the class. */
   isUnloaded = false;
   readonly #privates = new Map<string, ClassRecord>();
+  #withPrivates: readonly ClassRecord[] = [];
   readonly #kept = new Map<string, WeakMap<object, readonly unknown[]>>();
 
   /** `kind`: the kind of its instances, such as "map" if the class extends Map. */
@@ -277,6 +278,7 @@ export class StandInRecord extends ClassRecord {
         },
       }),
     );
+    this.#withPrivates = [...this.#privates.values()];
   }
 
   /** The values of these private fields. Other shapes of the class in the log may have other private fields. */
@@ -291,7 +293,7 @@ export class StandInRecord extends ClassRecord {
   }
 
   override get withPrivates(): readonly ClassRecord[] {
-    return [...this.#privates.values()];
+    return this.#withPrivates;
   }
 }
 

@@ -291,10 +291,12 @@ export class ShapeTable {
   readonly unused: UnusedNames = new UnusedNames(this);
   /** The shapes of the fixed kinds, which need no definition. */
   readonly fixed: Readonly<Record<string, Shape>>;
+  readonly #fixedByNumber: readonly Shape[];
 
   constructor(heap: ShapeOwner) {
     this.#heap = heap;
-    this.fixed = Object.fromEntries(fixedKinds.map((kind, number) => [kind, new Shape(heap, number, { kind })]));
+    this.#fixedByNumber = fixedKinds.map((kind, number) => new Shape(heap, number, { kind }));
+    this.fixed = Object.fromEntries(this.#fixedByNumber.map((shape) => [shape.kind, shape]));
   }
 
   /**
@@ -423,7 +425,7 @@ export class ShapeTable {
   }
 
   at(number: number): Shape | undefined {
-    return number < firstPropertyShape ? this.fixed[fixedKinds[number]!] : this.#shapes[number - firstPropertyShape];
+    return number < firstPropertyShape ? this.#fixedByNumber[number] : this.#shapes[number - firstPropertyShape];
   }
 
   /** Forgets shapes made since the table had `size` entries: the record that defined them was thrown away. */

@@ -3,6 +3,7 @@
  * read at once, or reported as a `MissingBlock`, which prefetcher.ts can read without blocking.
  */
 import { NotCached, type SortedFileId } from "../../base/sorted-files.ts";
+import type { KeptBytes } from "../../codec/kept-bytes.ts";
 import { DiskError, isExhausted, type Disk } from "../disk/disk.ts";
 import { BlockCache, type BlocksOfFile, type CachedBlock } from "./block-cache.ts";
 import { type BlockSource, type BlockView, FileCursor, pointerAt } from "./file-cursor.ts";
@@ -93,9 +94,9 @@ export class CachedFile extends SortedFile implements BlockSource {
   }
 
   /** A copy of the value at the cursor. A value of several chunks always blocks: decoding it will take longer anyway. */
-  valueAt(cursor: FileCursor): Uint8Array {
+  valueAt(cursor: FileCursor, slabs?: KeptBytes): Uint8Array {
     const { longValue } = cursor;
-    if (longValue === undefined) return cursor.copyInlineValue();
+    if (longValue === undefined) return cursor.copyInlineValue(slabs);
     if (longValue.length <= valueChunkBytes) return this.data(longValue).bytes.slice();
     this.#files.open(this);
     return this.readValue(longValue);

@@ -4,6 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { lastDamagedKeys } from "../../base/sorted-files.ts";
+import type { KeptBytes } from "../../codec/kept-bytes.ts";
 import { BlockEntry, entryCount, entryKinds, lowerBound } from "./block-format.ts";
 import { readPointer, type FilePointer } from "./file-format.ts";
 import { KeyBytes } from "./key-bytes.ts";
@@ -63,8 +64,9 @@ export class FileCursor<Source extends BlockSource = BlockSource> {
     return this.#data().subarray(this.#entry.valueStart, this.#entry.end);
   }
 
-  copyInlineValue(): Uint8Array {
-    return this.#data().slice(this.#entry.valueStart, this.#entry.end);
+  copyInlineValue(slabs?: KeptBytes): Uint8Array {
+    const { valueStart, end } = this.#entry;
+    return slabs === undefined ? this.#data().slice(valueStart, end) : slabs.copy(this.#data(), valueStart, end);
   }
 
   /** Moves to the first entry whose key is not less than `key`. */

@@ -12,6 +12,7 @@ import {
   type SortedRead,
   type SortedReader,
 } from "../../base/sorted-files.ts";
+import { KeptBytes } from "../../codec/kept-bytes.ts";
 import { DiskError, type Disk } from "../disk/disk.ts";
 import { logFailure } from "../disk/log-error.ts";
 import { entryCount, lowerBound } from "./block-format.ts";
@@ -80,6 +81,8 @@ export class SortedFiles implements SortedReader {
     mayDefer: boolean,
   ): Generator<[key: string, value: Uint8Array], void> {
     const scan = this.#beginScan(files, range);
+    // A buffer for each value took a tenth of the time of a sum over sleeping keys.
+    const slabs = new KeptBytes();
     for (;;) {
       let entry: [string, Uint8Array];
       // Other reads may have run since the last entry.
@@ -88,7 +91,7 @@ export class SortedFiles implements SortedReader {
       try {
         found = scan.next();
         if (found === undefined) return;
-        entry = [found.key, found.cursor.source.valueAt(found.cursor)];
+        entry = [found.key, found.cursor.source.valueAt(found.cursor, slabs)];
       } catch (error) {
         if (found !== undefined && error instanceof MaceKenError) lastDamagedKeys.set(error, found.key);
         throw asLogError(error);

@@ -288,8 +288,7 @@ export function keyText(key: unknown): string {
   return typeof key === "bigint" ? `${bigintText(key)}n` : String(key);
 }
 
-/** The value of an own property. It runs no getter. */
-export function dataOf(object: object, name: string): unknown {
+function dataOf(object: object, name: string): unknown {
   const descriptor = Object.getOwnPropertyDescriptor(object, name);
   return descriptor !== undefined && "value" in descriptor ? descriptor.value : undefined;
 }

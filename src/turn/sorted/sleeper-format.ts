@@ -127,6 +127,48 @@ function readRows(reader: Reader): Sleeper["rows"] {
   return rows;
 }
 
+/** A sleeper whose tags, entries and rows are decoded at their first use. Most scans need none of them. It cannot be copied by spreading. */
+export class LazySleeper implements Sleeper {
+  readonly name: string;
+  readonly version: number;
+  readonly shifts: number;
+  readonly image: Uint8Array;
+  readonly #bytes: Uint8Array;
+  #decoded: SleeperHeader | undefined;
+
+  constructor(name: string, bytes: Uint8Array) {
+    const reader = new Reader(bytes);
+    this.name = name;
+    this.#bytes = bytes;
+    this.version = reader.uint();
+    this.shifts = reader.uint();
+    skipTexts(reader);
+    skipTexts(reader);
+    for (let left = reader.count(); left > 0; left--) {
+      reader.uint();
+      skipTexts(reader);
+    }
+    this.image = reader.raw(reader.remaining);
+  }
+
+  get #header(): SleeperHeader {
+    this.#decoded ??= decodeSleeper(this.name, this.#bytes);
+    return this.#decoded;
+  }
+
+  get tags(): SleeperHeader["tags"] {
+    return this.#header.tags;
+  }
+
+  get entries(): SleeperHeader["entries"] {
+    return this.#header.entries;
+  }
+
+  get rows(): SleeperHeader["rows"] {
+    return this.#header.rows;
+  }
+}
+
 // ---- timers, calls and dead letters
 
 /** Any safe integer fits into this many digits of base 36. */
@@ -184,6 +226,10 @@ const scratch = new Writer(1024);
 function writeTexts(texts: readonly string[]): void {
   scratch.uint(texts.length);
   for (const text of texts) scratch.string(text);
+}
+
+function skipTexts(reader: Reader): void {
+  for (let left = reader.count(); left > 0; left--) reader.skipString();
 }
 
 function readTexts(reader: Reader): string[] {

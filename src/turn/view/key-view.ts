@@ -179,8 +179,8 @@ export class KeyView {
    * The keys of one kind, or those without a kind, whose stored names begin with `prefix`, in the order of those names. It reads no other
    * sleepers, and leaves out the keys that are being erased. No turn may run meanwhile.
    */
-  *ofKind(kinds: Kinds, kind: KindDefinition | undefined, prefix = ""): Generator<FoundKey, void> {
-    if (kind === undefined && kinds.unnamed !== undefined) return;
+  ofKind(kinds: Kinds, kind: KindDefinition | undefined, prefix = ""): Iterable<FoundKey> {
+    if (kind === undefined && kinds.unnamed !== undefined) return [];
     const { state } = this.#source;
     const awake: string[] = [];
     for (const name of state.keyed?.keys() ?? [])
@@ -190,7 +190,11 @@ export class KeyView {
       ...(kind === undefined ? [""] : spacesOf(kind)).map((space) => this.asleep.withPrefix(space, prefix)),
     ];
     const found = sources.reduce((all, keys) => mergeSorted(keys, all));
-    for (const key of found) if (erasureOf(state, kinds, key.name) === undefined) yield key;
+    return this.hasErasures ? this.#withoutErased(kinds, found) : found;
+  }
+
+  *#withoutErased(kinds: Kinds, keys: Iterable<FoundKey>): Generator<FoundKey, void> {
+    for (const key of keys) if (erasureOf(this.#source.state, kinds, key.name) === undefined) yield key;
   }
 
   read(name: string, options?: KeyReadOptions): KeyContent | undefined {

@@ -10,6 +10,8 @@ import {
   allCalls,
   allSleepers,
   decodeTexts,
+  LazySleeper,
+  nameInSleeperKey,
   sleeperKey,
   sleeperRange,
   sleeperTag,
@@ -70,9 +72,9 @@ export class SleeperScans {
   }
 
   /** Like `after`, for the sleepers of one space (sorted/sleeper-format.ts) whose names begin with `prefix`. It reads no others. */
-  *withPrefix(space: string, prefix: string): Generator<FoundSleeper, void> {
-    if (countTags(this.#source.state, sleeperTag.space(space)) > 0)
-      yield* this.#inRange(sleeperRange(space, prefix), "");
+  withPrefix(space: string, prefix: string): Iterable<FoundSleeper> {
+    if (countTags(this.#source.state, sleeperTag.space(space)) === 0) return [];
+    return this.#inRange(sleeperRange(space, prefix), "");
   }
 
   *#inRange(whole: KeyRange, after: string): Generator<FoundSleeper, void> {
@@ -82,9 +84,9 @@ export class SleeperScans {
     while (state.sleep !== undefined && files !== state.sorted!.files) {
       files = state.sorted!.files;
       const range = last === "" ? whole : { ...whole, from: `${sleeperKey(last)}\0` };
-      for (const sleeper of sleepers.all(range)) {
-        last = sleeper.name;
-        yield new SleepingKey(this.#source, sleeper);
+      for (const [key, bytes] of sleepers.store.scan(range)) {
+        last = nameInSleeperKey(key);
+        yield new SleepingKey(this.#source, new LazySleeper(last, bytes));
         if (files !== state.sorted!.files) break;
       }
     }
