@@ -25,7 +25,6 @@ const overview = "docs/benchmarks/README.md";
 
 /** The sections of the overview that have a table, and the runs whose figures it has. */
 const tables: Readonly<Record<string, readonly RunName[]>> = {
-  "## Writes to sleeping keys": ["cold"],
   "## Lists and erasing": ["lists", "lists-million", "lists-awake"],
   "## Sleeping keys": ["sleep"],
   "## A backlog": ["backlog"],

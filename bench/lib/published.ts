@@ -15,7 +15,6 @@ export const publishedRuns = {
   "peers-workflows": { args: "peers --workflows" },
   peers: { args: "peers --seconds 2" },
   "peers-orders": { args: "peers --keys 100000 --seconds 15" },
-  cold: { args: "cold" },
   sleep: { args: "sleep --keys 1000000 --new-machine" },
   lists: { args: "lists" },
   "lists-million": { args: "lists --keys 1000000" },
