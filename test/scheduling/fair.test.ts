@@ -189,6 +189,21 @@ describe("timers", () => {
     assert.equal(effects.size, 500);
   });
 
+  for (const fair of [true, false])
+    test(`sleeping timers keep their share of a busy node while an effect hangs (fair: ${fair})`, () => {
+      const node = new Tenants(fair);
+      for (const id of range(40)) node.ask(`${seat("small", id)}.ring`, [[node.now + 60_000]]);
+      node.settle();
+      node.sweep();
+      node.call("desk.mail", [300]);
+      assert.ok(node.kernel.effects.isBehind);
+      node.jump(60_000);
+      node.call(`${org("big")}.send`, [range(200).map(() => ["big", "1", "flood"])]);
+      assert.equal(node.events.length, 240);
+      const last = node.events.findLastIndex((event) => event.startsWith("small"));
+      assert.ok(last <= 120, `the last timer came after ${last} turns`);
+    });
+
   test("the overdue timers of an owner that has to wait stay within its window, however often its keys are read", () => {
     const node = new Tenants(true, { ...tinyWindows, backlogBytes: 20_000 });
     const due = node.now + 60_000;

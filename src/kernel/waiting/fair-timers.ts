@@ -135,7 +135,7 @@ export class FairTimers implements DueTimers {
     // Reading the first timer tells the next sweep where the entries of timers begin.
     void this.#ports.sleep()?.firstTimer;
     if (this.#undealt.length > 0) this.#undealt.compact(this.#ports.state().timers);
-    // Each outcome of an effect is a step, and many may come in one round of the event loop.
+    // One round of the event loop may have many steps, which share its time.
     if (this.#ports.isStepLong()) return;
     this.#deal(timersPerStep);
     if (this.#starved.size > 0 || this.#refill !== undefined) this.#continueRefill();

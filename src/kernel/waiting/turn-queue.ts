@@ -46,6 +46,8 @@ const maxMisses = 3;
 const sleepingTimerBytes = 160;
 /** While effects are behind, timers wake this many keys for each tick. That is well below the 16 tries that an effect starts in a round. */
 const pacedWakings = 4;
+/** A sleeping timer takes two turns of its lane: one wakes its key, and one fires it. */
+const wakingsPerTurn = 1 / 2;
 
 type LocalInput = Extract<TurnInput, { kind: "local" }>;
 type DeferredInput = Extract<TurnInput, { kind: "deferred" }>;
@@ -440,6 +442,14 @@ export class TurnQueue {
     this.#wakingsLeft = areEffectsBehind ? pacedWakings : Infinity;
   }
 
+  /** Pacing favours only effects. Without this, a flood of requests or messages would starve the timers while a provider is slow. */
+  #allowWakingsAfter(lane: Lane): void {
+    const { timer, effect } = this.#laneOf;
+    if (lane === timer || lane === effect) return;
+    if (this.#wakingsLeft <= 0) this.lanes.wake(timer);
+    this.#wakingsLeft += wakingsPerTurn;
+  }
+
   #nextTimer(): TurnInput | undefined {
     const input = this.timers.peek();
     const needsKey = input?.kind === "timer" && input.need !== undefined;
@@ -510,6 +520,7 @@ export class TurnQueue {
     lane.attempts = 0;
     lane.misses = 0;
     lane.take(input);
+    if (this.#wakingsLeft !== Infinity) this.#allowWakingsAfter(lane);
     if (wrote && this.#deferred.length > 0) lanes.wake(this.#laneOf.deferred);
     if (lanes.conditions.isEmpty) return;
     lanes.conditions.remove(lane);
@@ -604,6 +615,7 @@ export class TurnQueue {
     conditions.signal("letters");
   }
 
+  /** Whether a tick should follow at once. Timers that have used up their wakings need one too. */
   get hasReady(): boolean {
     if (!this.#ports.memory.verdict.isPaused) return this.lanes.hasReady || this.#wakingsLeft <= 0;
     return this.#systemTurns.length > 0 || this.#finishingLane() !== undefined;
