@@ -20,7 +20,7 @@ export interface NodeOptions {
   readonly isProfiled?: boolean;
 }
 
-/** A turn may change this many keys. */
+/** A turn of 0.5.0 may change this many keys. */
 const rowsPerLoad = 100;
 const loadingConnections = 4;
 /** A small `--awake-memory` limits the bytes of sleeping keys that a turn may load. */

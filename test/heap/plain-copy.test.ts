@@ -79,7 +79,7 @@ test("a getter runs once, and a ref needs no codec", () => {
     },
   };
   assert.deepEqual(copyAnswer([counted, new Map()], "m"), [{ count: 1 }, new Map()]);
-  const bank = ref("node/bank");
+  const bank = ref("node/bank" as never);
   assert.equal((copyPlain({ bank }) as { bank: unknown }).bank, bank);
   assert.equal(copyPlain(new Proxy({}, {})), notPlain);
 });

@@ -286,7 +286,8 @@ export class OutsideEffects {
     const { tracer, watch, watchdog } = this.#ports;
     const effect = this.#effects[name];
     if (request.mistake !== undefined) throw new EffectMistake(request.mistake);
-    if (effect === undefined) throw new MaceKenError("MK_EFFECT_UNKNOWN", `the app has no effect ${name}`);
+    if (effect === undefined)
+      return Promise.reject(new MaceKenError("MK_EFFECT_UNKNOWN", `the app has no effect ${name}`));
     const current = new Try(name, timeoutMs, this.#timers);
     of.current = current;
     watchdog?.effectBegins();
