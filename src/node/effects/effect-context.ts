@@ -8,7 +8,6 @@
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { subscribe } from "node:diagnostics_channel";
-import { setTimeout } from "../../base/timers-node.ts";
 
 /** The keys of the effects that wait, the latest first. */
 export const effectsHeader = "maceken-effects";
@@ -16,8 +15,6 @@ export const effectsHeader = "maceken-effects";
 /** A cycle of more effects than this is not detected. */
 const maxKeys = 32;
 const maxHeaderLength = 4_000;
-/** Tracking stays on this long after the last try. Switching it off between two batches of tries made a busy effect a tenth slower. */
-const lingerMs = 20;
 
 export interface WaitingEffects {
   readonly keys: readonly string[];
@@ -27,7 +24,6 @@ export interface WaitingEffects {
 
 const effectContext = new AsyncLocalStorage<WaitingEffects>();
 let running = 0;
-let isLingering = false;
 
 /** Begins to track a try. `above`: the effects that wait for it. Call `endTracking` when the try is over. */
 export function beginTracking(key: string, above: readonly string[]): WaitingEffects {
@@ -43,13 +39,6 @@ export function runTracked<T>(waiting: WaitingEffects, call: () => T): T {
 
 export function endTracking(): void {
   running--;
-  if (running > 0 || isLingering) return;
-  isLingering = true;
-  setTimeout(disableIfIdle, lingerMs).unref();
-}
-
-function disableIfIdle(): void {
-  isLingering = false;
   if (running === 0) effectContext.disable();
 }
 
