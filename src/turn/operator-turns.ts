@@ -55,7 +55,10 @@ export function operatorTurn(node: OperatedState, operation: StateOperation): Ex
       return {
         kind: "system",
         what: "forget a lost key",
-        run: () => forgetKey(node.state, node.sleepers, name, entries),
+        run: () => {
+          const isForgotten = forgetKey(node.state, node.sleepers, name, entries);
+          if (isForgotten) node.keyIndexes?.cache.delete(name);
+        },
       };
     }
     case "notePurge":

@@ -94,6 +94,8 @@ const ofSleeping: Coverage = {
     "effects that fall asleep",
     "wakings",
     "visits",
+    "evictions",
+    "births into the cache",
     "visits while a file is written",
     "buffer flushes",
     "merges that keep tombstones",

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MaceKenError } from "#maceken/base/error.js";
 import { app, direct, list, type Messages, Rejection, Service, volatile } from "#maceken/index.js";
 import { programMetrics } from "#maceken/observe/state/program-metrics.js";
 import { sleepFigures } from "#maceken/observe/state/sleep-figures.js";
@@ -305,4 +306,70 @@ test("a scan does not displace the keys in use, and a new working set gets into 
   assert.equal(loadsOf(range(0, 20)), 0);
   const rounds = range(0, 10).map(() => loadsOf(range(100, 200)));
   assert.ok(rounds[0]! > 50 && rounds.at(-1) === 0, rounds.join());
+});
+
+test("a key that ends and is made again while a sweep writes its file keeps its new data", () => {
+  for (const method of ["end", "erase"]) {
+    const keys = overflowed().sleep();
+    const { node } = keys;
+    keys.run("items/again", (key) => void key.turn.schedule(key.ring, 1e6));
+    node.operate({ kind: "flushSorted" });
+    node.files.isBusy = true;
+    keys.sleeps = true;
+    keys.run("desk", add);
+    keys.sleeps = false;
+    keys.run("items/again", (key) => key.turn[method]());
+    assert.equal(keys.run("items/again", add), 1);
+    node.files.isBusy = false;
+    node.settle();
+    node.restart();
+    assert.deepEqual(
+      keys.read("items/again", (key) => [key.count, Item.lists.all().count()]),
+      [1, 601],
+    );
+  }
+});
+
+test("an object can return from a volatile field after a purge has removed the names of its properties", () => {
+  const roles = () => ({ "ann@example.com": "admin" });
+  const keys = withSleepers(["sessions/1"], (key) => key.value.push(roles()));
+  keys.run("sessions/1", (key) => void (key.uses.removed = key.value.pop()));
+  const { shapes } = keys.node.kernel.executor.sleepers.heap;
+  for (const shape of shapes.all) shape.isMarked = !shape.keys.includes("ann@example.com");
+  shapes.unused.sweep();
+  assert.equal(shapes.unused.blanks.size, 1);
+  keys.run("sessions/1", (key) => key.value.push(key.uses.removed));
+  assert.deepEqual(
+    keys.sleep().read("sessions/1", (key) => key.value),
+    [roles()],
+  );
+});
+
+test("a write to a cached key outside of a turn is refused like one to a key in the heap", () => {
+  const keys = withSleepers(["items/1"]);
+  keys.read("items/1", countOf);
+  const item = keys.node.kernel.keys.findCached("items.--1") as Item;
+  assert.throws(() => add(item), { code: "MK_WRITE_OUTSIDE_TURN" });
+});
+
+test("what a caller writes to a cached key after a call that only reads is stored", () => {
+  const keys = withSleepers(["items/1"]);
+  let item: Item;
+  keys.run("desk", () => {
+    code = (key) => void (item = key);
+    (direct as any)(Item, "1").read();
+    add(item);
+  });
+  assert.equal(keys.sleep().read("items/1", countOf), 1);
+});
+
+test("a cached key is gone when an operator forgets it because its block is damaged", (t) => {
+  const keys = withSleepers(["sessions/1"], add);
+  keys.read("sessions/1", countOf);
+  const lookup = t.mock.method(keys.node.files.reader, "get", () => {
+    throw new MaceKenError("MK_LOG_DAMAGED", "a block is damaged");
+  });
+  keys.node.operate({ kind: "forgetKey", name: "sessions.--1", entries: [] });
+  lookup.mock.restore();
+  assert.deepEqual([keys.read("sessions/1", countOf), keys.run("sessions/1", add)], ["MK_NO_SUCH_KEY", 1]);
 });

@@ -89,8 +89,8 @@ export class CopyImageWriter extends ImageWriter {
     const loaded = shapeIn(object);
     // It is a constant, or has left with another key. A variable of a module has it then, and further keys may come to share it.
     if (loaded !== undefined && loaded.heap === undefined) throw new Refused(object);
-    // An untouched object still has the shape with which it was loaded.
-    if (loaded !== undefined && stateOf(object) >= 0) return this.#announce(object, loaded);
+    // An untouched object still has the shape with which it was loaded. That may have been retired while only a volatile field held it.
+    if (loaded !== undefined && stateOf(object) >= 0 && !loaded.isRetired) return this.#announce(object, loaded);
     const usual = usualShapeOf(this.shapes, object);
     if (usual === undefined && refAddress(object) !== undefined) return super.writeNew(object);
     if (loaded === undefined) this.#take(object);

@@ -5,7 +5,7 @@ import { UseOrder } from "../state/use-order.ts";
 export class RecentKeys {
   size = 0;
   readonly #order = new UseOrder<KeyRecord>();
-  /** The keys that were used since a sweep began; undefined between sweeps. */
+  /** The keys that were used or have left the heap since a sweep began; undefined between sweeps. */
   #usedInSweep: Set<string> | undefined;
   /** Whether a key was used since the last sweep began. */
   hasNewUse = false;
@@ -41,6 +41,7 @@ export class RecentKeys {
     this.size--;
     key.orderedBy = undefined;
     key.unlink();
+    this.#usedInSweep?.add(key.name);
   }
 
   /** Returns the names, the most recently used first. */
@@ -51,7 +52,7 @@ export class RecentKeys {
   }
 
   isUsedInSweep(name: string): boolean {
-    return this.#usedInSweep!.has(name);
+    return this.#usedInSweep?.has(name) === true;
   }
 
   endSweep(): void {

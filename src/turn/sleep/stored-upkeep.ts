@@ -25,12 +25,12 @@ export function isUnreadable(state: NodeState, sleepers: Sleepers, name: string)
 }
 
 /**
- * In a system turn: deletes a key that cannot be read, so that it can be created again. Does nothing to any other key.
+ * In a system turn: deletes a key that cannot be read, so that it can be created again. Returns false, and does nothing, for any other key.
  * `entries` are its other entries, such as rows, which only its header lists. The counts of sleepers keep the key, because its
  * tags are lost too, and a count that is too low would hide other keys.
  */
-export function forgetKey(state: NodeState, sleepers: Sleepers, name: string, entries: readonly string[]): void {
-  if (!isUnreadable(state, sleepers, name)) return;
+export function forgetKey(state: NodeState, sleepers: Sleepers, name: string, entries: readonly string[]): boolean {
+  if (!isUnreadable(state, sleepers, name)) return false;
   const { store } = sleepers;
   const tables = new Map(Array.from(tablesOf(state), (rows) => [rows.table, rows]));
   for (const key of entries) {
@@ -40,6 +40,7 @@ export function forgetKey(state: NodeState, sleepers: Sleepers, name: string, en
     if (table !== undefined) touch(table).rowsOnDisk = table.rowsOnDisk! - 1;
   }
   store.delete(sleeperKey(name));
+  return true;
 }
 
 /** The entries of a file that makes all deletions final: their tombstones, and the new counts of their lists. */

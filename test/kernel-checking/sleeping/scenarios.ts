@@ -43,15 +43,16 @@ export const sleepingScenarios: readonly SleepingScenario[] = [
         open("ann", 100),
         open("bob", 100),
         open("cy", 190),
+        // A callee above 16 KiB enters the heap in its caller's turn.
+        { kind: "open", account: "large", handle: "large", amount: 1, padding: 17_000 },
         ...sweep,
         open("di", 10),
         pay("ann", 20, "bob", "cy", "nobody", "di"),
         { kind: "repeat", back: 1 },
         pay("cy", 100, "di", "ann"),
         { kind: "rename", account: "bob", handle: "ann" },
-        // A key that has had two visits wakes for the next write.
         { kind: "rename", account: "ann", handle: "anna" },
-        pay("ann", 5, "bob"),
+        pay("ann", 5, "bob", "large"),
         { kind: "rename", account: "bob", handle: "ann" },
         ...sweep,
       ),
@@ -192,9 +193,13 @@ export const sleepingScenarios: readonly SleepingScenario[] = [
         pay("bob", 5, "cy", "ann"),
         wait,
         { kind: "repeat", back: 2 },
+        open("di", 10),
+        open("ed", 10),
+        open("flo", 10),
+        pay("flo", 5, "ann"),
       ),
     },
-    meets: ["keys that fall asleep", "prefetches", "visits", "buffer flushes"],
+    meets: ["keys that fall asleep", "prefetches", "visits", "buffer flushes", "evictions", "births into the cache"],
   },
 ];
 

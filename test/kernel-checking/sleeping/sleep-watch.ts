@@ -20,6 +20,7 @@ const gauges: Readonly<Record<string, (kernel: KernelCore) => number>> = {
   "keys that fall asleep": ({ view }) => view.sleep!.sweeper.sleptCount,
   wakings: ({ view }) => view.sleep!.wokenCount,
   visits: ({ view }) => view.sleep!.visitCount,
+  "births into the cache": ({ executor }) => executor.keyIndexes!.visits.counts.born,
   "buffer flushes": ({ view }) => view.sleep!.sweeper.flushCount,
   "timers that fall asleep": ({ keys, state }) => keys.totals().timers - state.timers.size,
   "effects that fall asleep": ({ keys, state }) => keys.totals().effects - state.effects.size,
@@ -29,6 +30,7 @@ const gauges: Readonly<Record<string, (kernel: KernelCore) => number>> = {
 interface Process {
   readonly figures: Map<string, number>;
   listedFiles: unknown;
+  evictedBytes: number;
   /** The new files that are being written, and are not listed yet. */
   readonly unlisted: Set<number>;
   lastChargeAt: number;
@@ -74,6 +76,9 @@ export class SleepWatch implements TellerPorts {
       for (let counted = 0; counted < rise; counted++) this.count(event);
       if (rise > 0 && event === "visits" && process.unlisted.size > 0) this.count("visits while a file is written");
     }
+    const { evictedBytes } = kernel.executor.keyIndexes!.cache;
+    if (evictedBytes > process.evictedBytes) this.count("evictions");
+    process.evictedBytes = evictedBytes;
     const files = kernel.state.sorted?.files;
     if (files === process.listedFiles) return;
     process.listedFiles = files;
@@ -84,7 +89,13 @@ export class SleepWatch implements TellerPorts {
   #processOf(kernel: KernelCore): Process {
     let process = this.#processes.get(kernel);
     if (process === undefined) {
-      process = { figures: new Map(), listedFiles: undefined, unlisted: new Set(), lastChargeAt: -Infinity };
+      process = {
+        figures: new Map(),
+        listedFiles: undefined,
+        evictedBytes: 0,
+        unlisted: new Set(),
+        lastChargeAt: -Infinity,
+      };
       this.#processes.set(kernel, process);
     }
     return process;
