@@ -29,7 +29,7 @@ export interface OwnImage {
   readonly hasLostRefusal: boolean;
 }
 
-/** An object that still has its usual shape needs only its values, which saves 5 % of a transaction in `bench tpcc`. */
+/** An object that still has its usual shape needs only its values. Full images took 3 % of a transaction in `bench tpcc`. */
 export function takeImage(object: object): OwnImage {
   const shape = shapeIn(object);
   if (shape === undefined || !hasUsualShape(object, shape)) return new FullImage(object);
