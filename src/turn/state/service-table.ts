@@ -39,7 +39,8 @@ class RecordField extends Returned {
   }
 
   static get(service: object): KeyRecord | undefined {
-    return #record in service ? service.#record : undefined;
+    // A program may pass any value to `ref` in place of a service.
+    return typeof service === "object" && service !== null && #record in service ? service.#record : undefined;
   }
 }
 
