@@ -10,6 +10,8 @@ import { scenarioNamed } from "./suites.ts";
 
 /** How many boundaries of the same kind pass between two crashes. */
 const crashInterval = 5;
+/** A request that needs more boundaries than that would otherwise crash until the run has used up its steps. */
+const maxCrashes = 40;
 
 /**
  * Crashes at boundaries of these kinds: at the first of each, and then at intervals. The disk mostly loses what was not
@@ -27,7 +29,7 @@ function planOf(logged: boolean, kinds: readonly string[]): Plan {
     happens: () => false,
     strike({ what }) {
       const before = met.get(what);
-      if (before === undefined) return undefined;
+      if (before === undefined || crashes === maxCrashes) return undefined;
       met.set(what, before + 1);
       return before % crashInterval === 0 ? outcomes[crashes++ % outcomes.length] : undefined;
     },

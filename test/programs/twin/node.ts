@@ -115,6 +115,8 @@ export class TwinNode {
     executor.run = (...args) => {
       // In half of the programs, new keys are born into the cache, as in a node whose budget is full.
       if (this.#program.seed % 4 >= 2) executor.keyIndexes!.cache.hasOverflowed = true;
+      // In a third, the cache has room for only a few keys.
+      if (this.#program.seed % 3 === 0) executor.keyIndexes!.cache.resize(12_000);
       let need: string | undefined;
       try {
         const result = run(...args);
