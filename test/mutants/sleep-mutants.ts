@@ -38,7 +38,7 @@ export const ofSleepingCrashPoints: readonly Mutant[] = [
     name: "flush-drops-newer-entry",
     file: "turn/sorted/write-buffer.js",
     invariant: "K1",
-    find: "if (buffer.entries.get(key) === text)",
+    find: "if (buffer.entries.get(key) === texts[at])",
     replace: "if (buffer.entries.has(key))",
     why: "a key loses the visit that it has had while the write buffer was flushed",
   },

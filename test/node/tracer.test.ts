@@ -279,6 +279,8 @@ test("a message that wakes its key has one span and one time under its name, and
   class Tally extends Service {
     static readonly messages: Messages<Tally> = { add: true };
     count = 0;
+    // A smaller key would be written in the cache, without waking.
+    padding = "x".repeat(17_000);
     constructor(_id: string) {
       super();
     }
@@ -297,16 +299,13 @@ test("a message that wakes its key has one span and one time under its name, and
   const { kernel } = nodeInternals(node);
   await node.client("tallies")("a").add();
   await until("the key sleeps", () => kernel.view.state.keyed!.size === 0);
-  // Two writes leave the key asleep.
-  await node.client("tallies")("a").add();
-  await node.client("tallies")("a").add();
   exporter.reset();
   await node.client("tallies")("a").add();
   const spans = exporter.getFinishedSpans();
   assert.match(spans.map(({ name }) => name).join(", "), /^(loading from disk, )+tallies\.add$/);
   assert.ok(spans.every(({ status }) => status.code === SpanStatusCode.UNSET));
   const metrics = await (await fetch(`http://${at(node.address.admin!.port)}/metrics`)).text();
-  assert.match(metrics, /^maceken_turn_seconds_count\{handler="tallies.add"\} 4$/m);
+  assert.match(metrics, /^maceken_turn_seconds_count\{handler="tallies.add"\} 2$/m);
 });
 
 const errorsOfSpans = (): string[] =>

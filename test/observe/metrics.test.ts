@@ -117,7 +117,8 @@ test("metrics of keyed services find a service by its key, and list keys", () =>
   const keyed = new Map(
     ["ann@example.org", "bob"].map((key) => [nameOfKey(key)!, Object.assign(new Counter(), { count: 2 })]),
   );
-  const values = programMetrics(definition, { state: { services: new Map(), keyed } } as never, ({ message }) =>
+  const keys = { cachedNames: () => [], findCached: () => undefined };
+  const values = programMetrics(definition, { state: { services: new Map(), keyed }, keys } as never, ({ message }) =>
     assert.fail(message),
   );
   assert.deepEqual(Object.fromEntries(values), { ann: 2, carts: 2, items: 4 });

@@ -34,7 +34,13 @@ test("the log says what a visit has changed", async () => {
   assert.match(woken, /state: "open" -> "late"[^]*timer carts\/2\.change/);
 });
 
-test("the log shows the birth of a key that has never been in the heap, and its next write", async () => {
+test("the log shows the birth of a key that has never been in the heap, and its next write", async (t) => {
+  // Another file of this process may have chosen development, where idle keys sleep before they fill the budget.
+  const mode = process.env["NODE_ENV"];
+  delete process.env["NODE_ENV"];
+  t.after(() => {
+    if (mode !== undefined) process.env["NODE_ENV"] = mode;
+  });
   class Page extends Service {
     static readonly messages: Messages<Page> = { write: { creates: true } };
     title = "";
