@@ -7,6 +7,8 @@
 export interface EngineHeap {
   /** Returns the used bytes, including garbage. The call is cheap. */
   usedBytes(): number;
+  /** The memory of buffers, which lie outside of the heap. */
+  externalBytes(): number;
   /** Returns the bytes in use before a node is loaded, without most of the garbage. */
   programBytes(): number;
   /** Returns the free bytes inside the pages of the old generation (fragmentation). */

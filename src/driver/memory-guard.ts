@@ -99,6 +99,11 @@ export class MemoryGuard implements MemoryGauge {
     return this.#start.isOverBudget;
   }
 
+  usedBytes(): number {
+    const { engine } = this.#ports;
+    return engine.usedBytes() + engine.externalBytes();
+  }
+
   loaded(): void {
     const { engine, limits, budgetBytes } = this.#ports;
     if (this.#pressure.watchUsedBytes() > limits.fullBytes) engine.collectAll();

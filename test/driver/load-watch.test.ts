@@ -18,6 +18,7 @@ function load(...phases: (readonly [pieces: number, adds: number])[]) {
       programBytes: () => 16 * mebibyte,
       freeInPagesBytes: () => 0,
       allowNearlyFull: () => {},
+      externalBytes: () => 0,
       stopPretenuring: () => {},
       collectYoung: () => void heap.young++,
       collectAll: () => void heap.full++,

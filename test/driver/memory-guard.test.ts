@@ -43,6 +43,7 @@ class Guarded {
         programBytes: () => this.live * mebibyte,
         freeInPagesBytes: () => this.freeInPages * mebibyte,
         allowNearlyFull: () => {},
+        externalBytes: () => 0,
         stopPretenuring: () => (this.isPretenuring = false),
         collectYoung: () => {},
         collectAll: () => {

@@ -8,6 +8,7 @@ import { MaceKenError } from "#maceken/base/error.js";
 import { app, direct, list, type Messages, Rejection, Service, volatile } from "#maceken/index.js";
 import { programMetrics } from "#maceken/observe/state/program-metrics.js";
 import { sleepFigures } from "#maceken/observe/state/sleep-figures.js";
+import { enoughMemory, type MemoryGauge } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelOnFiles } from "./kernel-on-files.ts";
 
 type Code = (key: any) => unknown;
@@ -68,8 +69,8 @@ class Shop {
   loads = 0;
   readonly node: KernelOnFiles;
 
-  constructor(awakeBytes = 100_000_000) {
-    this.node = new KernelOnFiles(shop, { sleepsNow: () => this.sleeps, limits: { awakeBytes }, audit: "off" });
+  constructor(awakeBytes = 100_000_000, memory?: MemoryGauge) {
+    this.node = new KernelOnFiles(shop, { sleepsNow: () => this.sleeps, limits: { awakeBytes }, audit: "off", memory });
     this.node.kernel.executor.sleepers.onDecode = () => this.loads++;
     restarts = 0;
   }
@@ -231,6 +232,17 @@ test("no key sleeps while the budget has room", () => {
   keys.sleep();
   for (const _ of range(0, 2)) keys.each(range(0, 300), add);
   assert.deepEqual([keys.node.kernel.keys.count(), keys.loads], [{ awake: 300, asleep: 0 }, 200]);
+});
+
+test("no key sleeps while the whole process is within the budget, whatever the estimates say", () => {
+  let usedBytes = smallBudget / 2;
+  const gauge = { checkEveryBytes: Infinity, check: () => enoughMemory, hasRoomFor: () => true, loaded() {} };
+  const keys = new Shop(smallBudget, { ...gauge, usedBytes: () => usedBytes });
+  keys.each(range(0, 600), add);
+  assert.equal(keys.inHeap, 600);
+  usedBytes = smallBudget;
+  keys.each(range(600, 900), add);
+  assert.ok(keys.inHeap < 600);
 });
 
 test("beyond the budget, new keys are born into the cache, which stays within it", () => {

@@ -95,6 +95,8 @@ export interface MemoryGauge {
   hasRoomFor(bytes: number): boolean;
   /** Called at a start, at the moment at which the loader needs the most memory. */
   loaded(): void;
+  /** The memory of all objects and buffers in the process, including garbage. */
+  usedBytes?(): number;
   /** Whether the start has loaded more than the operator's budget for awake keys. A sweep then begins at once. */
   readonly isOverBudget?: boolean;
 }

@@ -64,6 +64,7 @@ function stopPretenuring(): void {
 
 export const engineHeap: EngineHeap = {
   usedBytes: () => process.getBuiltinModule("node:v8").getHeapStatistics().used_heap_size,
+  externalBytes: () => process.getBuiltinModule("node:v8").getHeapStatistics().external_memory,
   programBytes,
   freeInPagesBytes: () => sumOfOldSpaces((space) => space.space_size - space.space_used_size),
   allowNearlyFull() {
