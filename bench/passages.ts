@@ -25,6 +25,8 @@ const overview = "docs/benchmarks/README.md";
 
 /** The sections of the overview that have a table, and the runs whose figures it has. */
 const tables: Readonly<Record<string, readonly RunName[]>> = {
+  "## Transactions": ["tpcc"],
+  "## A long run with one busy owner": ["tpcc-long"],
   "## Lists and erasing": ["lists", "lists-million", "lists-awake"],
   "## Sleeping keys": ["sleep"],
   "## A backlog": ["backlog"],

@@ -15,6 +15,8 @@ export const publishedRuns = {
   "peers-workflows": { args: "peers --workflows" },
   peers: { args: "peers --seconds 2" },
   "peers-orders": { args: "peers --keys 100000 --seconds 15" },
+  tpcc: { args: "tpcc" },
+  "tpcc-long": { args: "tpcc --long 100000 --skip-crash" },
   sleep: { args: "sleep --keys 1000000 --new-machine" },
   lists: { args: "lists" },
   "lists-million": { args: "lists --keys 1000000" },

@@ -159,7 +159,8 @@ const clients = systems.map((system) => new Client(system, size, options));
 const report = { readings, comparisons: comparisonsOf(systems) };
 try {
   for (const system of systems) await system.start();
-  await measureLoading(systems, size, report);
+  // A long run prints the figures of loading, but saves only its own.
+  await measureLoading(systems, size, options.long > 0 ? { ...report, readings: new Readings() } : report);
   await compareFirstAnswers(clients);
   if (options.long > 0) {
     for (const client of clients) await measureTenths(client, options.long, readings);
