@@ -1,5 +1,6 @@
 /** Finds out whether a TCP port is free, on systems that differ in what they let a process bind. */
 import { connect, createServer } from "node:net";
+import { setImmediate } from "../base/timers-node.ts";
 
 /** Windows may take seconds to refuse a connection, but accepts one at once. */
 const probeTimeoutMs = 200;
@@ -27,6 +28,8 @@ function accepts(port: number, host: string): Promise<boolean> {
   const socket = connect({ port, host, timeout: probeTimeoutMs });
   return new Promise<boolean>((resolve) => {
     socket.once("connect", () => resolve(true));
-    for (const event of ["error", "timeout"]) socket.once(event, () => resolve(false));
+    socket.once("error", () => resolve(false));
+    // After a stall of the process, timers run before the event of a connection that was accepted in time.
+    socket.once("timeout", () => setImmediate(() => resolve(false)));
   }).finally(() => socket.destroy());
 }
