@@ -339,8 +339,11 @@ class SystemDescriber {
       if (value === undefined && !hasServices) continue;
       // A key that is born into the cache leaves the table in its first turn.
       const born = object === state.keyed && value === undefined ? this.#visited.findBorn(key as string) : undefined;
-      if (born !== undefined) report("new", key, born, false);
-      else if (kind === operation.delete) report("gone", key, value);
+      if (born !== undefined) {
+        report("new", key, born, false);
+        // The loader does not know this copy, and would never drop it as garbage.
+        this.#paths.forget(born);
+      } else if (kind === operation.delete) report("gone", key, value);
       else if (kind === operation.set) report("new", key, value, had);
     }
     return true;
