@@ -85,11 +85,11 @@ function nameInCommit(name: string): string {
 }
 
 /** A node is followed by the other commit's, so that their rounds are close in time. */
-function systemsNamed(kind: string): System[] {
+function systemsNamed(kind: string, parent: string): System[] {
   if (kind === "statements" || kind === "procedures") return [new PostgresSystem(kind)];
   const awakeMemory = kind === "asleep" ? options["awake-memory"] : undefined;
   const node = (name: string, tree?: URL): System =>
-    new MaceKenSystem({ name, folder: join(folder, name), tree, awakeMemory, isProfiled: options.profile !== "" });
+    new MaceKenSystem({ name, folder: join(parent, name), tree, awakeMemory, isProfiled: options.profile !== "" });
   return against === undefined ? [node(kind)] : [node(kind), node(nameInCommit(kind), against.tree)];
 }
 
@@ -129,6 +129,14 @@ function warmUp(client: Client): Promise<void> {
   return client.send(client.system instanceof MaceKenSystem ? options.warm : options.warm / 5);
 }
 
+async function measureLongRun(client: Client, second: System): Promise<void> {
+  const reference = new Client(second, size, options);
+  await second.start();
+  await second.load(size);
+  await reference.sendSerially(comparedAnswers);
+  await measureTenths({ client, reference }, options.long, readings);
+}
+
 async function profile(client: Client): Promise<void> {
   const { system, completed: before } = client;
   if (!(system instanceof MaceKenSystem)) return;
@@ -154,7 +162,8 @@ console.log(`${machine.cores} x ${machine.processor}, Node ${machine.node}, load
 if (!syncsMean(machine))
   console.log("The data are in memory, where syncs cost nothing. Set TMPDIR to a folder on a disk.");
 
-const systems = names.flatMap(systemsNamed);
+const systems = names.flatMap((name) => systemsNamed(name, folder));
+const references = options.long > 0 ? names.flatMap((name) => systemsNamed(name, join(folder, "references"))) : [];
 const clients = systems.map((system) => new Client(system, size, options));
 const report = { readings, comparisons: comparisonsOf(systems) };
 try {
@@ -163,7 +172,7 @@ try {
   await measureLoading(systems, size, options.long > 0 ? { ...report, readings: new Readings() } : report);
   await compareFirstAnswers(clients);
   if (options.long > 0) {
-    for (const client of clients) await measureTenths(client, options.long, readings);
+    for (const [i, client] of clients.entries()) await measureLongRun(client, references[i]!);
   } else {
     await Promise.all(clients.map(warmUp));
     await measureRounds(clients, options, report);
@@ -177,5 +186,5 @@ try {
   // The figures of a run with wrong results must not be published.
   if (process.exitCode === undefined) readings.save(options.save);
 } finally {
-  await Promise.all(systems.map((system) => system.stop()));
+  await Promise.all([...systems, ...references].map((system) => system.stop()));
 }

@@ -36,6 +36,7 @@ const costColumn = "processor time of a transaction";
 const settleMs = 2000;
 /** The last tenth should cost what the second did. The margin is for noise. */
 const slowdownTarget: Target = { max: 1.1 };
+const roundsInTenth = 10;
 const counters = ["log_bytes", "log_syncs", "turns", "key_visits", "key_wakings", "key_sleeps"];
 
 export async function measureLoading(
@@ -102,28 +103,54 @@ export async function measureRounds(
   }
 }
 
-/** The first tenth is the warm-up, so the last is compared with the second. */
-export async function measureTenths(client: Client, transactions: number, readings: Readings): Promise<void> {
+/**
+ * The first tenth is the warm-up, so the last is compared with the second. Minutes lie between the two, in which the speed of a machine
+ * may change. So `reference`, a second system of the same kind, runs its second tenth in rounds that alternate with those of the last.
+ */
+export async function measureTenths(
+  { client, reference }: { readonly client: Client; readonly reference: Client },
+  transactions: number,
+  readings: Readings,
+): Promise<void> {
   const column = client.system.name;
   const isNode = client.system instanceof MaceKenSystem;
+  const perTenth = transactions / 10;
   const metrics = [await metricsOf(client)];
   const samples = [sample(client)];
-  for (const tenth of oneTo(10)) {
-    await client.send(transactions / 10);
+
+  async function endTenth(tenth: number): Promise<void> {
     samples.push(sample(client));
     metrics.push(await metricsOf(client));
     const note = `snapshots: ${increaseOf("log_snapshots", metrics[tenth - 1]!, metrics[tenth]!)}`;
     const cost = costsOf(samples, "allMs").at(-1)!;
     readings.add(`${costColumn} in tenth ${tenth}`, cost, "µs", isNode ? { column, note } : { column });
   }
+
+  for (const tenth of oneTo(9)) {
+    if (tenth === 9) await sendAlternately([reference, client], perTenth);
+    else await client.send(perTenth);
+    await endTenth(tenth);
+  }
+  const warmedUp = sample(reference);
+  await sendAlternately([reference, client], perTenth);
+  const [referenceCost] = costsOf([warmedUp, sample(reference)], "allMs");
+  await endTenth(10);
+
   const costs = costsOf(samples, "allMs");
   const target = isNode ? slowdownTarget : undefined;
+  readings.add(`${costColumn} in tenth 2 of the reference`, referenceCost!, "µs", { column });
   readings.add("ratio of the last tenth to the second", costs[9]! / costs[1]!, "", { column, target });
+  readings.add("ratio of the last tenth to the reference's second", costs[9]! / referenceCost!, "", { column, target });
   await printWork(client, samples[0]!, metrics[0]!);
 }
 
 function sample({ system: { pids }, completed }: Client): Sample {
   return { allMs: processorMsOf(pids), mainThreadMs: mainThreadMsOf(pids[0]!), completed };
+}
+
+async function sendAlternately(clients: readonly Client[], transactions: number): Promise<void> {
+  for (let number = 0; number < roundsInTenth; number++)
+    for (const client of clients) await client.send(transactions / roundsInTenth);
 }
 
 /** The microseconds of a transaction between each sample and the next. */

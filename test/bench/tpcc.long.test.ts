@@ -61,6 +61,8 @@ describe("the command", { skip: process.platform !== "linux" }, () => {
     const { figure } = await bench("--systems awake --long 1000 --warm 200 --skip-crash --profile", folder);
     const costIn = (tenth: number): number => figure(`processor time of a transaction in tenth ${tenth}`, "awake");
     assert.equal(figure("ratio of the last tenth to the second", "awake"), costIn(10) / costIn(2));
+    const ofReference = figure("processor time of a transaction in tenth 2 of the reference", "awake");
+    assert.equal(figure("ratio of the last tenth to the reference's second", "awake"), costIn(10) / ofReference);
     const { functions } = summariseProfiles([join(folder, "awake.cpuprofile")]);
     assert.ok(functions.some(({ where }) => where.endsWith(":newOrder")));
   });
