@@ -45,11 +45,21 @@ class Session extends Plain {
     restarts++;
   }
 }
+class Gate extends Session {
+  static override readonly messages: any = {
+    ...Plain.messages,
+    pass: { guard: (gate: Gate) => gate.uses.count > 0, otherwise: "defer" },
+  };
+  pass() {
+    return "passed";
+  }
+}
 class Pinned extends Plain {}
 
 const shop = (app({ version: 1, parts: false }) as any)
   .keyed("items/:id", Item)
   .keyed("sessions/:id", Session)
+  .keyed("gates/:id", Gate)
   .keyed("pinned/:id", Pinned, { sleep: false })
   .service("desk", () => new Plain())
   .metrics({ total: (keys: Record<string, Plain>) => Object.values(keys).reduce((sum, { count }) => sum + count, 0) });
@@ -243,6 +253,20 @@ test("no key sleeps while the whole process is within the budget, whatever the e
   usedBytes = smallBudget;
   keys.each(range(600, 900), add);
   assert.ok(keys.inHeap < 600);
+});
+
+test("the guard of a deferred message sees the volatile fields of a cached key", () => {
+  const keys = new Shop(smallBudget);
+  keys.run("gates/1", add);
+  const passed = keys.node.ask("gates.--1.pass");
+  // A busy key sleeps only among too many busy ones.
+  for (let id = 2; keys.node.kernel.state.keyed!.has("gates.--1"); id++) {
+    assert.ok(id < 500);
+    keys.run(`gates/${id}`, (gate) => void (gate.value = "x".repeat(20_000)));
+    keys.node.ask(`gates.--${id}.pass`);
+  }
+  keys.run("gates/1", (gate) => (add(gate), use(gate)));
+  assert.deepEqual(passed(), { ok: true, value: "passed" });
 });
 
 test("beyond the budget, new keys are born into the cache, which stays within it", () => {
