@@ -346,7 +346,7 @@ export function publicError(error: unknown): Rejection | MaceKenError {
   return new MaceKenError("MK_HANDLER_FAILED", nameAndMessageOf(error));
 }
 
-function isSendable(value: unknown): boolean {
+export function isSendable(value: unknown): boolean {
   scratch.reset();
   try {
     writeMessageValue(scratch, value, "details");
