@@ -42,3 +42,18 @@ export class ChurnMap<K, V> {
     this.#deferred = [];
   }
 }
+
+/** A count for each key. It holds only those that are not zero. */
+export class Counts<K> {
+  readonly #counts = new ChurnMap<K, number>();
+
+  get(key: K): number {
+    return this.#counts.get(key) ?? 0;
+  }
+
+  add(key: K, change: number): void {
+    const count = this.get(key) + change;
+    if (count === 0) this.#counts.delete(key);
+    else this.#counts.set(key, count);
+  }
+}

@@ -12,7 +12,7 @@ import type { SortedBatch } from "../sorted/write-buffer.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { TableIndex } from "../state/table-watcher.ts";
 import { countKeyOf, findsDroppedRows, isRowKey } from "./row-entries.ts";
-import { ChurnMap } from "../collections/churn-map.ts";
+import { ChurnMap, Counts } from "../collections/churn-map.ts";
 
 /**
  * A *sweep* writes a new file in slices between turns. One slice reads this many counts, or passes this many entries.
@@ -41,26 +41,22 @@ export function decodeCount(bytes: Uint8Array): number | undefined {
 /** An index of the write buffer's entries or of its tombstones, in memory. */
 class RowsByGroup implements TableIndex<string, string> {
   readonly #rows = new ChurnMap<string, true>();
-  readonly #counts = new ChurnMap<string, number>();
+  readonly #counts = new Counts<string>();
 
   add(key: string): void {
     if (!isRowKey(key) || this.#rows.has(key)) return;
-    const group = countKeyOf(key);
     this.#rows.set(key, true);
-    this.#counts.set(group, this.count(group) + 1);
+    this.#counts.add(countKeyOf(key), 1);
   }
 
   remove(key: string): void {
     if (!isRowKey(key) || !this.#rows.has(key)) return;
-    const group = countKeyOf(key);
     this.#rows.delete(key);
-    const count = this.count(group) - 1;
-    if (count === 0) this.#counts.delete(group);
-    else this.#counts.set(group, count);
+    this.#counts.add(countKeyOf(key), -1);
   }
 
   count(countKey: string): number {
-    return this.#counts.get(countKey) ?? 0;
+    return this.#counts.get(countKey);
   }
 }
 

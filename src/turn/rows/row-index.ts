@@ -4,33 +4,26 @@ import type { StoredRows } from "../state/key-tables.ts";
 import { SortedTexts } from "../state/sorted-texts.ts";
 import type { TableIndex } from "../state/table-watcher.ts";
 import { groupOfRow, rowsIn } from "./row-format.ts";
-import { ChurnMap } from "../collections/churn-map.ts";
+import { Counts } from "../collections/churn-map.ts";
 
 export class RowIndex implements TableIndex<string, StoredRows>, RowSource {
   readonly #rows = new SortedTexts();
-  readonly #counts = new ChurnMap<string, number>();
+  readonly #counts = new Counts<string>();
 
   get size(): number {
     return this.#rows.size;
   }
 
   add(_name: string, rows: StoredRows): void {
-    for (const row of rowsIn(rows)) if (this.#rows.add(row)) this.#addToCount(row, 1);
+    for (const row of rowsIn(rows)) if (this.#rows.add(row)) this.#counts.add(groupOfRow(row), 1);
   }
 
   remove(_name: string, rows: StoredRows): void {
-    for (const row of rowsIn(rows)) if (this.#rows.delete(row)) this.#addToCount(row, -1);
-  }
-
-  #addToCount(row: string, change: number): void {
-    const group = groupOfRow(row);
-    const count = this.count(group) + change;
-    if (count === 0) this.#counts.delete(group);
-    else this.#counts.set(group, count);
+    for (const row of rowsIn(rows)) if (this.#rows.delete(row)) this.#counts.add(groupOfRow(row), -1);
   }
 
   count(group: string): number {
-    return this.#counts.get(group) ?? 0;
+    return this.#counts.get(group);
   }
 
   first(limit: number, from: string, below: string): string[] {
