@@ -3,6 +3,7 @@
  */
 export { MaceKenError } from "./base/error.ts";
 export { isRejection, Rejection, type Outcome } from "./base/rejection.ts";
+export { retryAfterMs } from "./node/effects/retry-after-ms.ts";
 export { Throttled } from "./service/throttled.ts";
 export type { Address } from "./base/address.ts";
 export type { Duration, DurationLike, TemporalDuration } from "./base/duration.ts";

@@ -7,7 +7,8 @@ import { pipeline, type Readable, Transform } from "node:stream";
 import { pathToFileURL } from "node:url";
 import type { S3Client, S3ClientConfig } from "@aws-sdk/client-s3";
 import { MaceKenError } from "../base/error.ts";
-import { clearTimeout, setTimeout } from "../base/timers-node.ts";
+import { clearTimeout, delay, setTimeout, wallMs } from "../base/timers-node.ts";
+import { parseRetryAfterMs } from "../codec/retry-after.ts";
 
 export type S3 = typeof import("@aws-sdk/client-s3");
 
@@ -62,7 +63,7 @@ const maxUnannouncedBytes = 256 * 2 ** 20;
 
 interface Response {
   readonly statusCode: number;
-  readonly headers: Readonly<Record<string, string | undefined>>;
+  readonly headers: Record<string, string | undefined>;
   body: Readable;
 }
 
@@ -70,6 +71,7 @@ interface Response {
 export class BoundedRequest {
   readonly #controller = new AbortController();
   readonly #timer: NodeJS.Timeout;
+  readonly #maxPauseMs: number;
   readonly #failed: Promise<never>;
   #fail: (error: Error) => void = () => {};
   /** True if the request timed out or was cut off. The client does not retry these failures itself. */
@@ -97,6 +99,7 @@ export class BoundedRequest {
   }
 
   private constructor(ms: number) {
+    this.#maxPauseMs = 0.9 * ms;
     this.#failed = new Promise((_, reject) => {
       this.#fail = reject;
     });
@@ -119,12 +122,27 @@ export class BoundedRequest {
       async (args) => {
         const result = await next(args);
         this.#count(result.response, isObject);
+        await this.#pauseAsAsked(result.response);
         return result;
       };
     // This step and priority make the middleware the last one before the network.
     const stack = command.middlewareStack as { add(middleware: unknown, options: object): void };
     stack.add(middleware, { step: "deserialize", priority: "low" });
     return command;
+  }
+
+  /**
+   * Keeps a refusal from the client until its `Retry-After` has passed, within the timeout. The client itself would wait
+   * five seconds at most, and does not know all forms of a date.
+   */
+  async #pauseAsAsked({ statusCode, headers }: Response): Promise<void> {
+    if (statusCode !== 429 && statusCode !== 503) return;
+    const askedMs = parseRetryAfterMs(headers["retry-after"], wallMs());
+    if (askedMs === 0) return;
+    delete headers["retry-after"];
+    this.#timer.refresh();
+    await delay(Math.min(askedMs, this.#maxPauseMs), undefined, { signal: this.#controller.signal });
+    this.#timer.refresh();
   }
 
   #count(response: Response, isObject: boolean): void {

@@ -57,7 +57,13 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
   const firstHeaders = asking && (await asking);
   if (after && (await after)) throw unanswered("MK_CLIENT_UNREACHABLE", "kept calls have no answer yet");
 
-  for (let tries = 0; Math.abs(Date.now() - at) < maxAgeMs; await requests.pause(backoffMs(tries++))) {
+  /** A long `Retry-After` ends a second before the deadline, so that the call gets a last try. After that try it ends with the deadline. */
+  const pause = (tries: number): Promise<void> => {
+    const leftMs = untilMs - Date.now();
+    return requests.pause(backoffMs(tries, failure, leftMs > 1_000 ? leftMs - 1_000 : leftMs));
+  };
+
+  for (let tries = 0; Math.abs(Date.now() - at) < maxAgeMs; await pause(tries++)) {
     const leftMs = untilMs - Date.now();
     if (leftMs <= 0 || kept?.isGone()) break;
     const isSameLogin = login === requests.login;

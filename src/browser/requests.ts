@@ -1,4 +1,5 @@
 /** The HTTP requests of one client, and the backoff between their tries. */
+import { parseRetryAfterMs } from "../codec/retry-after.ts";
 import type { BrowserOptions } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
 import type { Login } from "./login.ts";
@@ -29,7 +30,7 @@ export const ticketHeaders = { accept: "application/vnd.maceken.ticket+json" };
 
 export const listenHeaders = { accept: "text/event-stream" };
 
-/** The errors with the status 404 or 429 after which a request is repeated, each with the least pause before that. */
+/** The errors with the status 404, 429 or 503 after which a request is repeated, each with the least pause before that. */
 const retryAfterMs = new WeakMap<object, number>();
 
 const errorIn = (response: Response) =>
@@ -96,7 +97,9 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
       const isSaid = response.headers.get("maceken-certainly-did-not-run") === "true";
       const isRefused = told?.remedy ? refusalOfNode.test(`${status}${told.code}`) : refusalOfProxy.test(`${status}`);
       const error = new CallError(status, told, isSaid || isRefused);
-      if (status === 429) retryAfterMs.set(error, 1_000 * Number(response.headers.get("retry-after")) || 0);
+      // The node's own 503 always names a second, and is usually over much sooner.
+      if (status === 429 || (status === 503 && !told?.remedy))
+        retryAfterMs.set(error, parseRetryAfterMs(response.headers.get("retry-after"), Date.now()));
       // A proxy answers 404 while it has no route to the node, and a framework does for a message that the node does
       // not have. It is the latter if the node was there before and after the request.
       if (status === 404 && !told?.remedy) {
@@ -130,9 +133,10 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
 const refusalOfNode = /^(40[0145]MK_(UNAUTH|HTTP)|41[35]MK_|422MK_KEY)/;
 const refusalOfProxy = /^4(0[01345]|1[345]|29|31)/;
 
-/** Exponential backoff, with jitter that keeps pages from retrying together. The `Retry-After` of a 429 is added, up to a minute. */
-export const backoffMs = (tries: number, error?: CallError): number =>
-  Math.min(3_000, 100 * 1.5 ** tries) * (0.5 + Math.random()) + Math.min(60_000, retryAfterMs.get(error!) ?? 0);
+/** Exponential backoff, with jitter that keeps pages from retrying together. `Retry-After` is added, up to a minute and up to `maxAddedMs`. */
+export const backoffMs = (tries: number, error?: unknown, maxAddedMs = 60_000): number =>
+  Math.min(3_000, 100 * 1.5 ** tries) * (0.5 + Math.random()) +
+  Math.min(60_000, maxAddedMs, retryAfterMs.get(error!) ?? 0);
 
 /** Whether the same request would fail again. Only the node's own errors have a remedy, and an app may give a Rejection any status. */
 export const isFinal = (error: unknown): error is CallError =>

@@ -15,9 +15,8 @@ const defaultAfterMs = 1_000;
  * missing, NaN or not positive, the pause is one second. Throws MK_USAGE for any other value that is no length of time.
  * @example
  * effect(async ({ signal }, card: string) => {
- *   const response = await fetch(`https://pay.example/${card}`, { signal });
- *   const seconds = Number(response.headers.get("retry-after"));
- *   if (response.status === 429) throw new Throttled(seconds * 1000);
+ *   const { status, headers } = await fetch(`https://pay.example/${card}`, { signal });
+ *   if (status === 429) throw new Throttled(retryAfterMs(headers.get("retry-after")));
  * });
  */
 export class Throttled extends Error {

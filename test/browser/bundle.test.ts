@@ -34,7 +34,8 @@ export const open: (url: string) => BrowserClient<Shop> = browserClient;`;
   assert.deepEqual(Object.keys(metafile.inputs), ["dist/bundle/browser.js", "<stdin>"]);
   // That file is made of these.
   const sources = await build({ ...options, entryPoints: ["dist/browser/browser.js"] });
-  for (const file of Object.keys(sources.metafile.inputs)) assert.match(file, /^dist\/browser\//);
+  for (const file of Object.keys(sources.metafile.inputs))
+    assert.match(file, /^dist\/(?:browser\/|codec\/retry-after)/);
   const bytes = gzipSync(outputFiles[0]!.contents).length;
   assert.ok(bytes <= 7_200, `${bytes} bytes`);
 });

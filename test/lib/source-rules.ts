@@ -50,7 +50,7 @@ export const allowed: Readonly<Record<string, readonly string[]>> = {
   testing: [...nodeAndBelow, "node", "sim"],
   library: [],
   postgres: ["base", "codec", "service", "node", "library"],
-  browser: ["service"],
+  browser: ["codec", "service"],
   dashboard: ["base", "observe", "node"],
   cli: [...nodeAndBelow, "node", "cluster", "sim", "testing", "check", "library", "index"],
   index: ["base", "heap", "async", "service", "node"],

@@ -7,10 +7,11 @@ import { performance } from "node:perf_hooks";
 import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
+import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { maxTimerMs } from "../../service/effect.ts";
 import { failureText, rememberingLookup } from "../../transport/host-lookup.ts";
 import { mayHaveRun } from "../../codec/outcome-bytes.ts";
+import { parseRetryAfterMs, pauseWithinDeadlineMs } from "../../codec/retry-after.ts";
 import type { ClientSettings } from "./client.ts";
 import { decodeOutcome, statusHeader, valueMediaType } from "../http/http-protocol.ts";
 
@@ -37,6 +38,8 @@ type Try =
       readonly error?: unknown;
       readonly isNameMissing?: boolean;
       readonly afterMs?: number;
+      /** After a 429, a try before `afterMs` is pointless. */
+      readonly isRateLimit?: boolean;
     }
   /** The time is over. The call was sent, and the node answers other requests. */
   | { readonly kind: "waiting" }
@@ -94,10 +97,15 @@ export class Exchange {
       cause = result.error ?? cause;
       if (result.kind === "never") break;
       mayHaveArrived ||= !isNameMissing && (result.error as NodeJS.ErrnoException | undefined)?.code !== "ECONNREFUSED";
-      const backoffMs = Math.max(retryDelayMs, result.afterMs ?? 0);
-      if (performance.now() + backoffMs >= until) break;
+      const { afterMs = 0, isRateLimit = false } = result;
+      const leftMs = until - performance.now();
+      const backoffMs = Math.max(
+        retryDelayMs,
+        isRateLimit ? afterMs : pauseWithinDeadlineMs(afterMs, leftMs, deadlineMs),
+      );
+      if (backoffMs >= leftMs) break;
       if (!this.#wasNameFound && performance.now() - begunMs > unknownNameMs) break;
-      await new Promise((next) => setTimeout(next, backoffMs));
+      await new Promise((next) => setTimeout(next, Math.min(backoffMs, maxTimerMs)));
     }
     throw new MaceKenError("MK_CLIENT_UNREACHABLE", `${this.#origin.origin}${path}: ${last}`, {
       cause,
@@ -211,15 +219,14 @@ function classifyResponse(response: IncomingMessage, body: Buffer): Try {
   const isOurs = response.headers["content-type"] === valueMediaType;
   // A proxy answers 502 or 504 if the node is away; 408 asks for the same request again.
   if (status === 408 || status === 502 || status === 504 || (status === 503 && !isOurs))
-    return { kind: "again", reason: `HTTP status ${status}` };
-  if (!isOurs && status === 429) {
-    const seconds = Number(response.headers["retry-after"]);
+    return { kind: "again", reason: `HTTP status ${status}`, afterMs: askedPauseMs(response) };
+  if (!isOurs && status === 429)
     return {
       kind: "again",
       reason: `HTTP status 429: ${beginningOf(body)}`,
-      afterMs: seconds > 0 ? seconds * 1_000 : 0,
+      afterMs: askedPauseMs(response),
+      isRateLimit: true,
     };
-  }
   if (!isOurs && (status === 401 || status === 403)) {
     const error = new MaceKenError("MK_UNAUTHENTICATED", `HTTP status ${status}: ${beginningOf(body)}`);
     return { kind: "outcome", outcome: { ok: false, error }, isForeign: true };
@@ -241,12 +248,17 @@ function classifyResponse(response: IncomingMessage, body: Buffer): Try {
   } catch (error) {
     return { kind: "never", reason: `the answer cannot be read: ${(error as Error).message}`, error };
   }
+  // The node's own Retry-After always names a second, and the cause is usually over much sooner.
   if (status === 503)
     return { kind: "again", reason: outcome.ok ? "HTTP status 503" : outcome.error.message, error: outcome.error };
   const chosen = Number(response.headers[statusHeader]);
   if (!outcome.ok && chosen >= 400 && chosen <= 599)
     Object.defineProperty(outcome.error, "status", { value: chosen, configurable: true });
   return { kind: "outcome", outcome };
+}
+
+function askedPauseMs({ headers }: IncomingMessage): number {
+  return parseRetryAfterMs(headers["retry-after"], wallMs());
 }
 
 /** The start of a body for an error message, if the answer is from another server or from the program itself. */

@@ -9,6 +9,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
 import { Reader } from "../../codec/reader.ts";
+import { parseRetryAfterMs, pauseWithinDeadlineMs } from "../../codec/retry-after.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { ClientOptions } from "./client.ts";
 import { methodProxy } from "./method-proxy.ts";
@@ -54,9 +55,12 @@ export function client(url: string, options: ClientOptions<DurationLike> = {}): 
     for (const untilMs = Date.now() + deadlineMs; Date.now() < untilMs; isRepeated = true) {
       const signal = AbortSignal.timeout(Math.ceil(Math.max(1, Math.min(untilMs - Date.now(), 60_000))));
       const request = { method: "POST", body, headers: isRepeated ? laterHeaders : firstHeaders, signal };
+      let askedMs = 0;
       const result = await fetch(address + query, request)
         .then((response) => {
           user = response.headers.get(userHeader) ?? user;
+          if (response.headers.get("content-type") !== valueMediaType)
+            askedMs = parseRetryAfterMs(response.headers.get("retry-after"), Date.now());
           return classifyResponse(response, isRepeated);
         })
         .catch(messageOf);
@@ -65,7 +69,8 @@ export function client(url: string, options: ClientOptions<DurationLike> = {}): 
         throw result.error;
       }
       reason = result;
-      await new Promise((resolve) => setTimeout(resolve, retryDelayMs));
+      const pauseMs = pauseWithinDeadlineMs(Math.min(askedMs, 60_000), untilMs - Date.now(), deadlineMs);
+      await new Promise((resolve) => setTimeout(resolve, Math.max(retryDelayMs, pauseMs)));
     }
     throw new MaceKenError("MK_CLIENT_UNREACHABLE", `${address}: ${reason}`, { details: { url: address, reason } });
   });
