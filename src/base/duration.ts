@@ -49,6 +49,12 @@ export interface TemporalDuration {
  */
 export type DurationLike = Duration | TemporalDuration;
 
+/**
+ * The longest delay that the platform's timers take, which is 24.8 days. With a longer one they fire at once. So a duration from a user
+ * or a peer goes to a `LongTimer` (timers-node.ts), or is capped at this if waking early does no harm.
+ */
+export const maxTimerMs = 2 ** 31 - 1;
+
 const dayMs = 86_400_000;
 
 /** Milliseconds by the name of a unit. */

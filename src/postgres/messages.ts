@@ -2,7 +2,7 @@
  * Reads messages that the program's own SQL has written to a table, for the service DatabaseMessages. It polls: NOTIFY
  * would make the program's commits wait for each other (docs/internals/edge.md).
  */
-import { durationRemedy, millisecondsOf, type DurationLike } from "../base/duration.ts";
+import { durationRemedy, maxTimerMs, millisecondsOf, type DurationLike } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
 import { formatGiven } from "../base/visible-text.ts";
@@ -79,7 +79,7 @@ export function postgresMessages<Read = never>(
         throw outage(error, "maceken_messages", messagesTable);
       });
       if (rows.length > 0) return rows.map(messageOf);
-      await delay(Math.min(backoffMs, maxPollMs), undefined, { signal, ref: false });
+      await delay(Math.min(backoffMs, maxPollMs, maxTimerMs), undefined, { signal, ref: false });
     }
   };
   return { readMessages: hookEffect(effect(read), { judge }) };

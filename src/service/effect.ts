@@ -3,7 +3,7 @@
  * once. What `effect` returns has the same form as a plain effect; the policy is kept beside it. kernel/effects/ and
  * node/effects/ act on it.
  */
-import { type Duration, type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
+import { type Duration, type DurationLike, durationRemedy, maxTimerMs, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { sharedState } from "../base/other-copy.ts";
 import { formatGiven } from "../base/visible-text.ts";
@@ -141,9 +141,6 @@ const defaultPolicy: EffectPolicy = {
 };
 
 const defaultYieldingPolicy: EffectPolicy = { ...defaultPolicy, yields: true };
-
-/** The longest delay that the platform's timers take. With a longer one they fire at once. */
-export const maxTimerMs = 2 ** 31 - 1;
 
 /** The policies of the effects that any copy of maceken in this process has made. */
 const policies = sharedState("effects", () => new WeakMap<object, EffectPolicy>());

@@ -1,6 +1,6 @@
 /** Runs a search in slices: reports its progress, and stops it when time is up or it is asked to, even inside a handler. */
 import { createContext, Script } from "node:vm";
-import { type DurationLike, isTemporalDuration, optionMs } from "../../base/duration.ts";
+import { type DurationLike, isTemporalDuration, maxTimerMs, optionMs } from "../../base/duration.ts";
 import { leaveTrapped } from "../../sim/time/turn-traps.ts";
 
 const sliceMs = 200;
@@ -72,7 +72,7 @@ export class SearchWatch {
     const { script, context } = this.#guarded;
     context.run = run;
     const { prepareStackTrace, stackTraceLimit } = Error;
-    const timeout = Math.min(2 ** 31 - 1, Math.ceil(Math.max(0, leftMs)) + graceMs);
+    const timeout = Math.min(maxTimerMs, Math.ceil(Math.max(0, leftMs)) + graceMs);
     try {
       script.runInContext(context, { breakOnSigint, ...(leftMs === Infinity ? {} : { timeout }) });
     } catch (error) {

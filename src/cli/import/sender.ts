@@ -6,7 +6,7 @@ import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
 import { Queue } from "../../base/queue.ts";
 import { span } from "../../base/span.ts";
-import { clearInterval, setImmediate, setInterval, setTimeout, wallMs } from "../../base/timers-node.ts";
+import { clearInterval, LongTimer, setImmediate, setInterval, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { type HttpReply, ImportConnection, type NoReply } from "./connection.ts";
 import { digestWith, type ImportProgress } from "./progress-file.ts";
 import type { RefusedRows } from "./refused-rows.ts";
@@ -302,7 +302,7 @@ export class RowSender {
       this.#ready.push(call);
       this.#scheduleRound();
     };
-    setTimeout(again, Math.min(delayMs, this.#options.timeoutMs + backoffMs.max)).unref();
+    new LongTimer(again, Math.min(delayMs, this.#options.timeoutMs + backoffMs.max)).unref();
   }
 
   #refuse(call: Call, cause: string, mayHaveRun: boolean): void {

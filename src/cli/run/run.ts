@@ -4,6 +4,7 @@
  */
 import { fileURLToPath } from "node:url";
 import { isName } from "../../base/address.ts";
+import { maxTimerMs } from "../../base/duration.ts";
 import { validatePartCount } from "../../base/part.ts";
 import type { RunOptions, RunSettings } from "../../cluster/parts/launch.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";
@@ -89,7 +90,7 @@ export const command: CommandSpec = {
     "http-keep-alive-ms": {
       type: "number",
       min: 0,
-      max: 2 ** 31 - 1,
+      max: maxTimerMs,
       unit: "ms",
       value: "TIME",
       help: "how long to keep idle HTTP connections open; default 620s, 0 means for ever",
@@ -151,7 +152,7 @@ export const command: CommandSpec = {
     "max-turn-ms": {
       type: "number",
       min: 0,
-      max: 2 ** 31 - 1,
+      max: maxTimerMs,
       unit: "ms",
       value: "TIME",
       help: "end the process (exit code 9) when a turn runs longer than this; default 30s, 0 means never",

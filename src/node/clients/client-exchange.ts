@@ -7,8 +7,7 @@ import { performance } from "node:perf_hooks";
 import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
-import { maxTimerMs } from "../../service/effect.ts";
+import { clearTimeout, LongTimer, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { failureText, rememberingLookup } from "../../transport/host-lookup.ts";
 import { mayHaveRun } from "../../codec/outcome-bytes.ts";
 import { parseRetryAfterMs, pauseWithinDeadlineMs } from "../../codec/retry-after.ts";
@@ -105,7 +104,7 @@ export class Exchange {
       );
       if (backoffMs >= leftMs) break;
       if (!this.#wasNameFound && performance.now() - begunMs > unknownNameMs) break;
-      await new Promise((next) => setTimeout(next, Math.min(backoffMs, maxTimerMs)));
+      await new Promise<void>((next) => new LongTimer(next, backoffMs));
     }
     throw new MaceKenError("MK_CLIENT_UNREACHABLE", `${this.#origin.origin}${path}: ${last}`, {
       cause,
@@ -159,16 +158,16 @@ export class Exchange {
         settle(isWaiting ? { kind: "waiting" } : { kind: "again", reason: this.#noAnswer });
         request.destroy();
       };
-      let timer = setTimeout(
+      let timer = new LongTimer(
         () => {
-          timer = setTimeout(giveUp, lastMs);
+          timer = new LongTimer(giveUp, lastMs);
           if (!isProbe && request.writableFinished)
             void this.#isNodeThere(path, head, lastMs).then((isThere) => (isWaiting = isThere));
         },
-        Math.min(Math.max(1, timeoutMs - lastMs), maxTimerMs),
+        Math.max(1, timeoutMs - lastMs),
       );
       function settle(result: Try): void {
-        clearTimeout(timer);
+        timer.cancel();
         resolve(result);
       }
       request.on("error", (error: NodeJS.ErrnoException) =>

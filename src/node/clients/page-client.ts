@@ -3,7 +3,7 @@
  * `maceken/browser` it carries every value that a message can, for which it brings the codec into the page, and it has
  * no live queries.
  */
-import { type DurationLike, optionMs } from "../../base/duration.ts";
+import { type DurationLike, maxTimerMs, optionMs } from "../../base/duration.ts";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
@@ -70,7 +70,9 @@ export function client(url: string, options: ClientOptions<DurationLike> = {}): 
       }
       reason = result;
       const pauseMs = pauseWithinDeadlineMs(Math.min(askedMs, 60_000), untilMs - Date.now(), deadlineMs);
-      await new Promise((resolve) => setTimeout(resolve, Math.max(retryDelayMs, pauseMs)));
+      const backoffMs = Math.max(retryDelayMs, pauseMs);
+      if (Date.now() + backoffMs >= untilMs) break;
+      await new Promise((resolve) => setTimeout(resolve, Math.min(backoffMs, maxTimerMs)));
     }
     throw new MaceKenError("MK_CLIENT_UNREACHABLE", `${address}: ${reason}`, { details: { url: address, reason } });
   });

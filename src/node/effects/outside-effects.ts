@@ -8,16 +8,16 @@
  */
 import { performance } from "node:perf_hooks";
 import { type AsyncContext, currentContext, enterContext } from "../../base/async-context.ts";
-import { type DurationLike, isTemporalDuration, millisecondsOf } from "../../base/duration.ts";
+import { type DurationLike, isTemporalDuration, maxTimerMs, millisecondsOf } from "../../base/duration.ts";
 import { callsIn, MaceKenError, messageOf, withoutFalseCalls } from "../../base/error.ts";
 import { Histograms } from "../../base/histogram.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { Throttled } from "../../service/throttled.ts";
-import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
+import { LongTimer } from "../../base/timers-node.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { TryCounts } from "../../observe/state/metrics.ts";
 import { programStack } from "../../observe/format/program-frames.ts";
-import { type EffectPolicy, hasPolicy, maxTimerMs, policyOf } from "../../service/effect.ts";
+import { type EffectPolicy, hasPolicy, policyOf } from "../../service/effect.ts";
 import type { Outside } from "../../service/turn-context.ts";
 import { copiedLength, copyValue } from "../../turn/state/payload.ts";
 import type { YieldPosition } from "../../turn/state/yielded-values.ts";
@@ -57,10 +57,10 @@ const gatherMs = 50;
 
 const nodeTimers: EffectTimers = {
   after(ms, action, keepsAlive = false) {
-    const timer = setTimeout(action, ms);
+    const timer = new LongTimer(action, ms);
     return keepsAlive ? timer : timer.unref();
   },
-  cancel: (timer) => clearTimeout(timer as NodeJS.Timeout | undefined),
+  cancel: (timer) => (timer as LongTimer | undefined)?.cancel(),
 };
 
 /** `attempt`: 0 if the try does not count. `stack`: the program's own lines, if any are known. */

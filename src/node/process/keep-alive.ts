@@ -3,9 +3,8 @@
  * ends when it has nothing more to ask.
  */
 import { enterEmptyContext } from "../../base/async-context.ts";
+import { maxTimerMs } from "../../base/duration.ts";
 import { setInterval } from "../../base/timers-node.ts";
-
-const maxDelayMs = 2 ** 31 - 1;
 
 /** An idle timer that keeps the event loop running while `awaitedNodes` is above 0. */
 let timer: NodeJS.Timeout | undefined;
@@ -20,7 +19,7 @@ export class KeepAlive {
   begin(): void {
     if (this.#isAbandoned || this.#waits++ > 0) return;
     awaitedNodes++;
-    timer ??= enterEmptyContext(() => setInterval(() => {}, maxDelayMs));
+    timer ??= enterEmptyContext(() => setInterval(() => {}, maxTimerMs));
     timer.ref();
   }
 

@@ -5,6 +5,7 @@ import {
   type DurationLike,
   durationRemedy,
   isTemporalDuration,
+  maxTimerMs,
   millisecondsOf,
   optionMs,
 } from "../../base/duration.ts";
@@ -28,7 +29,6 @@ import type { GivenNodeOptions } from "./node-options.ts";
 import type { StartAgain } from "../handover/new-process.ts";
 import type { StorageOptions } from "./storage.ts";
 
-const maxDurationMs = 2 ** 31 - 1;
 const minAwakeBytes = 1024 * 1024;
 
 export interface CheckedOptions {
@@ -229,10 +229,10 @@ function addressOf(given: string | undefined, label: string): HostPort | undefin
 function durationOf(given: DurationLike | undefined, what: string): number | undefined {
   if (given === undefined) return undefined;
   const ms = typeof given === "string" || isTemporalDuration(given) ? Math.round(optionMs(what, given)) : given;
-  if (Number.isInteger(ms) && ms >= 0 && ms <= maxDurationMs) return ms;
+  if (Number.isInteger(ms) && ms >= 0 && ms <= maxTimerMs) return ms;
   throw new MaceKenError(
     "MK_USAGE",
-    `${what} is ${asText(given)}, not a whole number of milliseconds from 0 to ${maxDurationMs}`,
+    `${what} is ${asText(given)}, not a whole number of milliseconds from 0 to ${maxTimerMs}`,
   );
 }
 

@@ -5,6 +5,7 @@
 import type { IncomingMessage, ServerResponse, Server } from "node:http";
 import { type ListenOptions, Server as NetServer, type AddressInfo, type Socket } from "node:net";
 import { performance } from "node:perf_hooks";
+import { maxTimerMs } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../../base/timers-node.ts";
 import { listenAtAll } from "../../transport/listen.ts";
@@ -168,7 +169,8 @@ export class HttpServer {
       headersTimeout: Math.min(limits.headTimeoutMs, limits.requestTimeoutMs),
       requestTimeout: limits.requestTimeoutMs,
       connectionsCheckingInterval: Math.min(1000, limits.headTimeoutMs, limits.requestTimeoutMs),
-      keepAliveTimeout: limits.keepAliveMs,
+      // Node adds a second before it sets the timer.
+      keepAliveTimeout: Math.min(limits.keepAliveMs, maxTimerMs - 1_000),
       // The header Host is checked by `faultOf`, so that the refusal is JSON like every other.
       requireHostHeader: false,
     });
