@@ -11,15 +11,23 @@ export function copiedArguments({ service, params, method }: Message, args: read
     const message = `a parameter of a key of ${service} is empty, or is not a string`;
     throw new CallError(0, { code: "MK_ADDRESS_INVALID", message, remedy: "Convert a number with String(id)." }, true);
   }
-  // Arguments at the end that are undefined are left out, so that the defaults of their parameters apply.
-  const given = args.slice(0, args.findLastIndex((each) => each !== undefined) + 1);
   try {
-    return JSON.parse(JSON.stringify(given, refuseLoss)) as unknown[];
+    return JSON.parse(JSON.stringify(withoutTrailing(args), refuseLoss)) as unknown[];
   } catch (error) {
     const message = `arguments of ${service}.${method}: ${(error as Error).message}`;
     const remedy = "Pass JSON values, such as an array for a Set.";
     throw new CallError(0, { code: "MK_ARGUMENTS_INVALID", message, remedy }, true);
   }
+}
+
+/** Arguments at the end that are undefined are left out, so that the defaults of their parameters apply on every node. */
+const withoutTrailing = (args: readonly unknown[]): unknown[] =>
+  args.slice(0, args.findLastIndex((each) => each !== undefined) + 1);
+
+/** Adds the positions of the other skipped arguments. An app with `defaults` gets undefined there instead of null. */
+export function withSkippedOf(message: Message, args: readonly unknown[]): Message {
+  const skipped = withoutTrailing(args).flatMap((each, at) => (each === undefined ? at : []));
+  return skipped.length > 0 ? { ...message, skipped } : message;
 }
 
 /** `value` is the result of `toJSON`, if `this[key]` has that method. */

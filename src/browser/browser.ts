@@ -15,6 +15,8 @@ export type {
   LiveState,
 } from "./browser-types.ts";
 import type { Widened } from "../service/widened.ts";
+import { withSkippedOf } from "./arguments.ts";
+import type { OrEarlier } from "../service/foreign-options.ts";
 export { CallError } from "./call-error.ts";
 
 /** A service or a key. Messages read it when they are sent. */
@@ -32,7 +34,8 @@ const onLogin = new WeakMap<object, () => void>();
  *
  * `A` is the type of the app: import it with `import type`. `C` may name classes of services, as `typeof Orders | typeof Stock`. If their `messages` are
  * declared with `satisfies Messages<…>`, only those with `readOnly` have `live`. Calls throw a CallError; its code is
- * MK_ARGUMENTS_INVALID if JSON would lose the data of an argument, such as a Map or NaN. A skipped argument arrives as null.
+ * MK_ARGUMENTS_INVALID if JSON would lose the data of an argument, such as a Map or NaN. A skipped argument gets the default of its
+ * parameter; in an app without `defaults` it arrives as null.
  *
  * Without `C`, `live` on another message fails only when it runs. `client("/api/orders")` of `maceken` can be bundled for a page too: it
  * carries every value, adds 18 KB, and has no live answers.
@@ -52,6 +55,15 @@ const onLogin = new WeakMap<object, () => void>();
  */
 export function browserClient<A, C = never, Read = never>(
   url: string,
+  options?: OrEarlier<BrowserOptions<Widened<KeepName, Read>>, "paths">,
+): BrowserClient<A, C>;
+/** The signature that `Parameters<typeof browserClient>` reads. */
+export function browserClient<A, C = never, Read = never>(
+  url: string,
+  options?: BrowserOptions<Widened<KeepName, Read>>,
+): BrowserClient<A, C>;
+export function browserClient<A, C = never, Read = never>(
+  url: string,
   options: BrowserOptions<Widened<KeepName, Read>> = {},
 ): BrowserClient<A, C> {
   const requests = requestsTo(url, options);
@@ -60,8 +72,8 @@ export function browserClient<A, C = never, Read = never>(
   const messagesOf = (receiver: Receiver, target?: object): object =>
     byName((method) => {
       if (isHook(method)) return undefined;
-      return Object.assign((...args: unknown[]) => calls.call({ ...receiver, method }, args), {
-        live: (...args: unknown[]) => listening.question({ ...receiver, method }, args),
+      return Object.assign((...args: unknown[]) => calls.call(withSkippedOf({ ...receiver, method }, args), args), {
+        live: (...args: unknown[]) => listening.question(withSkippedOf({ ...receiver, method }, args), args),
       });
     }, target);
   // Only types tell a kind from a service, so each name can be used as both.

@@ -6,7 +6,7 @@
 import type { KeptCall } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
 import { visibleCookies, type Login } from "./login.ts";
-import { messagePath } from "./message-path.ts";
+import { type Message, messagePath } from "./message-path.ts";
 import { isFinal, backoffMs, type Requests } from "./requests.ts";
 
 /** The node forgets a key after a day. A call that is sent later could run twice. */
@@ -17,7 +17,7 @@ const tryMs = 10_000;
 /** With this code, the node refuses a call that another user has made. */
 export const otherUser = "MK_KEY_REUSED";
 
-export interface Call extends KeptCall {
+export interface Call extends KeptCall, Message {
   /** The tag of its user: see Login. */
   user?: string | undefined;
 }
@@ -74,6 +74,7 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
     // No user has the tag "unknown": the node gives the answer if the call has run for this user, and does not run it.
     const user = call.user ?? (hasOtherHeaders || hasOtherCookies ? "unknown" : login.user);
     const parameters =
+      (call.skipped ? `; maceken-skipped=${call.skipped.join(".")}` : "") +
       (user && !isFirst ? `; maceken-user=${user}` : "") +
       (Date.now() >= reportsWaitingAtMs ? "; maceken-waiting=report" : "");
     // The parameters are in `accept`, because the CORS rules of another origin may allow no further header.

@@ -163,8 +163,15 @@ export function listeningOf(requests: Requests): PageListening {
 
   /** A query in the list that the page sends. A key is its kind followed by its parameters. */
   const entryOf = (question: WatchedQuery): unknown[] => {
-    const [{ service, params, method }, args] = question.asked;
-    return [params?.length ? [service, ...params] : service, method, args, tickets.of(question), question.version];
+    const [{ service, params, method, skipped }, args] = question.asked;
+    const entry = [
+      params?.length ? [service, ...params] : service,
+      method,
+      args,
+      tickets.of(question),
+      question.version,
+    ];
+    return skipped ? [...entry, skipped] : entry;
   };
 
   /** `unheard` has the positions of the queries that have had no news in this request. */

@@ -2,7 +2,10 @@
 import type { KeptCall } from "./browser-types.ts";
 
 /** A message of one service or key. `params` is empty if the name was called like a kind, but without a key. */
-export type Message = Pick<KeptCall, "service" | "params" | "method">;
+export type Message = Pick<KeptCall, "service" | "params" | "method"> & {
+  /** The positions of the arguments that are sent as null because they were undefined. Absent if there are none. */
+  readonly skipped?: readonly number[];
+};
 
 /** A URL cannot have `.` or `..` as a segment, nor half of a surrogate pair. */
 const unfitForPath = /^\.\.?$|\p{Cs}/u;

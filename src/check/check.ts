@@ -43,6 +43,8 @@ export {
   type WorldOptions,
   type WorldView,
 } from "../sim/world/world-definition.ts";
+import { aNumber, type OptionType, type OrEarlier, screenOptions } from "../service/foreign-options.ts";
+import { isTemporalDuration } from "../base/duration.ts";
 
 /**
  * How far and how closely `check` searches.
@@ -194,7 +196,20 @@ export interface CheckResult extends CheckProgress {
  */
 export async function check<Read = never>(
   definition: WorldDefinition,
-  options: CheckOptions<Widened<DurationLike, Read>> = {},
+  options: OrEarlier<
+    CheckOptions<Widened<DurationLike, Read>>,
+    "closely" | "faults" | "firings" | "maxSeconds",
+    Read
+  > = {},
 ): Promise<CheckResult> {
-  return explore(definition, options);
+  return explore(definition, screenOptions("the check", options, laterOptionTypes));
 }
+
+const laterOptionTypes: Readonly<Record<string, OptionType>> = {
+  faults: ["a list", (value) => Symbol.iterator in Object(value)],
+  firings: aNumber,
+  maxSeconds: [
+    "a length of time",
+    (value) => value === null || ["number", "string"].includes(typeof value) || isTemporalDuration(value),
+  ],
+};

@@ -215,6 +215,7 @@ export class Driver {
       via,
       key,
       repetition: request.repetition,
+      skipped: request.skipped,
       session,
       caller,
       accepts,

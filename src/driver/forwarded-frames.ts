@@ -63,13 +63,15 @@ const flag = {
   caller: 64,
   trace: 128,
   effects: 256,
-  // No bytes follow the flags from here on, so a part of version 0.3.0 ignores them.
+  // The flags from here on add no bytes before the arguments, so a part of version 0.3.0 ignores them.
   mustBeKnown: 512,
   reportWaiting: 1024,
   /** The sender's app takes the service for the path of a kind. */
   path: 2048,
   /** The sender reads the number in the frame `changed`, and sends `unwatch`. */
   watches: 4096,
+  /** The positions of skipped arguments follow at the very end, where versions before 0.6.0 do not read. */
+  skipped: 8192,
 } as const;
 
 /** Returns where the frame begins, for `endFrame`. */
@@ -108,6 +110,7 @@ export function writeRequest(writer: Writer, request: OutsideRequest, app: AppDe
       (repetition?.reportWaiting ? flag.reportWaiting : 0) |
       (session === undefined ? 0 : flag.session) |
       (caller === undefined ? 0 : flag.caller) |
+      (request.skipped === undefined ? 0 : flag.skipped) |
       (trace === undefined ? 0 : flag.trace) |
       (effects === undefined ? 0 : flag.effects),
   );
@@ -119,6 +122,7 @@ export function writeRequest(writer: Writer, request: OutsideRequest, app: AppDe
   if (trace !== undefined) writer.string(trace);
   if (effects !== undefined) writer.string(effects);
   writeArguments(writer, args, "arguments");
+  if (request.skipped !== undefined) writeMessageValue(writer, request.skipped, "the skipped arguments");
 }
 
 function isPathIn(app: AppDefinition, service: string): boolean {
@@ -157,6 +161,7 @@ export function readRequest(
     service,
     method,
     args: readArguments(reader),
+    skipped: flags & flag.skipped ? (readMessageValue(reader) as number[]) : undefined,
     via: flags & flag.client ? "client" : "http",
     key,
     repetition: repetitionIn(flags),

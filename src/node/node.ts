@@ -174,6 +174,7 @@ export async function start<S>(
   const transport = transportTo(driver, wire, notes);
   opened.closeWith(() => transport.stop());
   const effects = new OutsideEffects(app.effects, (input) => driver.step(input, true), effectNotes(onNote), {
+    defaults: app.defaults,
     gather: (outcome) => driver.gather(outcome),
     tracer,
     watch: effectWatch,

@@ -12,8 +12,10 @@ import { clientOrKeys } from "./clients/client-target.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
 import { methodProxy } from "./clients/method-proxy.ts";
 import { KeptNode } from "./kept-node.ts";
-import type { GivenNodeOptions } from "./running/node-options.ts";
+import type { GivenNodeOptions, LaterNodeOption } from "./running/node-options.ts";
 import { appOf } from "./start-once.ts";
+import type { OrEarlier } from "../service/foreign-options.ts";
+import { screenNodeOptions } from "./running/option-types.ts";
 
 /**
  * A node that starts when it is first used. If the start fails, the call gets the error, and the next one tries again.
@@ -46,7 +48,13 @@ const nodes = new Map<string, KeptNode<unknown>>();
  * await node.started();
  * await node.stop();
  */
-export function sharedNode<S, Read = never>(options: GivenNodeOptions<S, Read>): SharedNode<S> {
+export function sharedNode<S, Read = never>(
+  options: OrEarlier<GivenNodeOptions<S, Read>, LaterNodeOption>,
+): SharedNode<S>;
+/** The signature that `Parameters<typeof sharedNode>` reads. */
+export function sharedNode<S, Read = never>(options: GivenNodeOptions<S, Read>): SharedNode<S>;
+export function sharedNode<S>(ofProgram: GivenNodeOptions<S>): SharedNode<S> {
+  const options = screenNodeOptions(ofProgram);
   const app = appOf(options);
   if (process.env["NEXT_PHASE"] === "phase-production-build") return duringBuild(app);
   const given = { ...options, onFatal: options.onFatal ?? endProcess };

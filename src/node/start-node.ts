@@ -7,8 +7,10 @@ import type { MaceNode } from "./clients/mace-node.ts";
 import { KeptNode } from "./kept-node.ts";
 import { isInDevelopment } from "./running/edited-apps.ts";
 import { isUnboundServer } from "./running/hosting.ts";
-import type { GivenNodeOptions } from "./running/node-options.ts";
+import type { GivenNodeOptions, LaterNodeOption } from "./running/node-options.ts";
 import { appOf, startOnce } from "./start-once.ts";
+import type { OrEarlier } from "../service/foreign-options.ts";
+import { screenNodeOptions } from "./running/option-types.ts";
 
 /**
  * Starts a node in this process: with the state in its data directory, or a new one if the directory is empty. Resolves when the node accepts
@@ -24,8 +26,14 @@ import { appOf, startOnce } from "./start-once.ts";
  *   http: "127.0.0.1:8080",
  * });
  */
-export async function startNode<S, Read = never>(options: GivenNodeOptions<S, Read>): Promise<MaceNode<S>> {
+export function startNode<S, Read = never>(
+  options: OrEarlier<GivenNodeOptions<S, Read>, LaterNodeOption>,
+): Promise<MaceNode<S>>;
+/** The signature that `Parameters<typeof startNode>` reads. */
+export function startNode<S, Read = never>(options: GivenNodeOptions<S, Read>): Promise<MaceNode<S>>;
+export async function startNode<S>(given: GivenNodeOptions<S>): Promise<MaceNode<S>> {
   try {
+    const options = screenNodeOptions(given);
     const follows = options?.followEdits ?? isInDevelopment(appOf(options));
     if (follows === true) return await KeptNode.following(options);
     return await (isUnboundServer(options.server) ? new KeptNode(options).started() : startOnce(options));

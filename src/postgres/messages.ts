@@ -82,7 +82,8 @@ export function postgresMessages<Read = never>(
       await delay(Math.min(backoffMs, maxPollMs, maxTimerMs), undefined, { signal, ref: false });
     }
   };
-  return { readMessages: hookEffect(effect(read), { judge }) };
+  // A try lasts for as long as the table is empty.
+  return { readMessages: hookEffect(effect(read, { timeoutMs: Infinity }), { judge }) };
 }
 
 type Row = Omit<StoredMessage, "args"> & { readonly args: string };

@@ -25,6 +25,17 @@ import { checkedMetrics, type Metrics } from "./metric-options.ts";
 import { isOfAnotherCopy, noteCopyBy, oneCopyRemedy } from "../base/other-copy.ts";
 import type { Service } from "./service.ts";
 import type { Outside } from "./turn-context.ts";
+import { type Defaults, defaultsFor, type DefaultsVersion, firstDefaults } from "./defaults.ts";
+import { policyOf } from "./effect.ts";
+import {
+  aBoolean,
+  aString,
+  type OptionTypes,
+  type OrEarlier,
+  reportStrays,
+  screenOptions,
+  warnOfIgnored,
+} from "./foreign-options.ts";
 
 declare const appBrand: unique symbol;
 export type { OutsideOf, UserOf };
@@ -60,7 +71,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
     make: (made: NamedOf<S>) => T,
   ): App<S & { readonly [P in K]: T }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
   /**
-   * Like `keyed(make)`, with options. With `sleep: true`, idle keys sleep on disk when memory gets short, as the keys of a kind do.
+   * Like `keyed(make)`, with options. `sleep` says whether idle keys move to disk when memory gets short. Default: true, and false without `defaults`.
    * @example
    * app({ version: 1 }).keyed((customer) => new Cart(customer), { sleep: true });
    */
@@ -72,7 +83,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * Adds a kind of keys: a service of this class for each key of the path, made when it is first used. A path is `"orgs/:org"`, or below an owner
    * `"orgs/:org/tickets/:id"`. The constructor gets the parameters, which are texts of up to 512 UTF-16 code units. `ref(Ticket, org, id)` leads to a key, and
    * over HTTP `/orgs/acme/tickets/17/METHOD`. The first parameter chooses the part, so a key lies with its owner. With
-   * `needsOwner: true`, a key is created only while its owner exists. To rename a kind, give its earlier path as `was`.
+   * `defaults` or `needsOwner: true`, a key is created only while its owner exists. To rename a kind, give its earlier path as `was`.
    *
    * A key is not stored if its first message only reads. Idle keys sleep on disk when memory gets short, unless the options say
    * `sleep: false`. `restarted()` runs when a key is next used after a restart or a sleep. Throws MK_SERVICE_INVALID if the path is invalid, or its name is taken.
@@ -89,8 +100,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * `ref<Cart>("carts", key)` leads to its service on the node "carts". The names of named services are not keys. An app has only one such factory.
    *
    * Addresses have the key encoded: `ann@shop.test` is `ann.-40shop.test`. The keys `.` and `..` do not work over HTTP, where they mean folders. In
-   * metrics, the handlers of all keys count as one: `*.add`. Without `sleep: true`, all services are in memory: 100,000 small ones take about
-   * 100 MB, and add a second to a start.
+   * metrics, the handlers of all keys count as one: `*.add`. In an app without `defaults`, the keys sleep only with `sleep: true`.
    * @example
    * app({ version: 1 }).keyed((customer) => new Cart(customer));
    */
@@ -113,7 +123,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * How the services are called over HTTP: who may call, with which status a Rejection is answered, and below which path. Throws MK_APP_INVALID if an
    * option is invalid.
    *
-   * In an app for which this was called, a request whose answer JSON cannot represent changes nothing.
+   * A request whose answer JSON cannot represent changes nothing. In an app without `defaults`, that holds only if this was called.
    * @example
    * app({ version: 1 })
    *   .service("bank", () => new Bank())
@@ -138,11 +148,19 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
 /**
  * What `app` needs to know about the program.
  * @example
- * app({ version: 3, removed: ["newsletter"], failure: "hold" });
+ * app({ version: 3, defaults: "0.6", removed: ["newsletter"], failure: "hold" });
  */
 export interface AppOptions {
   /** A positive integer. Raise it whenever the meaning of the stored state changes. A node does not start with a lower version than its data have. */
   readonly version: number;
+  /**
+   * `"0.6"` gives the app the behaviour that this version of MaceKen recommends. Write it in every new app. Owners then take turns, a key
+   * needs its owner, effects have a timeout and outlast an outage, and unknown options are refused. An explicit option always wins.
+   * docs/guide/older-programs.md has the whole list, and `maceken upgrade --dry-run` shows what the setting changes for an app with data.
+   *
+   * Another string like "0.N" throws MK_APP_INVALID. Any other value is ignored, because older programs may have a `defaults` of their own.
+   */
+  readonly defaults?: DefaultsVersion | {} | null | undefined;
   /** Names of services that earlier versions had and that were removed on purpose. Their state is deleted. */
   readonly removed?: readonly string[] | undefined;
   /**
@@ -163,7 +181,7 @@ export interface AppOptions {
   /**
    * Lets *owners* take turns with their messages and timers, so that a tenant with a million of them does not delay the others. An owner is the
    * top of a key's path, such as `orgs/acme`, or a named service. One owner's messages and timers keep their order, and so do the messages
-   * to one service. Default: false, and all messages of a node to itself have one order, as have all timers.
+   * to one service. With false, all messages of a node to itself have one order, as have all timers. Default: true, and false without `defaults`.
    */
   readonly fair?: boolean | undefined;
   /**
@@ -172,6 +190,29 @@ export interface AppOptions {
    */
   readonly parts?: false | undefined;
 }
+
+const appOptionTypes: OptionTypes<AppOptions> = {
+  version: null,
+  defaults: null,
+  removed: null,
+  missingMethods: null,
+  retired: null,
+  failure: aString,
+  fair: aBoolean,
+  parts: ["false (the node takes the number of parts, as in --parts 4)", (value) => value === false],
+};
+
+/** What the constructor of an app takes from the app before it in a chain of calls. */
+type InheritedField =
+  | "defaults"
+  | "givenFair"
+  | "givenSleep"
+  | "file"
+  | "madeAt"
+  | "servicesAt"
+  | "factories"
+  | "perKey"
+  | "kinds";
 
 /** Called with each app that is made, including the intermediate ones of a chain of calls. */
 export const appWatchers = new Set<(app: AppDefinition) => void>();
@@ -183,7 +224,10 @@ export class AppDefinition {
   readonly missingMethods: "refuse" | "dead-letters";
   readonly retired: readonly string[];
   readonly failure: FailureRule;
+  readonly defaults: Defaults;
   readonly fair: boolean;
+  /** The option `fair` as the program has written it. */
+  readonly givenFair: boolean | undefined;
   readonly parts: false | undefined;
   /** The file in which `app` was called; empty when no module is retired. */
   readonly file: string;
@@ -196,8 +240,8 @@ export class AppDefinition {
   readonly factories: ReadonlyMap<string, (made: object) => unknown>;
   /** The factory of `keyed(make)`. Undefined if the app has none. */
   readonly perKey: ((key: string) => unknown) | undefined;
-  /** Whether the keys of that factory may sleep. */
-  perKeySleeps: boolean;
+  /** The option `sleep` of that factory, as the program has written it. */
+  givenSleep: boolean | undefined;
   readonly kinds: Kinds;
   /** Whether the app has keyed services, with or without a kind. */
   readonly hasKeys: boolean;
@@ -213,10 +257,7 @@ export class AppDefinition {
   #derived = 0;
 
   constructor(
-    options: AppOptions &
-      Partial<
-        Pick<AppDefinition, "file" | "madeAt" | "servicesAt" | "factories" | "perKey" | "perKeySleeps" | "kinds">
-      >,
+    options: Omit<AppOptions, "defaults" | "fair"> & Partial<Pick<AppDefinition, InheritedField>>,
     factories: ReadonlyMap<string, (made: object) => unknown> = new Map(),
     effects: Outside = {},
     perKey?: (key: string) => unknown,
@@ -229,7 +270,9 @@ export class AppDefinition {
     this.missingMethods = options.missingMethods ?? "refuse";
     this.retired = options.retired ?? [];
     this.failure = options.failure ?? "answer";
-    this.fair = options.fair === true;
+    this.defaults = options.defaults ?? firstDefaults;
+    this.givenFair = options.givenFair;
+    this.fair = options.givenFair ?? this.defaults.fair;
     this.parts = options.parts;
     this.file = options.file ?? "";
     this.madeAt = takeMoment(options.madeAt);
@@ -238,7 +281,7 @@ export class AppDefinition {
     this.factories = factories;
     this.effects = effects;
     this.perKey = perKey;
-    this.perKeySleeps = options.perKeySleeps === true;
+    this.givenSleep = options.givenSleep;
     this.kinds =
       hasSameServices && kinds !== undefined ? kinds : new Kinds([...(kinds?.all.values() ?? [])], factories.keys());
     this.hasKeys = perKey !== undefined || this.kinds.all.size > 0;
@@ -258,6 +301,11 @@ export class AppDefinition {
   isKeyed(name: string): boolean {
     if (!this.hasKeys || this.factories.has(name) || name === upkeepService) return false;
     return this.hasUnnamedKeys || this.kinds.keyOf(name) !== undefined;
+  }
+
+  /** Whether the keys of `keyed(make)` may sleep. */
+  get perKeySleeps(): boolean {
+    return this.perKey !== undefined && (this.givenSleep ?? this.defaults.unnamedKeysSleep);
   }
 
   /** Whether any key may sleep. */
@@ -325,7 +373,7 @@ export class AppDefinition {
   }
 
   keyed(make: string | ((key: string) => unknown), type?: unknown, options?: KindOptions): AppDefinition {
-    if (typeof make === "string") return this.#with({ kinds: this.kinds.with(make, type, options) });
+    if (typeof make === "string") return this.#with({ kinds: this.kinds.with(make, type, options, this.defaults) });
     if (this.perKey !== undefined)
       throw new MaceKenError("MK_SERVICE_INVALID", "an app has only one `keyed` without a path", {
         remedy: 'Give the other keys a kind: keyed("orders/:id", Order).',
@@ -335,12 +383,17 @@ export class AppDefinition {
       throw new MaceKenError("MK_SERVICE_INVALID", "keyed(make) has `needsOwner`, but its keys have no owner", {
         remedy: needsOwnerRemedy,
       });
+    if (this.defaults.refusesUnknownOptions)
+      screenOptions("keyed(make)", type, { sleep: aBoolean, needsOwner: aBoolean }, "MK_SERVICE_INVALID");
     const made = this.#with({ perKey: make });
-    made.perKeySleeps = sleep === true;
+    made.givenSleep = sleep === undefined ? undefined : sleep === true;
     return made;
   }
 
   outside(effects: Outside): AppDefinition {
+    const refusal = this.defaults.refusesUnknownOptions && "MK_USAGE";
+    for (const [name, effect] of Object.entries({ ...effects }))
+      reportStrays(`the effect ${name}`, policyOf(effect).strays ?? [], refusal);
     return this.#with({ effects: { ...this.effects, ...effects } });
   }
 
@@ -370,9 +423,27 @@ export class AppDefinition {
  * Creates an app, to which `service` adds services. Export it as the default export of a module for `maceken run`, or pass it to `startNode`.
  * Throws MK_APP_INVALID if an option is invalid.
  * @example
- * export default app({ version: 1 }).service("bank", () => new Bank());
+ * export default app({ version: 1, defaults: "0.6" }).service("bank", () => new Bank());
  */
-export function app(options: AppOptions): App {
+export function app<Read = never>(options: OrEarlier<AppOptions, "failure" | "fair" | "parts", Read>): App {
+  const given = options as AppOptions;
+  const defaults = defaultsFor(given?.defaults);
+  if (defaults === firstDefaults && resemblesVersion(given?.defaults))
+    warnOfIgnored("the app", "defaults", 'a string such as "0.6"');
+  const screened = screenOptions("the app", given, appOptionTypes, defaults.refusesUnknownOptions && "MK_APP_INVALID");
+  validateAppOptions(screened);
+  const { version, removed, missingMethods, retired = [], failure, fair: givenFair, parts } = screened;
+  const file = retired.length === 0 ? "" : fileInStack(new Error());
+  const settings = { version, removed, missingMethods, retired, failure, givenFair, parts, defaults, file };
+  return new AppDefinition(settings) as unknown as App;
+}
+
+/** Such as the number 0.6, or "0.6.0". */
+function resemblesVersion(given: unknown): boolean {
+  return (typeof given === "string" || typeof given === "number") && /^\s*v?0\.\d/.test(String(given));
+}
+
+function validateAppOptions(options: AppOptions): void {
   if (!Number.isSafeInteger(options?.version) || options.version < 1) {
     throw new MaceKenError(
       "MK_APP_INVALID",
@@ -394,21 +465,10 @@ export function app(options: AppOptions): App {
     throw new MaceKenError("MK_APP_INVALID", '`failure` must be "answer" or "hold"', {
       remedy: 'Write app({ version, failure: "hold" }).',
     });
-  if (options.fair !== undefined && typeof options.fair !== "boolean")
-    throw new MaceKenError("MK_APP_INVALID", "`fair` must be true or false", {
-      remedy: "Write app({ version, fair: true }).",
-    });
-  if (options.parts !== undefined && options.parts !== false)
-    throw new MaceKenError("MK_APP_INVALID", "`parts` of an app can only be false", {
-      remedy: "Leave it out, and give the number of parts to the node: --parts 4.",
-    });
   if (!Array.isArray(retired) || !retired.every((each) => typeof each === "string"))
     throw new MaceKenError("MK_APP_INVALID", "`retired` must be a list of modules", {
       remedy: 'Write app({ version, retired: ["./bank.v1.ts"] }).',
     });
-  return new AppDefinition(
-    retired.length === 0 ? options : { ...options, file: fileInStack(new Error()) },
-  ) as unknown as App;
 }
 
 /** Why `found` is refused where an app is needed. `what`: how messages call it, such as "the default export of bank.ts". */

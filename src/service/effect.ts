@@ -9,6 +9,16 @@ import { sharedState } from "../base/other-copy.ts";
 import { formatGiven } from "../base/visible-text.ts";
 import type { Widened } from "./widened.ts";
 import type { EffectContext } from "./turn-context.ts";
+import { type Defaults, firstDefaults } from "./defaults.ts";
+import {
+  aBoolean,
+  anObjectWith,
+  findStrays,
+  type OptionTypes,
+  type OrEarlier,
+  type StrayOption,
+  withoutForeign,
+} from "./foreign-options.ts";
 
 /**
  * How an effect is tried: the second argument of `effect`.
@@ -24,13 +34,13 @@ export interface EffectOptions<
   Time extends DurationLike = Duration,
   KeyLimit extends object = { readonly concurrency: number },
 > {
-  /** How often it is tried before its outcome is MK_OUTSIDE_FAILED. Default 5; Infinity for no limit. */
+  /** How often it is tried before its outcome is MK_OUTSIDE_FAILED. Infinity for no limit. Default: 20 times, over an hour, and 5 times in an app without `defaults`. */
   readonly tries?: number | undefined;
-  /** The pause after the first try. It doubles with each further one. Default: 100 ms, 500 ms, 2 s, then 10 s. */
+  /** The pause after the first try. It doubles with each further one. Default: 100 ms, 500 ms, 2 s and 10 s, which then doubles. */
   readonly retryDelayMs?: Time | undefined;
-  /** What the pause doubles to. Default 10 s. */
+  /** What the pause doubles to. Default: 5 min; 10 s if `tries` is given, and in an app without `defaults`. */
   readonly maxRetryDelayMs?: Time | undefined;
-  /** The limit for one try: then `signal` is aborted, and the try has failed. In an async generator, it is the limit for each value. Default: none. */
+  /** The limit for one try: then `signal` is aborted, and the try has failed. In an async generator, it is the limit for each value. Infinity for no limit. Default: 5 min, and none in an app without `defaults`. */
   readonly timeoutMs?: Time | undefined;
   /**
    * How many of this effect run at once. Default 16. Calls that have to wait take turns by owner, which is the top of the caller's path.
@@ -84,7 +94,33 @@ type GivenKeyLimit<Read> = [Read] extends [never]
   ? { readonly concurrency?: number | undefined }
   : { readonly concurrency: number };
 
-type GivenOptions = EffectOptions<any[], DurationLike, GivenKeyLimit<never>>;
+/** The same where the type is read from `typeof effect<F>`, which leaves `Read` at its default. */
+type ReadKeyLimit<Read> = [Read] extends [never]
+  ? { readonly concurrency: number } | { readonly concurrency?: any; readonly rate: unknown }
+  : { readonly concurrency: number };
+
+export type LaterEffectOption = "perKey" | "rate" | "markStarts";
+
+/** The options with a `perKey` that may have a `rate` of the program's own (foreign-options.ts). */
+type EarlierPerKey<Args extends readonly unknown[]> = Omit<EffectOptions<Args, DurationLike>, LaterEffectOption> & {
+  readonly perKey: { readonly key: (...args: Args) => string; readonly concurrency: number };
+};
+
+type GivenOptions = EffectOptions<any[], DurationLike, { readonly concurrency?: number | undefined }>;
+
+const aRate = anObjectWith(["count", "per"]);
+
+const effectOptionTypes: OptionTypes<EffectOptions> = {
+  tries: null,
+  retryDelayMs: null,
+  maxRetryDelayMs: null,
+  timeoutMs: null,
+  concurrency: null,
+  spacingMs: null,
+  perKey: anObjectWith(["key"], ["concurrency", "rate"]),
+  rate: aRate,
+  markStarts: aBoolean,
+};
 
 /** At most `count` tries start within any `perMs`. */
 export interface Rate {
@@ -107,6 +143,12 @@ export interface EffectPolicy extends EffectHooks {
   readonly rate?: Rate | undefined;
   readonly perKeyRate?: Rate | undefined;
   readonly markStarts?: boolean | undefined;
+  /** Undefined unless the program has given this option. */
+  readonly retryDelayMs?: number | undefined;
+  /** The options that are left to the defaults of each app (`policyIn`). */
+  readonly unset?: { readonly tries: boolean; readonly timeoutMs: boolean };
+  /** The properties that were not taken as options. Each app decides whether it refuses them. */
+  readonly strays?: readonly StrayOption[];
   /** The effect is an async generator. */
   readonly yields?: boolean;
   /** The backoff after this many failed tries, in ms. */
@@ -131,13 +173,21 @@ export interface EffectHooks {
 
 const defaultBackoffMs = [100, 500, 2_000];
 
+/** Exponential backoff from `firstMs` up to `maxMs`. */
+function backoff(firstMs: number | undefined, maxMs: number): EffectPolicy["pauseAfter"] {
+  const usualMs = (failed: number): number =>
+    defaultBackoffMs[failed - 1] ?? 10_000 * 2 ** (failed - defaultBackoffMs.length - 1);
+  return (failed) => Math.min(firstMs === undefined ? usualMs(failed) : firstMs * 2 ** (failed - 1), maxMs, maxTimerMs);
+}
+
 const defaultPolicy: EffectPolicy = {
-  tries: 5,
+  tries: firstDefaults.effectRetries.tries,
   concurrency: 16,
   isLimited: false,
-  timeoutMs: Infinity,
+  timeoutMs: firstDefaults.effectTimeoutMs,
   spacingMs: 0,
-  pauseAfter: (tries) => defaultBackoffMs[tries - 1] ?? 10_000 * 2 ** (tries - defaultBackoffMs.length - 1),
+  pauseAfter: backoff(undefined, firstDefaults.effectRetries.maxRetryDelayMs),
+  unset: { tries: true, timeoutMs: true },
 };
 
 const defaultYieldingPolicy: EffectPolicy = { ...defaultPolicy, yields: true };
@@ -162,9 +212,26 @@ export function withFunction<F extends object>(made: F, run: object): F {
   return made;
 }
 
-/** The policy of one of the app's effects. */
+/** The policy that an effect was made with. To run the effect, use `policyIn`. */
 export function policyOf(effect: object | undefined): EffectPolicy {
   return (effect && policies.get(effect)) ?? (isAsyncGenerator(effect) ? defaultYieldingPolicy : defaultPolicy);
+}
+
+/** The policy of an effect in an app with these defaults. Apps may share the effect, so its own policy stays as it is. */
+export function policyIn(defaults: Defaults, effect: object | undefined): EffectPolicy {
+  const own = policyOf(effect);
+  if (defaults === firstDefaults || effect === undefined) return own;
+  const { tries, maxRetryDelayMs } = defaults.effectRetries;
+  return {
+    ...own,
+    ...(own.unset?.timeoutMs && { timeoutMs: defaults.effectTimeoutMs }),
+    ...(own.unset?.tries && { tries, pauseAfter: backoff(own.retryDelayMs, own.maxRetryDelayMs ?? maxRetryDelayMs) }),
+  };
+}
+
+/** Whether the effect ends when nobody waits for it any more. */
+export function isCancellable(defaults: Defaults, effect: object | undefined): boolean {
+  return hasPolicy(effect) || (effect !== undefined && defaults.cancelsPlainEffects);
 }
 
 /** Whether the effect is an async generator. */
@@ -178,7 +245,7 @@ function isAsyncGenerator(run: object | undefined): boolean {
   );
 }
 
-/** Whether an effect was made by `effect`, or is an async generator. Only such effects end when nobody waits for them any more. */
+/** Whether an effect was made by `effect`, or is an async generator. */
 export function hasPolicy(made: object | undefined): boolean {
   return made !== undefined && (policies.has(made) || isAsyncGenerator(made));
 }
@@ -189,8 +256,8 @@ type BehindContext<F> = F extends (context: EffectContext<any>, ...args: infer A
 /**
  * An effect with ordinary parameters, behind the context, and with a policy of its own. When the call that waits for it is cancelled or has
  * waited long enough (`this.turn.within`), `signal` is aborted, and the effect is not tried again. A plain function `async ([to], context) => …` is an effect
- * too, with the default options; its `signal` is aborted only when the node stops.
- * Throws MK_USAGE if an option is invalid.
+ * too, with the default options; in an app without `defaults`, its `signal` is aborted only when the node stops.
+ * Throws MK_USAGE if an option is invalid. So does `outside` of an app with `defaults` if an option is unknown.
  *
  * Each try gets its own copy of the arguments, and the result is copied too, so an effect may change both. `signal` is also aborted when the
  * node stops. If the effect throws an error with the property `retryAfterMs`, its next try waits at least that long, even
@@ -208,12 +275,21 @@ type BehindContext<F> = F extends (context: EffectContext<any>, ...args: infer A
  */
 export function effect<F extends (context: EffectContext<any>, ...args: never[]) => unknown, Read = never>(
   run: F,
-  options: EffectOptions<BehindContext<F>, Widened<DurationLike, Read>, GivenKeyLimit<Read>> = {},
-): (args: BehindContext<F>, context: EffectContext) => ReturnType<F> {
-  const made = (args: BehindContext<F>, context: EffectContext): ReturnType<F> =>
-    run(context, ...args) as ReturnType<F>;
+  options?:
+    | OrEarlier<EffectOptions<BehindContext<F>, Widened<DurationLike, Read>, GivenKeyLimit<Read>>, LaterEffectOption>
+    | EarlierPerKey<BehindContext<F>>,
+): (args: BehindContext<F>, context: EffectContext) => ReturnType<F>;
+/** The signature that `Parameters<typeof effect>` reads. */
+export function effect<F extends (context: EffectContext<any>, ...args: never[]) => unknown, Read = never>(
+  run: F,
+  options?: EffectOptions<BehindContext<F>, Widened<DurationLike, Read>, ReadKeyLimit<Read>>,
+): (args: BehindContext<F>, context: EffectContext) => ReturnType<F>;
+export function effect(run: (context: EffectContext, ...args: never[]) => unknown, options: object = {}): object {
+  const made = (args: never[], context: EffectContext): unknown => run(context, ...args);
+  const { screened, strays } = screenEffectOptions(options ?? {});
   policies.set(made, {
-    ...validatePolicy((options ?? {}) as GivenOptions),
+    ...validatePolicy(screened),
+    strays,
     yields: isAsyncGenerator(run),
     defined: new Error(),
   });
@@ -235,17 +311,37 @@ export function withPolicyOf<F extends object>(effect: object | undefined, made:
   return made;
 }
 
-/** Adds to the policy of an effect that was made by `effect`. */
+/** Adds to the policy of an effect that was made by `effect`. One with `judge` outlasts outages by itself, so no app raises its tries. */
 export function hookEffect<F extends object>(made: F, hooks: EffectHooks): F {
-  policies.set(made, { ...policyOf(made), ...hooks });
+  const policy = policyOf(made);
+  const unset = { ...policy.unset!, ...(hooks.judge && { tries: false }) };
+  policies.set(made, { ...policy, ...hooks, unset });
   return made;
+}
+
+function screenEffectOptions(given: GivenOptions): { screened: GivenOptions; strays: StrayOption[] } {
+  const outer = findStrays(given, effectOptionTypes);
+  const options = withoutForeign(given, outer);
+  const ofPerKey = findStrays(options.perKey, { key: null, concurrency: null, rate: aRate });
+  const perKey = withoutForeign(options.perKey, ofPerKey);
+  const below = (path: string, strays: StrayOption[]): StrayOption[] =>
+    strays.map((stray) => ({ ...stray, name: `${path}.${stray.name}` }));
+  const rateTypes = { count: null, per: null };
+  return {
+    screened: perKey === options.perKey ? options : Object.setPrototypeOf({ perKey }, options),
+    strays: [
+      ...outer,
+      ...below("perKey", ofPerKey),
+      ...below("rate", findStrays(options.rate, rateTypes)),
+      ...below("perKey.rate", findStrays(perKey?.rate, rateTypes)),
+    ],
+  };
 }
 
 function validatePolicy(options: GivenOptions): EffectPolicy {
   const { tries, concurrency, timeoutMs, spacingMs, retryDelayMs, maxRetryDelayMs } = options;
   const firstMs = validateDuration("retryDelayMs", retryDelayMs);
   const givenMaxMs = validateDuration("maxRetryDelayMs", maxRetryDelayMs);
-  const maxMs = Math.min(givenMaxMs ?? 10_000, maxTimerMs);
   return {
     tries: validateCount("tries", tries) ?? defaultPolicy.tries,
     concurrency: validateCount("concurrency", concurrency) ?? defaultPolicy.concurrency,
@@ -256,9 +352,10 @@ function validatePolicy(options: GivenOptions): EffectPolicy {
     perKey: validatePerKey(options.perKey),
     rate: validateRate("rate", options.rate),
     perKeyRate: validateRate("perKey.rate", options.perKey?.rate),
-    markStarts: validateMarkStarts(options.markStarts),
-    pauseAfter: (failed) =>
-      Math.min(firstMs === undefined ? defaultPolicy.pauseAfter(failed) : firstMs * 2 ** (failed - 1), maxMs),
+    markStarts: options.markStarts,
+    retryDelayMs: firstMs,
+    pauseAfter: backoff(firstMs, givenMaxMs ?? firstDefaults.effectRetries.maxRetryDelayMs),
+    unset: { tries: tries === undefined, timeoutMs: timeoutMs === undefined },
   };
 }
 
@@ -282,11 +379,6 @@ function validateRate(name: string, given: GivenOptions["rate"]): Rate | undefin
   throw new MaceKenError("MK_USAGE", `\`${name}\` of an effect needs a \`count\`, and a period \`per\` that is not 0`, {
     remedy: 'Write rate: { count: 100, per: "1 s" }.',
   });
-}
-
-function validateMarkStarts(given: boolean | undefined): boolean | undefined {
-  if (given === undefined || typeof given === "boolean") return given;
-  throw new MaceKenError("MK_USAGE", `\`markStarts\` of an effect must be true or false, not ${formatGiven(given)}`);
 }
 
 function validateCount(name: string, given: number | undefined): number | undefined {

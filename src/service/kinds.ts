@@ -14,6 +14,8 @@ import {
 } from "../base/service-key.ts";
 import { definitionOfList, type ListDefinition } from "./list.ts";
 import type { ServiceClass } from "./messages.ts";
+import { type Defaults, firstDefaults } from "./defaults.ts";
+import { validateEntries } from "./message-table.ts";
 
 /**
  * Options of a kind of keys.
@@ -24,16 +26,17 @@ import type { ServiceClass } from "./messages.ts";
 export interface KindOptions {
   /**
    * The path that the kind had before it was renamed, or all its earlier paths, the oldest first. No data are rewritten, and the earlier paths
-   * keep working. `authenticate` always gets the present one. The kinds below a renamed owner need no option.
+   * keep working, over HTTP unless the app has `exactPaths`. `authenticate` always gets the present one. The kinds below a renamed owner need no option.
    */
   readonly was?: string | readonly string[] | undefined;
   /** This is the kind that `keyed(make)` had. Its keys keep their stored names, their addresses, and the route `/KEY/method`. */
   readonly wasUnnamed?: true | undefined;
-  /** Whether idle keys move to disk when memory gets short. Default: true, and false with `wasUnnamed`. */
+  /** Whether idle keys move to disk when memory gets short. Default: true, and false with `wasUnnamed` in an app without `defaults`. */
   readonly sleep?: boolean | undefined;
   /**
    * For a kind below an owner: a key is created only while its owner exists. Otherwise the message fails with MK_NO_SUCH_KEY (404), and no code
-   * runs. So a late request cannot leave a key below an erased owner. Keys that exist already are not affected. Default: false.
+   * runs. So a late request cannot leave a key below an erased owner. Keys that exist already are not affected. Default: true, and false without
+   * `defaults`.
    */
   readonly needsOwner?: boolean | undefined;
 }
@@ -56,6 +59,8 @@ export interface KindDefinition {
   readonly wasUnnamed: boolean;
   readonly sleeps: boolean;
   readonly needsOwner: boolean;
+  /** The options as the program has written them. */
+  readonly given: KindOptions;
   readonly lists: readonly DeclaredList[];
 }
 
@@ -111,7 +116,7 @@ export class Kinds {
   }
 
   /** Returns these kinds and one more. Errors: MK_SERVICE_INVALID. */
-  with(path: string, type: unknown, options: KindOptions = {}): Kinds {
+  with(path: string, type: unknown, options: KindOptions = {}, defaults: Defaults = firstDefaults): Kinds {
     const [, first, firstParam, second, secondParam] = pathPattern.exec(path) ?? [];
     if (first === undefined || firstParam === undefined)
       throw invalid(path, "is not a path", 'Write "orgs/:org", or below an owner "orgs/:org/tickets/:id".');
@@ -128,7 +133,8 @@ export class Kinds {
     if (firstParam === secondParam) throw invalid(path, `has two parameters that are called ${firstParam}`);
     if (typeof type !== "function" || type.prototype === undefined)
       throw invalid(path, "was not given a class", `Pass the class itself, as in keyed("${path}", Order).`);
-    const settings = readOptions(path, options);
+    validateEntries(type, defaults);
+    const settings = readOptions(path, options, defaults, owner !== undefined);
     if (settings.needsOwner && owner === undefined)
       throw invalid(path, "has `needsOwner`, but no owner", needsOwnerRemedy);
     if (settings.wasUnnamed && (owner !== undefined || this.unnamed !== undefined))
@@ -325,13 +331,24 @@ export function storedPathOf({ owner, params, storedAs }: KindDefinition, name =
   return owner === undefined ? `${name}/:${params[0]}` : `${owner.storedAs}/:${params[0]}/${name}/:${params[1]}`;
 }
 
-function readOptions(path: string, options: KindOptions): Pick<KindDefinition, "wasUnnamed" | "sleeps" | "needsOwner"> {
-  const { wasUnnamed, sleep = wasUnnamed !== true, needsOwner = false, was: _, ...others } = options;
+function readOptions(
+  path: string,
+  options: KindOptions,
+  defaults: Defaults,
+  hasOwner: boolean,
+): Pick<KindDefinition, "wasUnnamed" | "sleeps" | "needsOwner" | "given"> {
+  const {
+    wasUnnamed,
+    sleep = wasUnnamed !== true || defaults.unnamedKeysSleep,
+    needsOwner = hasOwner && defaults.needsOwner,
+    was: _,
+    ...others
+  } = options;
   const [other] = Object.keys(others);
   if (other !== undefined) throw invalid(path, `has no option ${JSON.stringify(other)}`);
   if (typeof sleep !== "boolean") throw invalid(path, "was given a `sleep` that is neither true nor false");
   if (typeof needsOwner !== "boolean") throw invalid(path, "was given a `needsOwner` that is neither true nor false");
-  return { wasUnnamed: wasUnnamed === true, sleeps: sleep, needsOwner };
+  return { wasUnnamed: wasUnnamed === true, sleeps: sleep, needsOwner, given: options };
 }
 
 function invalid(path: string, why: string, remedy = "Correct the arguments of `keyed`."): MaceKenError {

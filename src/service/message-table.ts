@@ -4,6 +4,8 @@ import { formatName } from "../base/service-key.ts";
 import type { MessageEntry, ServiceClass } from "./messages.ts";
 import { classOfService } from "./service-class.ts";
 import type { Sender } from "./turn-context.ts";
+import type { Defaults } from "./defaults.ts";
+import { aBoolean, type OptionTypes, type OptionType, screenOptions } from "./foreign-options.ts";
 
 const plainEntry: MessageEntry = {};
 
@@ -64,4 +66,30 @@ export function isInGroup({ exclusive }: ServiceClass, method: string): boolean 
   if (exclusive === undefined || exclusive === true) return exclusive === true;
   const messages = "messages" in exclusive ? exclusive.messages : exclusive;
   return messages === true || messages.includes(method);
+}
+
+function oneOf(...words: readonly string[]): OptionType {
+  return [`"${words.join('" or "')}"`, (value) => words.includes(value as string)];
+}
+
+const entryTypes: OptionTypes<MessageEntry> = {
+  args: null,
+  answer: null,
+  guard: null,
+  otherwise: oneOf("drop", "reject", "defer"),
+  from: oneOf("peers", "http", "any"),
+  failure: oneOf("answer", "hold"),
+  readOnly: aBoolean,
+  creates: aBoolean,
+};
+
+/** The classes whose entries are valid. Each new key asks for its class. */
+const validated = new WeakSet<ServiceClass>();
+
+/** Errors: MK_SERVICE_INVALID for an unknown option in `messages`, if the app refuses those. */
+export function validateEntries(type: ServiceClass, defaults: Defaults): void {
+  if (!defaults.refusesUnknownOptions || validated.has(type)) return;
+  for (const [method, entry] of Object.entries(type.messages ?? {}))
+    screenOptions(`the message ${type.name}.${method}`, entry, entryTypes, "MK_SERVICE_INVALID");
+  validated.add(type);
 }

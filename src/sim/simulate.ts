@@ -22,6 +22,7 @@ import { World, type Seen, type Violation, type WorldOptions } from "./world.ts"
 import { drawSettings, type WorldSettings } from "./machines/world-settings.ts";
 import { membersOf } from "./world/members.ts";
 import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/world-definition.ts";
+import { aNumber, type OrEarlier, screenOptions } from "../service/foreign-options.ts";
 
 /**
  * Which runs `simulate` makes, and what goes wrong in them.
@@ -224,8 +225,11 @@ const livelockLines = 300;
  */
 export async function simulate<Read = never>(
   definition: WorldDefinition,
-  options: SimulateOptions<Widened<DurationLike, Read>> | InternalOptions<Widened<DurationLike, Read>> = {},
+  given:
+    | OrEarlier<SimulateOptions<Widened<DurationLike, Read>>, "maxTurnsInARow", Read>
+    | InternalOptions<Widened<DurationLike, Read>> = {},
 ): Promise<SimulationResult> {
+  const options: InternalOptions<DurationLike> = screenOptions("the simulation", given, { maxTurnsInARow: aNumber });
   const { seed: first = 1, seeds = 20, onProgress, signal } = options;
   const figures = new Figures();
   const seen: Seen = { reached: new Set(), ran: new Set(), handlers: new Set() };

@@ -280,6 +280,7 @@ export class World {
         parts: (node) => this.#partsOf(node),
         owner: ({ node, service }) => this.machines.get(memberWith(nodes, node, service))!,
         askedName: ({ node, service }) => askedName(nodes.get(node)!.app, service),
+        appOf: ({ node }) => nodes.get(node)!.app,
         kindOf: (call) => kindOfCall(nodes, call),
         // Spreads the calls over the phase with faults. No call begins after it: the second phase is for pending work.
         thinkMs: () => Math.max(1, Math.min((2 * horizonMs) / calls.length, horizonMs - this.timeline.nowMs)),

@@ -15,11 +15,11 @@ import type { Heap } from "../heap/heap.ts";
 import { isPersistent } from "../heap/objects/mark.ts";
 import { ownCopy } from "../heap/own-copy.ts";
 import { isUpkeep } from "./running/upkeep-messages.ts";
-import { formatRequest } from "../service/message-table.ts";
+import { entryOf, formatRequest } from "../service/message-table.ts";
 import { classOfService, type Handler, findMethod } from "../service/service-class.ts";
 import type { ActiveTurn } from "./running/active-turn.ts";
 import { callHandler, type HandlerResult, refuseThenable } from "./running/call-handler.ts";
-import { consume } from "./running/consume.ts";
+import { consume, consumeRead, releaseIdempotencyKey, takeIdempotencyKey } from "./running/consume.ts";
 import { deadlockOf } from "./running/deadlocks.ts";
 import { requireReadable, dispatch, guarded, isUnknown, type Dispatch } from "./running/dispatch.ts";
 import { lockGroup } from "./running/exclusive.ts";
@@ -49,7 +49,8 @@ import type { Batch } from "./state/yielded-values.ts";
 import { callOfInput, outcomeOf, serviceName, type TurnInput } from "./contract/turn-input.ts";
 import type { WaitingReplies } from "./running/waiting-replies.ts";
 import type { TurnPorts } from "./contract/turn-ports.ts";
-import { nameOfService } from "./state/service-table.ts";
+import { findService, nameOfService } from "./state/service-table.ts";
+import type { AppDefinition } from "../service/app.ts";
 
 /** What becomes of a failure (held-calls.ts). */
 interface FailureRules {
@@ -63,6 +64,7 @@ export class InputRunner {
   readonly #replies: WaitingReplies;
   readonly #keyed: KeyedServices | undefined;
   readonly #rules: FailureRules;
+  readonly #app: AppDefinition;
   /** The methods that have tried to suspend while the node is draining. Peers' messages for them are deferred. */
   readonly #late = new Set<string>();
 
@@ -72,12 +74,14 @@ export class InputRunner {
     replies: WaitingReplies,
     keyed: KeyedServices | undefined,
     rules: FailureRules,
+    app: AppDefinition,
   ) {
     this.#heap = heap;
     this.#ports = ports;
     this.#replies = replies;
     this.#keyed = keyed;
     this.#rules = rules;
+    this.#app = app;
   }
 
   /**
@@ -92,6 +96,7 @@ export class InputRunner {
         turn.accepts = input.accepts;
         turn.mustRead = input.mustRead ?? false;
         if (turn.mustRead instanceof LiveRead) subscribeToService(turn, turn.mustRead, input.request.service);
+        if (this.#isUnstoredRead(turn, input.request)) return this.#read(turn, input);
         return this.#request(turn, this.#withOwnArguments(turn, consume(turn, input, settledCall)!));
       case "deferred":
         return this.#request(turn, consume(turn, input, settledCall)!, input.id);
@@ -112,6 +117,26 @@ export class InputRunner {
       case "unusable":
         return undefined;
     }
+  }
+
+  /** Consumes an input whose first turn was undone. `onlyReads`: that turn has run a handler that is declared `readOnly`. */
+  consume(turn: ActiveTurn, input: TurnInput, settledCall: number, onlyReads: boolean): RequestMessage | undefined {
+    return onlyReads && !this.#app.defaults.storesReads ? consumeRead(turn, input) : consume(turn, input, settledCall);
+  }
+
+  /** False if the class is not known yet, as for a sleeping key of `keyed(make)`. Such a read takes its idempotency key, and releases it. */
+  #isUnstoredRead({ state }: ActiveTurn, { service: name, method, origin }: RequestMessage): boolean {
+    if (this.#app.defaults.storesReads || origin.kind !== "external" || origin.key === null) return false;
+    const service = findService(state, name);
+    const type = service === undefined ? this.#app.kinds.keyOf(name)?.kind.type : classOfService(service);
+    return type !== undefined && entryOf(type, method)?.readOnly === true;
+  }
+
+  /** The read takes its idempotency key only if its handler does not run now, so that repetitions wait with it. */
+  #read(turn: ActiveTurn, input: TurnInput & { kind: "request" }): Rejection | MaceKenError | undefined {
+    const refusal = this.#request(turn, this.#withOwnArguments(turn, consumeRead(turn, input)));
+    if (refusal === undefined && !turn.onlyReads) takeIdempotencyKey(turn, input);
+    return refusal;
   }
 
   /**
@@ -208,6 +233,7 @@ export class InputRunner {
     if (isReadOnly && turn.entered.newborn?.isChanged() === true)
       throw new MaceKenError("MK_READ_ONLY", `${formatRequest(request)} is declared readOnly, and changed its service`);
     if ("rejection" in result) return result.rejection;
+    if (isReadOnly && !this.#app.defaults.storesReads) releaseIdempotencyKey(turn, request);
     if (result.value instanceof DurablePromise) {
       if (this.#ports.drains === true && !isOwn(request)) return this.#putOff(turn, request);
       const call = this.#suspend(turn, result.value, request.origin, what, request.args);

@@ -183,5 +183,5 @@ test("a global unique list needs `parts: false`", () => {
     }
   }
   assert.throws(() => app({ version: 1 }).keyed("users/:id", User), { code: "MK_APP_INVALID" });
-  assert.throws(() => app({ version: 1, parts: 2 as never }), { code: "MK_APP_INVALID" });
+  assert.throws(() => app({ version: 1, defaults: "0.6", parts: 2 as never }), { code: "MK_APP_INVALID" });
 });

@@ -38,6 +38,7 @@ test("a message: service, method and arguments arrive, the bare value comes back
       via: "http",
       key: undefined,
       repetition: undefined,
+      skipped: undefined,
       session: undefined,
       caller: undefined,
       accepts: undefined,

@@ -84,12 +84,10 @@ test("options that make no sense are refused where the effect is made", () => {
     { timeoutMs: "soon" },
     { retryDelayMs: -1 },
     { spacingMs: "often" },
-    { rate: 5 },
     { rate: { count: 5 } },
     { rate: { count: 0, per: 5 } },
     { rate: { count: 5, per: 0 } },
     { perKey: { key: String, rate: { per: 5 } } },
-    { markStarts: "yes" },
   ])
     assert.throws(() => effect(() => 1, options as object), { code: "MK_USAGE" });
 });

@@ -107,7 +107,11 @@ const tinyLimits: Readonly<Record<string, readonly number[]>> = {
 };
 
 export function drawProgram(seed: number): Program {
-  const program = withOverload(new Drawing(seed).program(), new Random(seed + 2 ** 30));
+  const defaults = new Random(seed + 2 ** 28).from([undefined, undefined, "all", "odd", "even"] as const);
+  const program = {
+    ...withOverload(new Drawing(seed).program(), new Random(seed + 2 ** 30)),
+    ...(defaults && { defaults }),
+  };
   const random = new Random(seed + 2 ** 29);
   if (random.chance(75)) return program;
   const at = random.below(program.history.length + 1);

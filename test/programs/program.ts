@@ -159,6 +159,8 @@ export interface Program {
   readonly sleep: "never" | "idle" | "often";
   readonly holds: boolean;
   readonly fair?: boolean;
+  /** The versions of the app that have `defaults`. With "odd" and "even", each upgrade adds the setting or takes it back. */
+  readonly defaults?: "all" | "odd" | "even" | undefined;
   /** A night is long enough for idempotency keys to expire after two of them, or it is short, which costs less. */
   readonly nightMs: number;
   /** The limits of the kernel that differ from the usual ones. */

@@ -728,7 +728,10 @@ const lists = editions.map(({ own, all }) => ({
 }));
 const listsOf = (version: number) => lists[version % lists.length]!;
 
-export function shopOf(version: number, { sleep: when, holds, fair, effects: setup = {} }: Program) {
+export function shopOf(
+  version: number,
+  { sleep: when, holds, fair = false, defaults: versions, effects: setup = {} }: Program,
+) {
   const { concurrency, rate, markStarts, lanes } = setup;
   const perKey = lanes === undefined ? undefined : { key: (id: string) => `${id.length % lanes}`, concurrency: 1 };
   const work = effect(async (_, _id: string) => {}, { tries: 3, concurrency, rate, markStarts, perKey });
@@ -736,15 +739,18 @@ export function shopOf(version: number, { sleep: when, holds, fair, effects: set
   Org.lists = listsOf(version).orgs;
   Item.lists = listsOf(version).items;
   Task.lists = listsOf(version).tasks;
-  return app({ version, fair, failure: holds ? "hold" : "answer" })
+  const defaults = versions === "all" || versions === (version % 2 === 1 ? "odd" : "even") ? "0.6" : undefined;
+  /** Leaves an option that is true to the setting, if there is one. */
+  const option = (value: boolean): boolean | undefined => (value && defaults !== undefined ? undefined : value);
+  return app({ version, defaults, fair: option(fair), failure: holds ? "hold" : "answer" })
     .service("hub", () => new Hub("hub"))
     .keyed("orgs/:org", Org, { sleep })
-    .keyed("orgs/:org/items/:id", Item, { sleep })
-    .keyed("orgs/:org/tasks/:id", Task, { sleep, needsOwner: true })
-    .keyed("orgs/:org/fillers/:id", Filler, { sleep })
-    .keyed("orgs/:org/cells/:id", Cell, { sleep })
+    .keyed("orgs/:org/items/:id", Item, { sleep, needsOwner: false })
+    .keyed("orgs/:org/tasks/:id", Task, { sleep, needsOwner: option(true) })
+    .keyed("orgs/:org/fillers/:id", Filler, { sleep, needsOwner: false })
+    .keyed("orgs/:org/cells/:id", Cell, { sleep, needsOwner: false })
     .keyed("meters/:id", Meter, { sleep })
-    .keyed((key) => new Hub(key), { sleep })
+    .keyed((key) => new Hub(key), { sleep: option(sleep) })
     .outside({ ...effects, work });
 }
 

@@ -264,5 +264,5 @@ describe("timers", () => {
 });
 
 test("`fair` is a boolean", () => {
-  assert.throws(() => app({ version: 1, fair: "yes" as never }), { code: "MK_APP_INVALID" });
+  assert.throws(() => app({ version: 1, defaults: "0.6", fair: "yes" as never }), { code: "MK_APP_INVALID" });
 });

@@ -2,8 +2,17 @@
  * Code that takes the types of options and parameters from functions. It reads them with the types of version 0.3.0, and assigns the wider
  * values of 0.4.0. Compiled by contract.test.ts, and never run.
  */
-import { client, effect, sharedNode, startNode } from "maceken";
-import type { ClientOptions, Duration, EffectOptions, NodeOptions, Schedule, Turn } from "maceken";
+import { app, client, effect, sharedNode, startNode } from "maceken";
+import type {
+  AppOptions,
+  ClientOptions,
+  Duration,
+  EffectContext,
+  EffectOptions,
+  NodeOptions,
+  Schedule,
+  Turn,
+} from "maceken";
 import { browserClient, type BrowserOptions } from "maceken/browser";
 import type { check, CheckOptions } from "maceken/check";
 import type { postgresMessages, transaction } from "maceken/postgres";
@@ -87,4 +96,44 @@ export function wrongCalls(turn: AnyTurn): void {
   void turn.sleep("soon");
   // @ts-expect-error a call is still checked
   new services.Swim({ periodMs: "soon" });
+}
+
+const send = async (_context: EffectContext, customer: string): Promise<string> => customer;
+
+/** With type arguments, the options can be read as in 0.4.0, and written as in 0.5.0. */
+export function instantiated(
+  options: Taken<typeof effect<typeof send>, 1>,
+  node: Taken<typeof startNode<{}>, 0>,
+): unknown {
+  const slots: number = options.perKey === undefined ? 16 : options.perKey.concurrency;
+  const wider: typeof options = { perKey: { key: (customer) => customer, rate: { count: 1, per: 5 } } };
+  const later: [Taken<typeof app, 0>["fair"], Taken<typeof browserClient<{}>, 1>["paths"]] = [true, []];
+  return [slots, effect(send, wider), node.log, later];
+}
+
+/** The program's own settings have the names of later options. */
+export function ownSettings(
+  run: { check: typeof check; simulate: typeof simulate },
+  world: Taken<typeof check, 0>,
+): void {
+  interface Settings extends AppOptions {
+    defaults: { currency: string };
+  }
+  const settings: Settings = { version: 1, defaults: { currency: "EUR" } };
+  const own = { parts: ["wheel"], fair: "trade", failure: 3, rate: 10, markStarts: "no", perKey: 2, log: true };
+  const more = { paths: { home: "/" }, reportWaiting: 5, faults: 2, maxTurnsInARow: "many", takeBackFrom: new Date() };
+  const made = app({ ...settings, ...own });
+  effect(send, { ...own, spacingMs: 1000 / own.rate });
+  effect(send, { ...own, perKey: { ...own, key: (customer) => customer.trim(), concurrency: 2 } });
+  void startNode({ ...own, ...more, app: made, name: "a", takeOver: true });
+  sharedNode({ ...own, app: made, name: "a" });
+  client("http://localhost/a", { ...more, deadlineMs: 5 });
+  browserClient("/api", { ...more, deadlineMs: 5 });
+  void [run.check(world, { ...more, maxDepth: 5 }), run.simulate(world, { ...more, seeds: 5 })];
+  // @ts-expect-error an option that is written in the call is still checked
+  effect(send, { rate: 10 });
+  // @ts-expect-error an option that is written in the call is still checked
+  effect(send, { perKey: { key: String, concurrency: 2, rate: 10 } });
+  // @ts-expect-error an option that is written in the call is still checked
+  app({ version: 1, fair: "yes" });
 }

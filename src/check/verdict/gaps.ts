@@ -260,6 +260,7 @@ export const otherCoverage: {
     missingMethods: "unseen",
     retired: "unseen",
     failure: "explored",
+    defaults: "explored",
     fair: "explored",
     parts: "explored",
   },

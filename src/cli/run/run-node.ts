@@ -48,7 +48,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
   const { stopping, onNote } = caller;
   exitOnUncaughtErrors(json);
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
-  const { startNode } = await import("../../node/start-node.ts");
+  const { startOnce } = await import("../../node/start-once.ts");
   const { nodeInternals } = await import("../../node/node.ts");
   (await import("../../node/watching/watchdog.ts")).ownProcess(json);
   const app = await loadApp(file, { keptSources: caller.keptSources });
@@ -56,12 +56,11 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
   let end!: (code: number) => void;
   const ended = new Promise<number>((resolve) => (end = resolve));
   const ending = new AbortController();
-  const starting = startNode<object>({
+  const starting = startOnce<object>({
     ...options,
     ...caller.inPart,
     app: app as never,
     signal: ending.signal,
-    followEdits: false,
     // The token is not a flag, because every user of the machine can read a command line.
     adminToken: process.env["MACEKEN_ADMIN_TOKEN"],
     onNote,

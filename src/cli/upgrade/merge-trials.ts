@@ -18,6 +18,8 @@ export function mergeTrialFindings(findings: readonly [UpgradeTrial, ...Partial<
     toVersion: firstValue,
     upgradedBefore: firstValue,
     error: firstValue,
+    defaults: (all) =>
+      merged(all, { changes: joinedBy(({ name }) => name, { affects: (lists) => [...new Set(lists.flat())] }) }),
     classes: joinedBy(({ name, storedName }) => `${name} ${storedName}`),
     suspended: joinedBy(({ count: _, ...fate }) => JSON.stringify(fate), { await: firstValue, number: firstValue }),
     resume: joinedBy((each) => `${each.class} ${each.entry}`, { others: (lists) => [...new Set(lists.flat())] }),

@@ -45,6 +45,8 @@ import {
 } from "./upgrade-changes.ts";
 import { requireDirectory, requireIntactLog, loadInto } from "../../observe/log/read-directory.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
+import { LastOutline } from "../../turn/state/code-outline.ts";
+import { type ChangedDefaults, changedDefaults } from "./changed-defaults.ts";
 
 /** How many entries are listed for each kind of waiting work. */
 const maxWaiting = 5;
@@ -61,6 +63,8 @@ export interface UpgradeTrial {
     readonly removed: readonly string[];
     readonly upgraded: readonly string[];
   };
+  /** What the setting `defaults` changes for this app. Absent if the setting stays, or if the start would be refused. */
+  readonly defaults?: ChangedDefaults;
   readonly classes: UpgradeFacts["changes"];
   /** The lists that would be rebuilt after the start, with the number of their keys. */
   readonly rebuiltLists: readonly { readonly name: string; readonly keys: number; readonly reason: string }[];
@@ -177,11 +181,13 @@ function tryWith(
   let suspended: readonly SuspendedFate[] = [];
   let resume: readonly ResumeEntry[] = [];
   let waiting: PendingReport | undefined;
+  let lastDefaults: string | undefined;
   let takenBack: number | undefined;
   const heldLists = new HeldLists(app);
   loader.beforeCheck((state) => {
     if (onProgress !== undefined) heldLists.addAwake(state);
     ({ takenBack } = state);
+    lastDefaults = new LastOutline(state).defaults();
     waiting = pendingOfNode(kernel.view, maxWaiting, 0);
     suspended = suspendedFates(state, app, loader.findings.sleeperPlan!);
     resume = resumeEntries(state, loader.findings.sleeperPlan!);
@@ -209,6 +215,7 @@ function tryWith(
   const names = namedServices(kernel.view.state, app);
   const warned = new Set(loader.findings.warningNotes.map(({ message }) => message));
   const peerAt = (index: number): string => kernel.view.channels.at(index)!.peer;
+  const defaults = error === null ? changedDefaults(kernel.view, lastDefaults) : undefined;
   const ofHeap: UpgradeTrial = {
     node: manifest.name,
     turn,
@@ -221,6 +228,7 @@ function tryWith(
       removed: before.filter((name) => !names.includes(name)),
       upgraded: facts.fromVersion >= app.version ? [] : before.filter((name) => names.includes(name)),
     },
+    ...(defaults && { defaults }),
     classes: facts.changes,
     rebuiltLists: error === null ? rebuiltLists(kernel.view) : [],
     listWaits: [],

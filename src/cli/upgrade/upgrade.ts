@@ -23,6 +23,7 @@ import { formatHeldList, type HeldList } from "./held-lists.ts";
 import { duplicateRows, listWaitRows } from "./list-report.ts";
 import { mergeTrials } from "./merge-trials.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
+import { changedDefaultRows } from "./changed-defaults.ts";
 
 const keysBetweenProgress = 100;
 const maxShownFailures = 10;
@@ -35,6 +36,7 @@ export const command: CommandSpec = {
     "Nothing is written, and the node can keep running. The upgrade itself happens when `maceken run` starts APP on DIR.",
     "",
     "`changes` counts, by class, the objects that this turn would change, for instance in `upgraded`, and shows the first few values.",
+    "`defaults` says what changes for this app if that option of `app` is added, changed or removed.",
     "`lists` names the lists that would be rebuilt in the background after the start, and why,",
     `and the suspended calls that hold a rebuilt or removed list. If a unique list would have duplicates, the exit code is ${exitCode.appFailed}.`,
     "`who waits` says for each rebuilt list whose requests would wait, for how many keys, and how to avoid that.",
@@ -120,6 +122,7 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
     ...services.removed.map((name) => `- ${name}  ${isRollback ? "lost: only the newer version has it" : "removed"}`),
     ...services.upgraded.map((name) => `  ${name}  upgraded(${fromVersion}), if it has one`),
   ]);
+  section("defaults", changedDefaultRows(trial.defaults));
   section("classes", trial.classes.flatMap(classRows));
   section("changes", changedObjectRows(trial.changedObjects ?? []));
   section("lists", [

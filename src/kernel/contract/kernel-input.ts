@@ -103,6 +103,11 @@ export interface ExternalRequest {
   readonly service: string;
   readonly method: string;
   readonly args: readonly unknown[];
+  /**
+   * The positions at which `args` has null for an argument that a page has skipped. They are no part of the fingerprint, so a
+   * repetition is recognised whichever version of the page, the node or the app has seen the first request.
+   */
+  readonly skipped?: readonly number[] | undefined;
   readonly via: "http" | "client";
   /** The idempotency key. With it, the request runs exactly once. */
   readonly key?: string | undefined;

@@ -40,7 +40,7 @@ export interface RequestPorts extends UnreadableKeysPorts {
   readonly state: NodeState;
   readonly executor: { readonly state: NodeState; readonly sorted: SortedStore };
   readonly limits: RequestLimits;
-  readonly options: { readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling"> };
+  readonly options: { readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling" | "defaults"> };
   readonly keyMemory: KeyMemory;
   readonly unsentAnswers: UnsentAnswers;
   /** Why the request's owner may begin no new work; undefined if it may. */
@@ -79,7 +79,7 @@ export class ClientRequests {
   readonly #ports: RequestPorts;
   readonly #limits: RequestLimits;
   readonly #answers: AnswerReader;
-  readonly #app: Pick<AppDefinition, "nameOf" | "usualSpelling">;
+  readonly #app: Pick<AppDefinition, "nameOf" | "usualSpelling" | "defaults">;
   readonly #memory: KeyMemory;
   readonly #unsent: UnsentAnswers;
   readonly #onDisk: IdempotencyLookup;
@@ -121,7 +121,8 @@ export class ClientRequests {
     const plain = { kind: "external", request: request.request, key } as const;
     const origin = effects === undefined ? plain : { ...plain, effects };
     const sender = caller === undefined ? { kind: via } : { kind: via, user: caller.user };
-    const message = withTrace({ service, method: request.method, args: request.args, origin, sender }, trace);
+    const args = this.#app.defaults.skipsArguments ? withSkipped(request) : request.args;
+    const message = withTrace({ service, method: request.method, args, origin, sender }, trace);
     if (key === null) {
       const input: TurnInput = { kind: "request", request: message, accepts, mustRead, context };
       return this.#refuseHeavyOwner(request) ?? { kind: "run", input };
@@ -257,6 +258,13 @@ function forgetsOne({ session }: ExternalRequest, { keys, sessions }: NodeState)
     session!.acknowledged > known.acknowledged &&
     keys.has(sessionKey(session!.id, session!.acknowledged))
   );
+}
+
+/** The arguments, with undefined for those that a page has skipped. */
+function withSkipped({ args, skipped }: ExternalRequest): readonly unknown[] {
+  if (skipped === undefined) return args;
+  const positions = new Set(skipped);
+  return args.map((value, at) => (value === null && positions.has(at) ? undefined : value));
 }
 
 function refuseOtherUser(): Admission {

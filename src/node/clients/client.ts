@@ -19,6 +19,7 @@ import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { randomName } from "../process/random-name.ts";
 import { queryForLostSegments } from "./service-url.ts";
+import type { OrEarlier } from "../../service/foreign-options.ts";
 
 /**
  * Limits and headers of a client: the second argument of `client`.
@@ -81,6 +82,12 @@ export interface ClientSettings {
  * const bank = client<Bank>("http://127.0.0.1:8080/bank");
  * console.log(await bank.balance("ann"));
  */
+export function client<T, Read = never>(
+  url: string,
+  options?: OrEarlier<ClientOptions<Widened<DurationLike, Read>>, "headers" | "reportWaiting">,
+): Client<T>;
+/** The signature that `Parameters<typeof client>` reads. */
+export function client<T, Read = never>(url: string, options?: ClientOptions<Widened<DurationLike, Read>>): Client<T>;
 export function client<T, Read = never>(
   url: string,
   options: ClientOptions<Widened<DurationLike, Read>> = {},

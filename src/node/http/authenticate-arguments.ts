@@ -1,20 +1,21 @@
 /**
  * Which arguments the app's `authenticate` gets. Version 0.2.0 passed only the request, so a function whose second parameter has a
- * default must keep getting that default. A newer program may expect the message there, so the node warns of such a function.
+ * default must keep getting that default, unless its app has `defaults`. A newer program may expect the message there, so the node warns of such a function.
  */
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import type { Defaults } from "../../service/defaults.ts";
 
 type AnyFunction = (...args: never[]) => unknown;
 
-export function getsOnlyRequest(authenticate: AnyFunction): boolean {
-  return authenticate.length === 1;
+export function getsOnlyRequest(authenticate: AnyFunction, defaults: Defaults): boolean {
+  return !defaults.passesSecondArguments && authenticate.length === 1;
 }
 
 /** The warning for an `authenticate` that seems to read a second argument which it does not get. Undefined for any other. */
-export function missingArgumentNote({ httpOptions, hasKeys }: AppDefinition): Note | undefined {
+export function missingArgumentNote({ httpOptions, hasKeys, defaults }: AppDefinition): Note | undefined {
   const authenticate = httpOptions?.authenticate;
-  if (authenticate === undefined || !getsOnlyRequest(authenticate)) return undefined;
+  if (authenticate === undefined || !getsOnlyRequest(authenticate, defaults)) return undefined;
   const source = Function.prototype.toString.call(authenticate).replace(commentsAndLiterals, " ");
   // Without keys, the argument only says which message will run.
   if (!hasKeys && !/\b(?:service|message|native)\b/.test(source)) return undefined;

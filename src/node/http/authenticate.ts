@@ -9,6 +9,7 @@ import type { HttpAnswer, RequestHead } from "./http-exchange.ts";
 import { callerOf } from "./user.ts";
 import { pathOf, withoutOrigin } from "./http-request.ts";
 import { challenge } from "./http-answer.ts";
+import type { Defaults } from "../../service/defaults.ts";
 
 export type Identified =
   | { readonly caller: Caller }
@@ -21,10 +22,11 @@ export async function identify(
   makeRequest: () => Request,
   asked: AskedMessage,
   authenticate: NonNullable<HttpOptions<unknown>["authenticate"]>,
+  defaults: Defaults,
   onNote: (note: Note) => void,
 ): Promise<Identified> {
   try {
-    const given = getsOnlyRequest(authenticate) ? [makeRequest()] : [makeRequest(), asked];
+    const given = getsOnlyRequest(authenticate, defaults) ? [makeRequest()] : [makeRequest(), asked];
     const found: unknown = await authenticate(...(given as [Request, AskedMessage]));
     if (isResponse(found)) return { refusal: await answerOf(found) };
     if (found !== undefined && found !== null) return { caller: callerOf(found) };

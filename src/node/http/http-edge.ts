@@ -53,6 +53,7 @@ import {
   pathOf,
   queriedArguments,
   requestKeyOf,
+  skippedPositions,
   type BodyFormat,
   type RequestKey,
   noKey,
@@ -205,11 +206,13 @@ export class HttpEdge implements HttpHandler {
     if (target === undefined)
       return this.#refuse(exchange, new MaceKenError("MK_HTTP_NOT_FOUND", `there is nothing at ${path}`), format);
     if (target.refusal !== undefined) return this.#refuse(exchange, target.refusal, format);
-    if (this.#http.exactPaths === true && !isForUser) {
+    if ((this.#http.exactPaths ?? this.#app.defaults.exactPaths) && !isForUser) {
       const refusal = this.#router.refusalOfSpelling(path, target, mount !== undefined);
       if (refusal !== undefined) return this.#refuse(exchange, refusal, format);
     }
-    const isStrict = format === "json" && (mount !== undefined || this.#options.http !== undefined);
+    const isStrict =
+      format === "json" &&
+      (mount !== undefined || this.#options.http !== undefined || this.#app.defaults.undoesUnfitAnswers);
     const trace = this.#options.traceOf?.(exchange.headers);
     const asking = exchange.headers[effectsHeader];
     const effects = asking === undefined ? undefined : effectsIn(asking);
@@ -234,7 +237,7 @@ export class HttpEdge implements HttpHandler {
     if (mount !== undefined) Object.defineProperty(asked, "native", { value: exchange.native });
     const makeRequest = (): Request =>
       webRequest(head(), this.#router.canonicalPath(target), target.depth, this.#http.basePath);
-    return identify(makeRequest, asked, this.#http.authenticate!, this.#noteAuthenticate);
+    return identify(makeRequest, asked, this.#http.authenticate!, this.#app.defaults, this.#noteAuthenticate);
   }
 
   // ---- live answers
@@ -319,7 +322,7 @@ export class HttpEdge implements HttpHandler {
     const document = this.#options.document!;
     if (!isForDocument(exchange, this.#http.basePath, mount?.pass !== undefined)) return false;
     this.#routeNames?.name(exchange, documentPath);
-    void documentAnswer(exchange, this.#http, document, this.#noteAuthenticate).then((answer) =>
+    void documentAnswer(exchange, this.#http, this.#app.defaults, document, this.#noteAuthenticate).then((answer) =>
       exchange.answer(answer),
     );
     return true;
@@ -342,6 +345,7 @@ export class HttpEdge implements HttpHandler {
       // The headers are gone when the body has been read.
       const isRepeated = key.key !== undefined || key.session !== undefined;
       const repetition = key.key === undefined ? undefined : repetitionOf(exchange.headers, head.caller);
+      const skipped = skippedPositions(exchange.headers);
       if (isTooLarge(Number(exchange.headers["content-length"]), this.limits.maxBodyBytes))
         return this.#refuseBody(exchange, "tooLarge", format, isRepeated);
       const missing = exchange.awaitsContinue === true ? this.#options.missing?.(head.target) : undefined;
@@ -355,7 +359,7 @@ export class HttpEdge implements HttpHandler {
           } catch (error) {
             return this.#refuse(exchange, error, format, isRepeated);
           }
-          this.#submit(exchange, head, key, args, repetition);
+          this.#submit(exchange, head, key, args, repetition, skipped);
         }),
         boundTo(exchange.context, (why) => this.#refuseBody(exchange, why, format, isRepeated)),
       );
@@ -381,6 +385,7 @@ export class HttpEdge implements HttpHandler {
     { key, session }: RequestKey,
     args: readonly unknown[],
     repetition?: Repetition,
+    skipped?: readonly number[],
   ): void {
     const via = session === undefined ? "http" : "client";
     const accepts = isStrict ? this.#acceptsJson : undefined;
@@ -393,6 +398,7 @@ export class HttpEdge implements HttpHandler {
       args,
       key,
       repetition,
+      skipped,
       session,
       accepts,
       mustRead,

@@ -7,7 +7,7 @@ import { isUtf8 } from "node:buffer";
 import { MaceKenError } from "../../base/error.ts";
 import type { MessageHeaders } from "./http-exchange.ts";
 import { parseArguments } from "./json-arguments.ts";
-import { parseSession, sessionHeader, valueMediaType, type ClientSession } from "./http-protocol.ts";
+import { parseSession, sessionHeader, skippedParameter, valueMediaType, type ClientSession } from "./http-protocol.ts";
 import { idempotencyKeyOf } from "./idempotency-key.ts";
 
 /** The path without the query, and without the origin if a proxy has sent the absolute form. */
@@ -60,6 +60,13 @@ export function queriedArguments(url: string, maxDepth: number): readonly unknow
       remedy: "Percent-encode the bytes of UTF-8, as encodeURIComponent does: ü is %C3%BC, not %FC.",
     });
   return parseArguments(Buffer.from(args), maxDepth, "`args`");
+}
+
+const skippedPattern = new RegExp(`; *${skippedParameter}=(\\d+(?:\\.\\d+)*)`);
+
+/** Undefined unless a page says that it has skipped arguments. */
+export function skippedPositions({ accept }: MessageHeaders): number[] | undefined {
+  return accept?.includes(";") === true ? skippedPattern.exec(accept)?.[1]!.split(".").map(Number) : undefined;
 }
 
 function hasUtf8Escapes(query: string): boolean {

@@ -43,6 +43,8 @@ const grantedJobsPerService = 6;
 export interface Subscription extends Target {
   /** The arguments as JSON. Each run gets its own copy of them and of the user, because a handler may change both. */
   readonly args: string;
+  /** The positions of the arguments that the page has skipped. */
+  readonly skipped?: readonly number[] | undefined;
   readonly caller: Caller | undefined;
 }
 
@@ -274,7 +276,7 @@ export class LiveQuestions {
     this.#cancel(asked);
     asked.isRunning = true;
     const { node } = this.#options;
-    const { service, method, args } = question.subscription;
+    const { service, method, args, skipped } = question.subscription;
     const read = new LiveRead(() => this.#changed.add(asked));
     asked.read = read;
     const run: QuestionRun = {
@@ -293,6 +295,7 @@ export class LiveQuestions {
         service,
         method,
         args: JSON.parse(args) as unknown[],
+        skipped,
         caller: asked.user === "" ? undefined : (decodeArgumentValues(Buffer.from(asked.user, "latin1"))[0] as Caller),
         via: "http",
         mustRead: read,
@@ -419,8 +422,8 @@ function servedBy(asked: UserQuestion): UserQuestion[] {
   return asked.question.isPersonal ? [asked] : [...asked.question.users.values()];
 }
 
-function keyOf({ service, method, args }: Subscription): string {
-  return `${JSON.stringify([service, method])}${args}`;
+function keyOf({ service, method, args, skipped }: Subscription): string {
+  return `${JSON.stringify([service, method])}${args}${skipped ?? ""}`;
 }
 
 function userOf({ caller }: Subscription): string {

@@ -28,6 +28,7 @@ const maxBodyBytes = 64 * 1024;
 
 interface PageQuestion extends Target {
   readonly args: string;
+  readonly skipped: readonly number[] | undefined;
   readonly version: string | undefined;
 }
 
@@ -97,7 +98,7 @@ export class LiveRequests implements LiveHandler {
 
   /** Errors: MK_HTTP_BAD_REQUEST. */
   #checked(given: unknown): PageQuestion {
-    const [named, method, args, ticket, version] = Array.isArray(given) ? (given as unknown[]) : [];
+    const [named, method, args, ticket, version, positions] = Array.isArray(given) ? (given as unknown[]) : [];
     if (!isNamedService(named) || typeof method !== "string" || !Array.isArray(args) || typeof ticket !== "string")
       throw new MaceKenError(
         "MK_HTTP_BAD_REQUEST",
@@ -107,7 +108,8 @@ export class LiveRequests implements LiveHandler {
     const question = { service, method, args: JSON.stringify(args) };
     if (!this.#tickets.isFor(question, ticket))
       throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the ticket of a live question is too old, or is for another one");
-    return { ...question, version: typeof version === "string" ? version : undefined };
+    const skipped = Array.isArray(positions) ? positions.filter(Number.isInteger).slice(0, args.length) : undefined;
+    return { ...question, skipped, version: typeof version === "string" ? version : undefined };
   }
 
   async #identified(

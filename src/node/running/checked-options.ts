@@ -47,7 +47,7 @@ export interface CheckedOptions {
   readonly httpLimits: Partial<HttpLimits>;
   /** Who may use the dashboard; undefined if it has no port. */
   readonly access: AdminAccess | undefined;
-  /** The share of this process in `awakeMemoryBytes`; undefined if that is not given. */
+  /** The share of this process in `awakeMemoryBytes`; undefined if neither the options nor the app's defaults give that. */
   readonly awakeBudgetBytes: number | undefined;
   /** 0 means no limit. */
   readonly maxTurnMs: number;
@@ -93,7 +93,8 @@ export function checkedOptions(
     throw new MaceKenError("MK_USAGE", `without encryption a node listens on loopback only, not on ${listen.host}`);
   if ((options.log ?? options.archive) !== undefined && !durable)
     throw new MaceKenError("MK_USAGE", "a node without durability keeps no log: not in a database, nor in an archive");
-  const awakeBytes = sizeOf(options.awakeMemoryBytes, "awakeMemoryBytes", minAwakeBytes);
+  const { awakeMemoryBytes = app.hasSleepingKeys ? app.defaults.awakeMemory : undefined } = options;
+  const awakeBytes = sizeOf(awakeMemoryBytes, "awakeMemoryBytes", minAwakeBytes);
   const awakeBudgetBytes = awakeBytes && awakeBudget(awakeBytes, part?.count ?? 1);
   const print = warningsToStderr();
   const isDevelopment = options.dev !== undefined || process.env["NODE_ENV"] === "development";

@@ -89,7 +89,8 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   readonly outboxQuotaBytes?: Bytes | undefined;
   /**
    * Memory for the keys that are awake. Beyond it, the least recently used keys sleep on disk, and waiting work may take half of it. Parts get equal
-   * shares. By default it is a quarter of the heap, and it never exceeds about a third. At least 1 MiB.
+   * shares. It is at least 1 MiB, and never exceeds about a third of the heap. The default is "256MB" if the app has `defaults` and keys that may
+   * sleep. Otherwise awake keys take up to a quarter of the heap, and only the heap limits waiting work.
    * @example await startNode({ app, name: "shop", data: "./data", awakeMemoryBytes: "256MB" });
    */
   readonly awakeMemoryBytes?: Bytes | undefined;
@@ -206,3 +207,26 @@ export interface ServerOptions {
 /** The options as a node takes them: durations and sizes may also be texts, such as `"5 s"` and `"1GB"`. */
 export type GivenNodeOptions<S, Read = never> = NodeOptions<S, Widened<DurationLike, Read>, Widened<Size, Read>> &
   ServerOptions;
+
+/** The options that the first release did not have. */
+export type LaterNodeOption =
+  | "log"
+  | "archive"
+  | "keepArchive"
+  | "part"
+  | "parts"
+  | "admin"
+  | "adminToken"
+  | "httpKeepAliveMs"
+  | "keepAnswers"
+  | "awakeMemoryBytes"
+  | "answersQuotaBytes"
+  | "historyQuotaBytes"
+  | "waitForDirectoryMs"
+  | "takeOver"
+  | "takeBack"
+  | "takeBackFrom"
+  | "standbyReads"
+  | "onTakenOver"
+  | "signal"
+  | "followEdits";

@@ -46,7 +46,10 @@ export function programMetrics(
     missesSleepers = false;
     try {
       // A second parameter with a default is the program's own.
-      const value = read.length < 2 ? (read as (services: object) => MetricValue)(services) : read(services, counts);
+      const value =
+        read.length < 2 && !app.defaults.passesSecondArguments
+          ? (read as (services: object) => MetricValue)(services)
+          : read(services, counts);
       if (!(typeof value === "object" && value !== null ? Object.values(value) : [value]).every(isNumber))
         throw new Error("it returned no number");
       if (isElsewhere && Number.isNaN(value)) return [];

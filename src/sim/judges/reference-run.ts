@@ -202,10 +202,16 @@ class ReferenceNode {
     const result = this.#execute(turn);
     if (result.kind !== "committed") return result;
     const { consumed, clock } = turn;
-    if (consumed.kind === "call") this.#begun.set(sessionKey(consumed.client, consumed.number), Infinity);
+    if (consumed.kind === "call" && !this.#mayReadAgain(consumed))
+      this.#begun.set(sessionKey(consumed.client, consumed.number), Infinity);
     for (const { key, outcome } of result.outputs.answers)
       if (key !== null && this.#begun.get(key) === Infinity) this.#noteAnswer(key, outcome, clock.now);
     return result;
+  }
+
+  #mayReadAgain({ client, number }: Extract<Consumed, { kind: "call" }>): boolean {
+    const { service, method } = this.#calls.get(client)![number - 1]!;
+    return !this.#app.defaults.storesReads && this.#executor.onlyReads(service, method);
   }
 
   #noteAnswer(key: string, { error }: Outcome<unknown>, now: number): void {

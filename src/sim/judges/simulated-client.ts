@@ -16,6 +16,9 @@ import type { TimedCall } from "../world/linearizability.ts";
 import { formatOutcome } from "../world/format-values.ts";
 import type { Timeline } from "../time/timeline.ts";
 import type { ClientCall } from "../world/world-definition.ts";
+import { allClasses } from "../../heap/classes/class-registry.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import { entryOf } from "../../service/message-table.ts";
 
 export interface ClientPorts {
   readonly timeline: Timeline;
@@ -30,6 +33,7 @@ export interface ClientPorts {
    * The name of the call's service as a request from outside gives it, which for a key differs from the stored name.
    */
   askedName(call: EncodedCall): string;
+  appOf(call: EncodedCall): AppDefinition;
   /** The kind of the key that is called, if it has one. */
   kindOf(call: EncodedCall): string | undefined;
   /** The longest time between an answer and the next call. */
@@ -202,8 +206,9 @@ export class SimulatedClient {
     if (this.#isAskingAgain) {
       this.#isAskingAgain = false;
       const difference = graphDifference(this.answers.at(-1), copy, "the answer");
+      const call = this.calls[number - 1]!;
       // An erasure deletes the answers that its keys have given.
-      if (difference !== undefined && !isErasedOutcome(outcome))
+      if (difference !== undefined && !isErasedOutcome(outcome) && !mayReadAgain(this.#ports.appOf(call), call))
         this.#ports.violated("K10 an answer does not change", `call ${number} of ${this.name}: ${difference}`);
     } else {
       this.answers.push(copy);
@@ -218,6 +223,13 @@ export class SimulatedClient {
     }
     this.start();
   }
+}
+
+/** Only a running node knows the class of a service without a kind, so any class counts. The reference run finds a write that has run twice. */
+function mayReadAgain({ defaults, kinds }: AppDefinition, { service, method }: EncodedCall): boolean {
+  if (defaults.storesReads) return false;
+  const kind = kinds.keyOf(service)?.kind;
+  return (kind === undefined ? allClasses() : [kind]).some(({ type }) => entryOf(type, method)?.readOnly === true);
 }
 
 function callerOf(user: unknown): { readonly user: unknown; readonly id: string } {

@@ -15,6 +15,7 @@ import { type DeclaredNode, type Member, mistakeInParts } from "./members.ts";
 import type { DeclaredTry } from "./yielded-outcomes.ts";
 import { invalidWorld, namedProperty, namedReader, runDeclared } from "./world-mistakes.ts";
 import { readPayload } from "../../turn/state/payload.ts";
+import { aNumber, type OrEarlier, screenOptions } from "../../service/foreign-options.ts";
 
 // biome-ignore lint: any app, whatever its services.
 type AnyApp = App<any, any>;
@@ -384,7 +385,9 @@ export class WorldDefinition {
         app,
         dials,
         parts = 1,
-      } = node instanceof AppDefinition ? { app: node } : (node as unknown as DeclaredNode);
+      } = node instanceof AppDefinition
+        ? { app: node }
+        : screenOptions(`node ${name}`, node as unknown as DeclaredNode, { parts: aNumber });
       if (!(app instanceof AppDefinition)) throw invalidWorld(`node ${name} has no app`);
       for (const peer of dials ?? [])
         if (!names.includes(peer) || peer === name)
@@ -563,7 +566,7 @@ export class WorldNames {
  *   ],
  * });
  */
-export function world(options: WorldOptions): WorldDefinition {
+export function world<Read = never>(options: OrEarlier<WorldOptions, "mayWaitForever", Read>): WorldDefinition {
   const definition = new WorldDefinition(options);
   if (definition.symmetric.length > 0) {
     const declaration = new Error();

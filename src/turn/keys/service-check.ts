@@ -6,6 +6,7 @@ import type { AppDefinition } from "../../service/app.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { notAService, Service } from "../../service/service.ts";
 import { checkExclusive } from "../running/exclusive.ts";
+import { validateEntries } from "../../service/message-table.ts";
 
 /** `nameOf` names the service in an error. Errors: MK_SERVICE_INVALID, MK_NOT_COMPILED. */
 export function validateService(nameOf: () => string, service: unknown, app: AppDefinition): asserts service is object {
@@ -19,5 +20,6 @@ export function validateService(nameOf: () => string, service: unknown, app: App
       { remedy: compileRemedy() },
     );
   }
+  validateEntries(classOfService(service), app.defaults);
   checkExclusive(classOfService(service), app.failure);
 }

@@ -9,6 +9,7 @@ import { KeyState, type RequestMessage, type TimerState } from "../state/node-st
 import { nextTime } from "../state/timetable.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
+import { forgetKey } from "../state/kept-answers.ts";
 
 /**
  * Removes the input from its table, whether its handler runs or it is parked. Returns the request, if the input is one.
@@ -23,14 +24,10 @@ export function consume(
   const { state } = turn;
   if (settledCall !== 0) state.calls.delete(settledCall);
   switch (input.kind) {
-    case "request": {
-      const { origin } = input.request;
+    case "request":
       input.prepare?.(turn.now);
-      // The answer releases the key again if a repetition may get a better answer.
-      if (origin.kind === "external" && origin.key !== null)
-        state.keys.set(origin.key, new KeyState(input.fingerprint ?? "", turn.now));
+      takeIdempotencyKey(turn, input);
       return input.request;
-    }
     case "deferred":
       state.deferred.delete(input.id);
       return input.request;
@@ -51,6 +48,29 @@ export function consume(
     case "unusable":
       return undefined;
   }
+}
+
+/** The answer releases the key again if a repetition may get a better answer. */
+export function takeIdempotencyKey({ state, now }: ActiveTurn, input: TurnInput & { kind: "request" }): void {
+  const { origin } = input.request;
+  if (origin.kind === "external" && origin.key !== null)
+    state.keys.set(origin.key, new KeyState(input.fingerprint ?? "", now));
+}
+
+/** Without its key, the answer of a request is not stored. */
+export function releaseIdempotencyKey({ state }: ActiveTurn, { origin }: RequestMessage): void {
+  if (origin.kind === "external" && origin.key !== null && state.keys.has(origin.key)) forgetKey(state, origin.key);
+}
+
+/** Like `consume`, for a request that only reads and whose answer is not stored. One that was deferred or held has taken its key then. */
+export function consumeRead(turn: ActiveTurn, input: TurnInput): RequestMessage {
+  if (input.kind === "request") {
+    input.prepare?.(turn.now);
+    return input.request;
+  }
+  const request = consume(turn, input, 0)!;
+  releaseIdempotencyKey(turn, request);
+  return request;
 }
 
 /** Removes a timer that fires once (K9). One with a period is set to its next time, even if its handler failed. */

@@ -9,7 +9,6 @@ import { constructedFields, type ConstructedFields } from "../../heap/classes/co
 import type { AppDefinition } from "../../service/app.ts";
 import type { KindDefinition } from "../../service/kinds.ts";
 import { type KeyChanges, noKeyChanges } from "../rebuild/changed-fields.ts";
-import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";
 import { callHook } from "../running/call-handler.ts";
 import { endDeadlocks } from "../running/deadlocks.ts";
@@ -30,6 +29,7 @@ import { beginKeys, enterAtStart, isBelowErased, runAsKey } from "./keys-at-star
 import { isBeingErased } from "../state/erasures.ts";
 import { formatName } from "../../base/service-key.ts";
 import { serviceOfFrame } from "../work/key-of-work.ts";
+import { validateEntries } from "../../service/message-table.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
 export function runBirth(turn: ActiveTurn, app: AppDefinition, keys: KeyedServices | undefined): void {
@@ -87,7 +87,10 @@ export function runRestart(
   const from = state.version;
   const types = new Set(Array.from(allServices(state), ([, service]) => classOfService(service)));
   for (const service of work.sleepingServices ?? []) types.add(classOfService(service));
-  for (const type of types) checkExclusive(type as unknown as ServiceClass, app.failure);
+  for (const type of types) {
+    validateEntries(type, app.defaults);
+    checkExclusive(type, app.failure);
+  }
   if (keys !== undefined) beginKeys(turn, keys, work.changesOf ?? (() => noKeyChanges));
   work.bringUpToDate();
   // Data without `constructed` come from a release that kept no history. Its operators rely on a snapshot to erase deleted data.

@@ -16,8 +16,8 @@ import type { NodeState } from "./node-state.ts";
 type Table<T> = Readonly<Record<string, T>>;
 
 /**
- * An outline has JSON under "methods CLASS", without the methods that have no parameters, under "effect NAME", and under
- * "kinds CLASS". So a start writes only the entries that have changed.
+ * An outline has JSON under "methods CLASS", without the methods that have no parameters, under "effect NAME", under
+ * "kinds CLASS", and under "defaults" if the app has that setting. So a start writes only the entries that have changed.
  */
 type Outline = ReadonlyMap<string, string>;
 
@@ -58,6 +58,7 @@ function outlineOf({ services }: NodeState, app: AppDefinition): Outline {
   for (const [name, run] of Object.entries(app.effects)) if (isYielding(run)) outline.set(`yields ${name}`, "true");
   for (const { name, info } of classes)
     if (info?.kinds !== undefined) outline.set(`kinds ${name}`, JSON.stringify(info.kinds));
+  if (app.defaults.version !== undefined) outline.set("defaults", JSON.stringify(app.defaults.version));
   knownOutlines.set(app, { key, outline });
   return outline;
 }
@@ -97,6 +98,10 @@ export class LastOutline {
 
   kind(className: string, field: string): ValueKind | undefined {
     return this.#read<Table<ValueKind>>(`kinds ${className}`)?.[field];
+  }
+
+  defaults(): string | undefined {
+    return this.#read<string>("defaults");
   }
 
   #read<T>(key: string): T | undefined {

@@ -51,6 +51,11 @@ export const changedExpectations: readonly { reason: Reason; why: string; at: Pl
     why: "Lists did not show a direct call that had come back to the turn's own key, although it had returned.",
     at: { "0.5.0": inFile("direct/work", 86) },
   },
+  {
+    reason: "two releases conflict",
+    why: "0.4.0 ignored a program's own `parts` in the options of an app, and 0.5.0 refused to start with it. It is ignored, with a warning.",
+    at: { "0.5.0": inFile("direct/lists", 186) },
+  },
 ];
 
 /** The same for the exit codes of `maceken check`. */

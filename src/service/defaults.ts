@@ -1,0 +1,139 @@
+/**
+ * The table of the behaviours that `app({ defaults })` changes, as editions do in Rust. The node reads the values through `AppDefinition.defaults`.
+ * The dry run and docs/guide/older-programs.md show the texts. No stored format and no protocol depends on the setting.
+ */
+import { MaceKenError } from "../base/error.ts";
+import { formatGiven } from "../base/visible-text.ts";
+
+/** The values of the setting, the oldest first. A released one never changes its meaning. */
+export const defaultsVersions = ["0.6"] as const;
+
+export type DefaultsVersion = (typeof defaultsVersions)[number];
+
+export interface DefaultRow<Value = unknown> {
+  /** The first value of the setting that has the behaviour `after`. */
+  readonly since: DefaultsVersion;
+  readonly before: readonly [value: Value, text: string];
+  readonly after: readonly [value: Value, text: string];
+  /** What a program writes to keep the earlier behaviour. Absent if it cannot. */
+  readonly keep?: string;
+}
+
+export const defaultsTable = {
+  fair: {
+    since: "0.6",
+    before: [false, "all timers have one order, and so have all messages of the node to itself"],
+    after: [true, "owners take turns with their timers and messages"],
+    keep: "`fair: false` in `app`",
+  },
+  needsOwner: {
+    since: "0.6",
+    before: [false, "a key can be created below an owner that does not exist"],
+    after: [true, "a key is created only while its owner exists"],
+    keep: "`needsOwner: false` in `keyed`",
+  },
+  unnamedKeysSleep: {
+    since: "0.6",
+    before: [false, "the keys of `keyed(make)` and `wasUnnamed` stay in memory"],
+    after: [true, "the keys of `keyed(make)` and `wasUnnamed` sleep when memory gets short"],
+    keep: "`sleep: false` in `keyed`",
+  },
+  awakeMemory: {
+    since: "0.6",
+    before: [undefined, "without `--awake-memory`, awake keys take up to a quarter of the heap"],
+    after: ["256MB", "`--awake-memory` is 256MB unless you set it, and waiting work may take half of that"],
+    keep: "a larger `--awake-memory`",
+  },
+  fixedEnd: {
+    since: "0.6",
+    before: [false, "a loop over `pages()` follows new rows, and may never end"],
+    after: [true, "a loop over `pages()` ends at the row that was last when it began"],
+    keep: "`pages({ fixedEnd: false })`",
+  },
+  effectTimeoutMs: {
+    since: "0.6",
+    before: [Infinity, "a try of an effect has no time limit"],
+    after: [300_000, "a try of an effect fails after 5 minutes without a result or a yielded value"],
+    keep: "`timeoutMs: Infinity` in `effect`",
+  },
+  effectRetries: {
+    since: "0.6",
+    before: [{ tries: 5, maxRetryDelayMs: 10_000 }, "an effect is tried 5 times, by default within 13 seconds"],
+    after: [{ tries: 20, maxRetryDelayMs: 300_000 }, "an effect is tried 20 times, by default over an hour"],
+    keep: "`tries: 5` in `effect`",
+  },
+  cancelsPlainEffects: {
+    since: "0.6",
+    before: [false, "an effect that is a plain function goes on when its caller stops waiting"],
+    after: [true, "an effect that is a plain function is cancelled when its caller stops waiting"],
+    keep: "take its outcome with `this.turn.when`",
+  },
+  exactPaths: {
+    since: "0.6",
+    before: [false, "a message has several URLs"],
+    after: [true, "a message has one URL, and other spellings get 404"],
+    keep: "`exactPaths: false` in `http`",
+  },
+  undoesUnfitAnswers: {
+    since: "0.6",
+    before: [false, "without `.http()`, a request whose answer JSON cannot carry gets 406, but commits"],
+    after: [true, "a request whose answer JSON cannot carry gets 406, and is undone"],
+  },
+  storesReads: {
+    since: "0.6",
+    before: [true, "the answer of a `readOnly` message is stored with its idempotency key"],
+    after: [false, "the answer of a `readOnly` message is not stored, and a repetition reads again"],
+    keep: "remove `readOnly`",
+  },
+  skipsArguments: {
+    since: "0.6",
+    before: [false, "an argument that a page skips arrives as `null`"],
+    after: [true, "an argument that a page skips gets the default of its parameter"],
+    keep: "pass `null`",
+  },
+  passesSecondArguments: {
+    since: "0.6",
+    before: [false, "`authenticate` and metrics get no second argument if that parameter has a default"],
+    after: [true, "`authenticate` and metrics always get their second argument"],
+    keep: "wrap the function: `(first) => yours(first)`",
+  },
+  refusesUnknownOptions: {
+    since: "0.6",
+    before: [false, "`app`, `keyed(make)`, `effect`, `messages` and `startNode` ignore unknown options"],
+    after: [true, "unknown options are refused"],
+  },
+} as const satisfies Record<string, DefaultRow>;
+
+type Table = typeof defaultsTable;
+
+export type DefaultName = keyof Table;
+
+/** The value of each row for one app. `version` is its setting. */
+export type Defaults = { readonly [Name in DefaultName]: Table[Name]["before" | "after"][0] } & {
+  readonly version: DefaultsVersion | undefined;
+};
+
+/** Which behaviour of the row an app with this setting has. The setting may be that of a later release. */
+export function sideOf({ since }: DefaultRow, version: string | undefined): "before" | "after" {
+  return version !== undefined && Number(version.slice(2)) >= Number(since.slice(2)) ? "after" : "before";
+}
+
+function valuesOf(version: DefaultsVersion | undefined): Defaults {
+  const values = Object.entries(defaultsTable).map(([name, row]) => [name, row[sideOf(row, version)][0]]);
+  return { ...Object.fromEntries(values), version };
+}
+
+/** Those of an app without the setting. */
+export const firstDefaults: Defaults = valuesOf(undefined);
+
+const byVersion: ReadonlyMap<string, Defaults> = new Map(defaultsVersions.map((each) => [each, valuesOf(each)]));
+
+/** Anything but a string like "0.N" is a setting of the program itself. Errors: MK_APP_INVALID. */
+export function defaultsFor(given: unknown): Defaults {
+  if (typeof given !== "string" || !/^0\.\d+$/.test(given)) return firstDefaults;
+  const defaults = byVersion.get(given);
+  if (defaults !== undefined) return defaults;
+  throw new MaceKenError("MK_APP_INVALID", `this version of MaceKen has no \`defaults\` ${formatGiven(given)}`, {
+    remedy: `Write defaults: "${defaultsVersions.at(-1)}". A later value needs a later version of MaceKen.`,
+  });
+}
