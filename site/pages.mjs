@@ -13,7 +13,7 @@ const sections = {
   Guide: ["docs/guide/"],
   Recipes: ["docs/recipes/"],
   Operate: [
-    ...["running", "deploying", "upgrades", "maceken-versions"],
+    ...["running", "deploying", "upgrades", "older-programs"],
     ...["data", "overload", "replicated-log", "parts", "troubleshooting"],
   ].map((page) => `docs/guide/${page}.md`),
   Reference: ["docs/reference/", "docs/settings.md"],

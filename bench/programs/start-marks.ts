@@ -23,7 +23,9 @@ class Orders extends Service<ReturnType<typeof effectsWith>> {
 const root = mkdtempSync(join(tmpdir(), "maceken-marks-"));
 
 function start(markStarts: boolean) {
-  const shop = app({ version: 1, defaults: "0.6" }).service("orders", () => new Orders()).outside(effectsWith(markStarts));
+  const shop = app({ version: 1, defaults: "0.6" })
+    .service("orders", () => new Orders())
+    .outside(effectsWith(markStarts));
   return startNode({ app: shop, name: "shop", data: join(root, `${markStarts}`), onNote() {} });
 }
 
@@ -32,9 +34,15 @@ type Costs = Record<string, number>;
 
 async function totalsOf(node: Node): Promise<Costs> {
   const metrics = await (await node.admin(new Request("http://localhost/metrics"))).text();
-  const read = (name: string): number => Number(new RegExp(`^maceken_log_${name}_total.* (\\d+)$`, "m").exec(metrics)![1]);
+  const read = (name: string): number =>
+    Number(new RegExp(`^maceken_log_${name}_total.* (\\d+)$`, "m").exec(metrics)![1]);
   const { user, system } = process.cpuUsage();
-  return { syncs: read("syncs"), bytes: read("bytes"), processorUs: user + system, elapsedUs: performance.now() * 1_000 };
+  return {
+    syncs: read("syncs"),
+    bytes: read("bytes"),
+    processorUs: user + system,
+    elapsedUs: performance.now() * 1_000,
+  };
 }
 
 async function measure(node: Node, callers: number, count: number): Promise<Costs> {
@@ -55,7 +63,11 @@ function mediansOf(all: readonly Costs[]): Costs {
 }
 
 const [plain, marked] = [await start(false), await start(true)];
-for (const [callers, count] of [[64, 800], [16, 500], [1, 60]] as const) {
+for (const [callers, count] of [
+  [64, 800],
+  [16, 500],
+  [1, 60],
+] as const) {
   const [without, withMarks]: [Costs[], Costs[]] = [[], []];
   for (let round = 0; round < rounds; round++) {
     without.push(await measure(plain, callers, count));

@@ -10,6 +10,7 @@ import { referencePages } from "../../scripts/reference/pages.ts";
 import { releases } from "../fixtures/releases.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { documents, readDocument } from "../lib/markdown.ts";
+import { olderProgramsPage, withDefaultsTable } from "../../scripts/reference/defaults-table.ts";
 
 const pages = await referencePages();
 
@@ -74,4 +75,9 @@ test("other pages name only metrics that exist", () => {
     named.filter((name) => !tablesInPostgreSQL.includes(name) && !pages.get("metrics.md")!.includes(`\`${name}`)),
     [],
   );
+});
+
+test("the guide has the table of `defaults` that the source has", () => {
+  const page = readDocument(olderProgramsPage);
+  assert.equal(page, withDefaultsTable(page), `${olderProgramsPage} is old: npm run reference`);
 });

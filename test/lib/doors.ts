@@ -125,6 +125,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   ],
   turn: [
     "active-turn",
+    "code-outline",
     "birth-and-restart",
     "churn-map",
     "code-tags",

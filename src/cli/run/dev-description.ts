@@ -48,9 +48,11 @@ function exampleCalls(
   origin: string,
 ): string[] {
   const examples = new ExampleArguments(declarations);
+  const { exactPaths = app.defaults.exactPaths, basePath = "" } = app.httpOptions ?? {};
+  const base = exactPaths ? origin + basePath : origin;
   const call = (service: string, className: string, method: string): string => {
     const args = (examples.of(className, method) ?? []).map((value) => JSON.stringify(value)).join(", ");
-    return postCommand(`[${args}]`, `${origin}/${service}/${method}`);
+    return postCommand(`[${args}]`, `${base}/${service}/${method}`);
   };
   // The services of `keyed(make)` do not exist before they are used, so only the sources show their class.
   const keyed = /\bnew ([\w$]+)/.exec(String(app.perKey))?.[1] ?? "";

@@ -113,7 +113,7 @@ export const command: CommandSpec = {
       max: maxMegabytes,
       unit: "MB",
       value: "SIZE",
-      help: "memory for awake keys, shared by all parts; idle keys beyond it sleep; default heap / 4",
+      help: "memory for the awake keys of all parts; default 256MB, without `defaults` heap / 4",
     },
     "outbox-quota": {
       type: "number",
