@@ -122,10 +122,11 @@ export const tiers = [
     name: "long",
     about: "all other long tests; they take hours",
     short: [],
-    // With the four named entries, CI would take far more than its 35 minutes.
+    // With the named entries, CI would take far more than its 35 minutes.
     long: [
       "",
       "compatibility/sources/",
+      "compatibility/defaults.",
       "compatibility/parts-deployments.",
       "database/postgres.",
       "database/sorted-files.",

@@ -125,9 +125,9 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   ],
   turn: [
     "active-turn",
-    "code-outline",
     "birth-and-restart",
     "churn-map",
+    "code-outline",
     "code-tags",
     "copies-on-disk",
     "dead-letters",

@@ -129,7 +129,7 @@ export function ownSettings(
   sharedNode({ ...own, app: made, name: "a" });
   client("http://localhost/a", { ...more, deadlineMs: 5 });
   browserClient("/api", { ...more, deadlineMs: 5 });
-  void [run.check(world, { ...more, maxDepth: 5 }), run.simulate(world, { ...more, seeds: 5 })];
+  void [run.check(world, { ...more, maxDepth: 5 }), run.simulate(world, { ...more, faults: [], seeds: 5 })];
   // @ts-expect-error an option that is written in the call is still checked
   effect(send, { rate: 10 });
   // @ts-expect-error an option that is written in the call is still checked
