@@ -20,7 +20,7 @@ export const ofOwners: readonly Mutant[] = [
   },
   {
     name: "each-timer-its-own-owner",
-    file: "kernel/waiting/fair-timers.js",
+    file: "kernel/waiting/timer-lane.js",
     invariant: "K9",
     find: "const name = topOfName(service);",
     replace: "const name = service + this.#undealt.length;",
@@ -28,10 +28,10 @@ export const ofOwners: readonly Mutant[] = [
   },
   {
     name: "timers-take-turns-unasked",
-    file: "kernel/waiting/turn-queue.js",
+    file: "kernel/waiting/timer-lane.js",
     invariant: "K9",
-    find: "ports.isFair ? new FairTimers",
-    replace: "true ? new FairTimers",
+    find: "this.#soleOwner = ports.isFair ?",
+    replace: "this.#soleOwner = true ?",
     why: "the timers of an app without `fair` lose their one order",
   },
   {

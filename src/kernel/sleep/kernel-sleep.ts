@@ -13,7 +13,7 @@ import { wakeLater } from "../../turn/running/upkeep-messages.ts";
 import { awaitsUpgrade } from "../../turn/sorted/code-tags.ts";
 import { afterAllTimers, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
 import { type SleepingTimer, SleepingTimers } from "../../turn/sorted/sleeping-timers.ts";
-import type { TimerCursor } from "../waiting/due-timers.ts";
+import type { TimerCursor } from "../waiting/timer-lane.ts";
 import type { Lane } from "../waiting/lanes.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
 import { type OnListed, SortedFileList } from "./sorted-file-list.ts";

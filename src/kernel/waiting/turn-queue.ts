@@ -26,8 +26,6 @@ import type { ClientRequests } from "../requests/client-requests.ts";
 import { Backlog, type PinnedBytes } from "./backlog.ts";
 import type { Condition } from "./conditions.ts";
 import { CrowdedMilliseconds } from "./crowded-milliseconds.ts";
-import { type DueTimers, OrderedTimers, type SleepingTimerSource, type TimerPorts } from "./due-timers.ts";
-import { FairTimers } from "./fair-timers.ts";
 import { Inboxes } from "./inboxes.ts";
 import { type Lane, Lanes, makeLane } from "./lanes.ts";
 import { LocalMessages } from "./local-messages.ts";
@@ -36,6 +34,7 @@ import { OutcomeQueue } from "./outcome-queue.ts";
 import { countPinned, measureArguments } from "./pinned-bytes.ts";
 import { PostponedRequests } from "./postponed-requests.ts";
 import { RetryLanes } from "./retry-lanes.ts";
+import { type SleepingTimerSource, TimerLane, type TimerPorts } from "./timer-lane.ts";
 import { WaitingDeferred } from "./waiting-deferred.ts";
 import { upcomingServices } from "./upcoming-services.ts";
 import { type NeedPorts, WorkOnDisk } from "./work-on-disk.ts";
@@ -96,7 +95,7 @@ export interface SleepingKeySource extends SleepingTimerSource {
 
 export class TurnQueue {
   readonly backlog: Backlog;
-  readonly timers: DueTimers;
+  readonly timers: TimerLane;
   readonly timersOnDisk: WorkOnDisk;
   readonly local: LocalMessages;
   readonly inboxes: Inboxes;
@@ -196,7 +195,7 @@ export class TurnQueue {
     const maxAsleep = ports.limits.awakeBytes / 4 / sleepingTimerBytes;
     this.backlog = backlog;
     this.aside = aside;
-    this.timers = ports.isFair ? new FairTimers(timerPorts, maxAsleep) : new OrderedTimers(timerPorts);
+    this.timers = new TimerLane(timerPorts, maxAsleep);
     this.inboxes = new Inboxes({ ...ports, lanes, aside, backlog, mustWait: () => this.local.hasInherited });
     this.local = new LocalMessages({
       ...ports,
@@ -314,7 +313,7 @@ export class TurnQueue {
   /** Call it before `next`. Any owner that has work may be chosen, and the orders that `fair` promises still hold. */
   passTurns(choose: ChooseOwner): void {
     this.local.passTurns(choose);
-    this.timers.passTurns?.(choose);
+    this.timers.passTurns(choose);
   }
 
   #headOf(lane: Lane): NextTurn | undefined {
@@ -460,7 +459,7 @@ export class TurnQueue {
   keyWokeFor(timer: number): void {
     this.#wakingsLeft--;
     this.backlog.keyWakesFor(timer);
-    this.timers.keyWoke?.();
+    this.timers.keyWoke();
     this.lanes.wake(this.#laneOf.timer);
   }
 

@@ -3,7 +3,7 @@ import { topOfName } from "../../base/service-key.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { PinnedBytes } from "./backlog.ts";
 import type { ConditionKind } from "./conditions.ts";
-import type { SleepingTimerSource } from "./due-timers.ts";
+import type { SleepingTimerSource } from "./timer-lane.ts";
 import { isUpToDate } from "./timer-queue.ts";
 import type { TurnQueue, TurnQueuePorts } from "./turn-queue.ts";
 

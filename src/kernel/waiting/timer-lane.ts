@@ -1,19 +1,23 @@
 /**
- * The lane of timers in an app with `fair`: each owner's timers fire by their due time, and the owners take turns.
+ * The lane of timers: finds the timer that fires next, among those in the heap and those of sleeping keys. Each owner's timers fire by
+ * their due time, and the owners take turns. Without `fair`, all timers have one owner.
  *
  * Timers that are due are *dealt* to their owners in the order of time. A million of them may sleep on disk, so each owner gets only a
  * window of those, and the dealing skips the rest to reach the other owners. When an owner has used up its window, a *refill* reads the
  * skipped part again, for all owners that have room. So nothing is stored for fairness, and it also works for the keys of older releases.
+ * A sole owner needs no dealing, and takes its timers straight from the heap and the disk.
  */
 import { topOfName } from "../../base/service-key.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
-import { type DueTimers, isCurrent, type TimerCursor, type TimerPorts } from "./due-timers.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import type { Backlog } from "./backlog.ts";
 import { needOfDue } from "./needs.ts";
 import type { Linked } from "../../turn/collections/linked-list.ts";
 import { Rotation } from "../collections/rotation.ts";
-import { copyOfEntry, type DueEntry, isDueBefore, TimerQueue } from "./timer-queue.ts";
+import { copyOfEntry, type DueEntry, isDueBefore, isUpToDate, TimerQueue } from "./timer-queue.ts";
+import type { WorkOnDisk } from "./work-on-disk.ts";
 
 /** How many timers one step deals, and how many it reads for a refill. Each takes 2 to 4 µs. */
 const timersPerStep = 2_000;
@@ -25,6 +29,34 @@ const maxOwners = 10_000;
 const minWindow = 2;
 /** A window shrinks when it is this many times as large as its share. */
 const maxOvershare = 1.5;
+
+/** Reads the timers of sleeping keys in order, from some entry on. */
+export interface TimerCursor {
+  /** Undefined at the end, and while the timers cannot be read. */
+  peek(): SleepingTimer | undefined;
+  shift(): void;
+}
+
+export interface SleepingTimerSource {
+  readonly firstTimer: SleepingTimer | undefined;
+  timersFrom(entry: string): TimerCursor;
+}
+
+export interface TimerPorts {
+  readonly isFair: boolean;
+  readonly backlog: Backlog;
+  readonly onDisk: Pick<WorkOnDisk, "isReadable">;
+  state(): NodeState;
+  now(): number;
+  /** Whether this step has used up its time, so that the network is served next. */
+  isStepLong(): boolean;
+  /** Undefined in a kernel whose keys never sleep. */
+  sleep(): SleepingTimerSource | undefined;
+  /** The stored name of the service that an input is for, if that is known. */
+  receiverOf(input: TurnInput): string | undefined;
+  /** Whether the timer has failed or has to wait, and so is in a side lane. */
+  isAside(id: number): boolean;
+}
 
 interface TimerOwner extends Linked<TimerOwner> {
   readonly name: string;
@@ -46,7 +78,7 @@ interface Refill {
   readsUntilJump: number;
 }
 
-export class FairTimers implements DueTimers {
+export class TimerLane {
   readonly #ports: TimerPorts;
   /** How many timers of sleeping keys all owners together may have in memory. */
   readonly #maxAsleep: number;
@@ -59,6 +91,8 @@ export class FairTimers implements DueTimers {
   #lastDealt: DueEntry = { dueAt: -Infinity, id: 0 };
   /** Each owner is ready, held or starved. */
   #owners = new Rotation<TimerOwner>();
+  /** The owner of all timers in an app without `fair`. It stays in the rotation also while no timer is due. */
+  readonly #soleOwner: TimerOwner | undefined;
   /** The owners that need a refill. */
   readonly #starved = new Set<TimerOwner>();
   #refill: Refill | undefined;
@@ -66,15 +100,22 @@ export class FairTimers implements DueTimers {
   constructor(ports: TimerPorts, maxAsleep: number) {
     this.#ports = ports;
     this.#maxAsleep = maxAsleep;
+    this.#soleOwner = ports.isFair ? undefined : this.#ownerOf("");
   }
 
+  /** When `peek` may next find an input, in node time. */
   get dueAt(): number {
+    if (this.#soleOwner !== undefined) return this.#owners.first === undefined ? Infinity : this.#undealtAt;
     const needsRefill = this.#starved.size > 0 && this.#ports.onDisk.isReadable;
     if (this.#owners.first !== undefined || needsRefill) return 0;
-    if (this.#owners.size >= maxOwners) return Infinity;
+    return this.#owners.size >= maxOwners ? Infinity : this.#undealtAt;
+  }
+
+  get #undealtAt(): number {
     return Math.min(this.#undealt.dueAt, this.#nextAsleep()?.dueAt ?? Infinity);
   }
 
+  /** The entries in memory, including outdated ones. */
   get length(): number {
     let length = this.#undealt.length;
     for (const { due } of this.#owners.all) length += due.length;
@@ -85,13 +126,16 @@ export class FairTimers implements DueTimers {
     this.#undealt.add(copyOfEntry(timer));
   }
 
+  /** The entries in memory that are due by this time, including outdated ones. */
   *dueEntries(time: number): Iterable<DueEntry> {
     yield* this.#undealt.dueBy(time);
     for (const { due } of this.#owners.all) yield* due.dueBy(time);
   }
 
+  /** Forgets all timers. */
   clear(): void {
     this.#undealt.clear();
+    if (this.#soleOwner !== undefined) return;
     this.#owners = new Rotation();
     this.#starved.clear();
     this.#asleepCount = 0;
@@ -101,6 +145,7 @@ export class FairTimers implements DueTimers {
     this.#refill = undefined;
   }
 
+  /** Call it when keys have left the heap, with the first timer of each. */
   fellAsleep(timers: readonly SleepingTimer[]): void {
     this.#undealt.compact(this.#ports.state().timers);
     for (const timer of timers) {
@@ -127,14 +172,17 @@ export class FairTimers implements DueTimers {
     owner.trimmedLength = owner.due.length;
   }
 
+  /** The timers that were not admitted, or could not be read, are asked about again. */
   release(): void {
     this.#owners.release();
   }
 
+  /** Call it once in each step. */
   advance(): void {
+    if (this.#undealt.length > 0) this.#undealt.compact(this.#ports.state().timers);
+    if (this.#soleOwner !== undefined) return;
     // Reading the first timer tells the next sweep where the entries of timers begin.
     void this.#ports.sleep()?.firstTimer;
-    if (this.#undealt.length > 0) this.#undealt.compact(this.#ports.state().timers);
     // One round of the event loop may have many steps, which share its time.
     if (this.#ports.isStepLong()) return;
     this.#deal(timersPerStep);
@@ -143,15 +191,26 @@ export class FairTimers implements DueTimers {
 
   // ---- firing
 
+  /** The next timer. It has a `need` if its key sleeps. */
   peek(): TurnInput | undefined {
-    this.#deal(1);
+    if (this.#soleOwner === undefined) this.#deal(1);
     for (let owner = this.#owners.first; owner !== undefined; owner = this.#owners.first) {
-      const timer = this.#headOf(owner);
-      if (timer !== undefined && this.#mayBegin(owner, timer)) return inputFor(timer);
+      const timer = owner === this.#soleOwner ? this.#headOfAll() : this.#headOf(owner);
+      if (timer !== undefined && this.#mayBegin(timer)) return inputFor(timer);
+      if (timer === undefined && owner === this.#soleOwner) break;
       this.#owners.dequeue(owner);
       if (timer !== undefined) this.#owners.hold(owner);
       else if (owner.skipped !== undefined) this.#starved.add(owner);
       else this.#owners.delete(owner);
+    }
+    return undefined;
+  }
+
+  /** Drops outdated entries. While the disk fails, no sleeping timer is found, so those of awake keys go on. */
+  #headOfAll(): DueEntry | SleepingTimer | undefined {
+    for (let timer = this.#nextDue(); timer !== undefined; timer = this.#nextDue()) {
+      if ("entry" in timer || this.#isCurrent(timer)) return timer;
+      this.#undealt.shift();
     }
     return undefined;
   }
@@ -168,23 +227,32 @@ export class FairTimers implements DueTimers {
   }
 
   #isCurrent(timer: DueEntry | SleepingTimer): boolean {
-    if (!("entry" in timer)) return isCurrent(this.#ports, timer);
-    const { keyed, sorted } = this.#ports.state();
+    const { timers, keyed, sorted } = this.#ports.state();
+    if (!("entry" in timer)) return isUpToDate(timer, timers) && !this.#ports.isAside(timer.id);
     return !keyed!.has(timer.name) && !sorted!.deleted.has(timer.entry);
   }
 
-  #mayBegin(owner: TimerOwner, timer: DueEntry | SleepingTimer): boolean {
+  #mayBegin(timer: DueEntry | SleepingTimer): boolean {
     const { backlog, onDisk } = this.#ports;
     if ("entry" in timer && !onDisk.isReadable) return false;
-    return !backlog.hasHeavyOwners || backlog.admits("timer", owner.name, timer.id);
+    return !backlog.hasHeavyOwners || backlog.admits("timer", this.#serviceOf(timer), timer.id);
   }
 
-  /** An owner keeps its turn while its key wakes, so that no key waits in the heap for a whole rotation. */
+  #serviceOf(timer: DueEntry | SleepingTimer): string {
+    return "entry" in timer ? timer.name : (this.#ports.receiverOf({ kind: "timer", id: timer.id }) ?? "");
+  }
+
+  /**
+   * Call it instead of `shift` when the timer's need is met. An owner keeps its turn while its key wakes, so that no key waits in the
+   * heap for a whole rotation.
+   */
   keyWoke(): void {
-    this.#pop(this.#owners.first!);
+    if (this.#soleOwner === undefined) this.#pop(this.#owners.first!);
   }
 
+  /** Removes the timer that `peek` has returned. */
   shift(): void {
+    if (this.#soleOwner !== undefined) return void this.#undealt.shift();
     const owner = this.#owners.first!;
     this.#pop(owner);
     this.#owners.enqueue(owner);
@@ -200,30 +268,34 @@ export class FairTimers implements DueTimers {
 
   /** Timers that are earlier than one which was dealt before, such as those of a key that has just woken, do not count towards `max`. */
   #deal(max: number): void {
-    const now = this.#ports.now();
-    for (let count = 0; ; ) {
-      const awake = this.#undealt.first;
-      const asleep = this.#nextAsleep();
-      const timer = asleep !== undefined && (awake === undefined || isDueBefore(asleep, awake)) ? asleep : awake;
-      if (timer === undefined || timer.dueAt > now) return;
+    let count = 0;
+    for (let timer = this.#nextDue(); timer !== undefined; timer = this.#nextDue()) {
       if (isDueBefore(this.#lastDealt, timer)) {
         if (count === max || this.#owners.size >= maxOwners) return;
         count++;
         this.#lastDealt = timer;
       }
-      if (timer === asleep) this.#dealAsleep(asleep);
+      if ("entry" in timer) this.#dealAsleep(timer);
       else this.#dealAwake(this.#undealt.shift()!);
     }
   }
 
+  /** The first timer that is due and has not been dealt. */
+  #nextDue(): DueEntry | SleepingTimer | undefined {
+    const awake = this.#undealt.first;
+    const asleep = this.#nextAsleep();
+    const timer = asleep !== undefined && (awake === undefined || isDueBefore(asleep, awake)) ? asleep : awake;
+    return timer !== undefined && timer.dueAt <= this.#ports.now() ? timer : undefined;
+  }
+
   #nextAsleep(): SleepingTimer | undefined {
+    if (this.#soleOwner !== undefined) return this.#ports.sleep()?.firstTimer;
     this.#cursor ??= this.#ports.sleep()?.timersFrom("");
     return this.#cursor?.peek();
   }
 
   #dealAwake(timer: DueEntry): void {
-    if (!isCurrent(this.#ports, timer)) return;
-    this.#push(this.#ownerOf(this.#ports.receiverOf({ kind: "timer", id: timer.id }) ?? ""), timer);
+    if (this.#isCurrent(timer)) this.#push(this.#ownerOf(this.#serviceOf(timer)), timer);
   }
 
   #dealAsleep(timer: SleepingTimer): void {
