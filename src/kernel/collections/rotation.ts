@@ -11,7 +11,7 @@ const maxCandidates = 32;
 export class Rotation<Owner extends Linked<Owner> & { readonly name: string }> {
   readonly #owners = new LinkedMap<string, Owner>();
   readonly #ready = new LinkedList<Owner>();
-  #held: Owner[] = [];
+  readonly #held = new Set<Owner>();
 
   /** The number of all owners, whether they are ready or not. */
   get size(): number {
@@ -64,12 +64,17 @@ export class Rotation<Owner extends Linked<Owner> & { readonly name: string }> {
 
   hold(owner: Owner): void {
     this.dequeue(owner);
-    this.#held.push(owner);
+    this.#held.add(owner);
   }
 
   release(): void {
     for (const owner of this.#held) this.enqueue(owner);
-    this.#held = [];
+    this.#held.clear();
+  }
+
+  /** Does nothing unless the owner is held. */
+  releaseOne(owner: Owner): void {
+    if (this.#held.size > 0 && this.#held.delete(owner)) this.enqueue(owner);
   }
 
   /** Lets the simulator try the orders that `fair` allows: moves the owners before the chosen one to the end of the line. */

@@ -1,7 +1,7 @@
 /**
- * Admission control by owner. Waiting work that cannot move to disk *pins* memory. While little is pinned, everything runs. Above the
- * budget, the owners with more than an equal share are *heavy*: their timers and messages wait, and their requests are refused. Outcomes,
- * reads and operators' commands always run, and so the work that is under way drains.
+ * Finds the owners that cause a backlog. Waiting work that cannot move to disk *pins* memory. While little is pinned, everything runs.
+ * Above the budget, the owners with more than an equal share are *heavy*: their timers and messages wait (admission.ts), and their requests
+ * are refused. Outcomes, reads and operators' commands always run, and so the work that is under way drains.
  *
  * The bytes are counted and not measured, so the kernel stays deterministic. They are counted only when turns have added enough to reach
  * the budget, so a node without a backlog pays nothing.
@@ -14,14 +14,10 @@ import type { MemoryUse } from "./memory-use.ts";
 
 /** While some owner is heavy, the bytes are counted at this interval. */
 const recountMs = 250;
-/** Until memory is short, a heavy owner may begin this many inputs in each interval. Its backlog may be waiting for one of them. */
-const inputsPerInterval = 5;
 /** During a pause, an outcome's turn may add this much and the size of the effect's arguments, because it frees about as much. */
 const freedPerOutcomeBytes = 1_024;
 /** When a backlog has left the heap, the shortage that it has caused may last this long, until a garbage collection shows the room. */
 const measuringLagMs = 5_000;
-/** With more heavy owners, each key may be an owner of its own. Ever new owners would then go on filling the heap. */
-const maxHeavyOwners = 100;
 const noteIntervalMs = 10 * 60_000;
 
 /** What one owner's waiting work takes in the heap. */
@@ -40,7 +36,13 @@ export interface BacklogPorts {
   countPinned(): ReadonlyMap<string, PinnedBytes>;
   note(note: Note): void;
   /** Called when inputs that were not admitted may be admitted now. */
-  release(): void;
+  recounted(change: BacklogChange): void;
+}
+
+export interface BacklogChange {
+  readonly isNewInterval: boolean;
+  /** Whether `holdsMessagesTo` has become false for some owner. */
+  readonly hasRelievedOwner: boolean;
 }
 
 interface HeavyOwner {
@@ -51,6 +53,8 @@ interface HeavyOwner {
 export class Backlog {
   /** Whether a backlog of messages takes more memory than other waiting work. */
   isOfMessages = false;
+  /** Whether messages take a noticeable share of the budget. */
+  hasManyMessages = false;
   readonly #ports: BacklogPorts;
   readonly #budgetBytes: number;
   #heavy = new Map<string, HeavyOwner>();
@@ -60,11 +64,7 @@ export class Backlog {
   /** The next count is due when the kernel's `addedBytes` have reached this, or at the time `dueAt`. */
   #dueAtBytes = 0;
   dueAt = Infinity;
-  /** How many inputs each heavy owner has begun in the present interval. A count before its end gives nobody more. */
-  readonly #begun = new Map<string, number>();
   #intervalEndsAt = 0;
-  /** An input is asked about several times: when its key wakes, and when it runs. */
-  readonly #lastAdmitted = { timer: 0, message: 0 };
   /** During a pause: what the outcomes of each owner have added to the heap, beyond what they have freed, and of which effects they were. */
   readonly #growth = new Map<string, { bytes: number; readonly effects: Set<string> }>();
   #noNoteBefore = 0;
@@ -76,6 +76,14 @@ export class Backlog {
 
   get hasHeavyOwners(): boolean {
     return this.#heavy.size > 0;
+  }
+
+  get heavyCount(): number {
+    return this.#heavy.size;
+  }
+
+  get isAboveOperatorBudget(): boolean {
+    return this.#totalBytes >= this.#ports.limits.pinnedBytes;
   }
 
   /** Why all requests are refused. A shortage that heavy owners have caused refuses only theirs, until the node has to pause. */
@@ -91,36 +99,15 @@ export class Backlog {
 
   /** Why a request that may write is refused; undefined if it is not. */
   refusalOf(service: string): string | undefined {
-    const { limits, memory } = this.#ports;
-    const { shortage } = memory.verdict;
-    if (!this.isHeavy(service) || (shortage === undefined && this.#totalBytes < limits.pinnedBytes)) return undefined;
+    const { shortage } = this.#ports.memory.verdict;
+    if (!this.isHeavy(service) || (shortage === undefined && !this.isAboveOperatorBudget)) return undefined;
     const why = `${formatName(topOfName(service))} has more than its share of the waiting work in memory`;
     return shortage === undefined ? why : `${why}, and ${shortage}`;
   }
 
-  /** Whether a timer of this service, or a message to it, may begin. `id`: its number, or 0 if it has none. */
-  admits(sort: "timer" | "message", service: string, id: number): boolean {
-    const name = topOfName(service);
-    const owner = this.#heavy.get(name);
-    const isShort = this.#ports.memory.verdict.shortage !== undefined;
-    if (id !== 0 && id === this.#lastAdmitted[sort]) return true;
-    if (owner === undefined) return sort === "message" || !isShort || this.#heavy.size <= maxHeavyOwners;
-    if (sort === "message" && !owner.holdsMessages) return true;
-    const begun = this.#begun.get(name) ?? 0;
-    if (begun === inputsPerInterval || isShort) return false;
-    this.#begun.set(name, begun + 1);
-    this.#lastAdmitted[sort] = id;
-    return true;
-  }
-
-  /** The timer fires even if its key's work makes the owner heavy. Otherwise the key could wake and fall asleep for ever. */
-  keyWakesFor(timer: number): void {
-    this.#lastAdmitted.timer = timer;
-  }
-
-  /** A periodic timer comes again under the same number, and is then another input. */
-  timerTaken(): void {
-    this.#lastAdmitted.timer = 0;
+  /** Whether messages to this service, or to this owner, have to be admitted. */
+  holdsMessagesTo(service: string): boolean {
+    return this.#heavy.get(topOfName(service))?.holdsMessages === true;
   }
 
   /** Call it between turns. */
@@ -133,6 +120,7 @@ export class Backlog {
     const { memory } = this.#ports;
     const pinned = this.#ports.countPinned();
     const hadHeavy = this.hasHeavyOwners;
+    const heldBefore = [...this.#heavy.keys()].filter((name) => this.holdsMessagesTo(name));
     let messageBytes = 0;
     let workBytes = 0;
     for (const { messages, work } of pinned.values()) {
@@ -145,19 +133,17 @@ export class Backlog {
     const isTight = totalBytes >= (memory.verdict.shortage === undefined ? budgetBytes : budgetBytes / 4);
     this.#totalBytes = totalBytes;
     this.isOfMessages = isTight && messageBytes > workBytes;
+    this.hasManyMessages = messageBytes > budgetBytes / 16;
     this.#heavy = isTight ? this.#findHeavy(pinned, Math.min(totalBytes, budgetBytes) / (pinned.size + 1)) : new Map();
     this.#dueAtBytes = memory.addedBytes + Math.max((budgetBytes - totalBytes) / 2, budgetBytes / 16);
-    if (!isTight || this.#ports.now() >= this.#intervalEndsAt) this.#beginInterval();
+    const isNewInterval = !isTight || this.#ports.now() >= this.#intervalEndsAt;
+    if (isNewInterval) this.#intervalEndsAt = this.#ports.now() + recountMs;
     this.dueAt = isTight ? this.#intervalEndsAt : Infinity;
     if (!memory.verdict.isPaused) this.#growth.clear();
     if (hadHeavy && memory.verdict.shortage !== undefined) this.#heavyUntil = this.#ports.now();
     if (this.hasHeavyOwners) this.#noteHeavy();
-    if (hadHeavy || this.hasHeavyOwners) this.#ports.release();
-  }
-
-  #beginInterval(): void {
-    this.#begun.clear();
-    this.#intervalEndsAt = this.#ports.now() + recountMs;
+    const hasRelievedOwner = heldBefore.some((name) => !this.holdsMessagesTo(name));
+    if (hadHeavy || this.hasHeavyOwners) this.#ports.recounted({ isNewInterval, hasRelievedOwner });
   }
 
   #findHeavy(pinned: ReadonlyMap<string, PinnedBytes>, shareBytes: number): Map<string, HeavyOwner> {

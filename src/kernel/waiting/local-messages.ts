@@ -5,6 +5,7 @@ import { isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import { keptFor } from "../../turn/work/set-aside.ts";
 import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
+import type { Admission } from "./admission.ts";
 import type { Backlog } from "./backlog.ts";
 import { MessageQueue, type MessageRoute } from "./message-queue.ts";
 import type { RetryLanes } from "./retry-lanes.ts";
@@ -15,11 +16,14 @@ const ageStepMs = 1_000;
 export interface LocalMessagePorts {
   readonly isFair: boolean;
   readonly backlog: Backlog;
+  readonly admission: Admission;
   readonly aside: RetryLanes;
   state(): NodeState;
   now(): number;
   /** The stored name of the service that an input is for, if that is known. */
   receiverOf(input: TurnInput): string | undefined;
+  /** Whether something on this node waits for the outcome of this call. */
+  isWaitedFor(call: number): boolean;
   /** Moves the input to the end of its side lane. `name` says in notes where it comes from. */
   putAside(input: TurnInput, name: string): void;
   /** Called when the last message that a restore has put into the part is gone. */
@@ -28,7 +32,11 @@ export interface LocalMessagePorts {
 
 export class LocalMessages {
   readonly #ports: LocalMessagePorts;
-  readonly #queue = new MessageQueue((id) => this.#admits(id));
+  readonly #queue = new MessageQueue({
+    admits: (id, isUrgent) => this.#admits(id, isUrgent),
+    hasBackpressure: (owner) => this.#ports.backlog.holdsMessagesTo(owner),
+    mustNotWait: (id, sender, receiver) => this.#mustNotWait(id, sender, receiver),
+  });
   /** Messages up to this number run in the order of sending, because the senders of some are unknown. */
   #lastInOrder: number;
   /** For some of the waiting messages, in order: when they were sent, or when this process found them. */
@@ -83,12 +91,33 @@ export class LocalMessages {
   }
 
   /** An answer finishes work, so it always runs. */
-  #admits(id: number): boolean {
-    const { backlog } = this.#ports;
+  #admits(id: number, isUrgent: boolean): boolean {
+    const { backlog, admission, isFair } = this.#ports;
     if (!backlog.hasHeavyOwners) return true;
     const message = this.#ports.state().local.get(id);
     if (message === undefined || !("request" in message)) return true;
-    return backlog.admits("message", this.#ports.receiverOf({ kind: "local", id })!, id);
+    if (!isUrgent && admission.holdsMessagesFrom(this.senderOf(id))) return false;
+    // All owners wait for a message whose sender is unknown, and all channels for an inherited one.
+    const delaysAll = isFair ? id <= this.#lastInOrder : this.#isInherited(id);
+    const receiver = this.#ports.receiverOf({ kind: "local", id })!;
+    return admission.admitsMessage(receiver, message.request.method, isUrgent || delaysAll);
+  }
+
+  /** True for a message between owners that are not held back, for their calls, and for the answers to them. */
+  #mustNotWait(id: number, sender: string, receiver: string | undefined): boolean {
+    const { backlog } = this.#ports;
+    const message = this.#ports.state().local.get(id);
+    if (message === undefined) return false;
+    const isReceiverHeld = receiver !== undefined && backlog.holdsMessagesTo(receiver);
+    if (!("request" in message)) return !isReceiverHeld;
+    if (backlog.holdsMessagesTo(sender)) return false;
+    const { origin } = message.request;
+    return !isReceiverHeld || origin.kind !== "local" || this.#ports.isWaitedFor(origin.call);
+  }
+
+  /** Call it when an owner is no longer held back. */
+  ownerRelieved(): void {
+    this.#queue.searchAgain();
   }
 
   release(): void {

@@ -2,6 +2,7 @@
  * The order of the messages that a node sends to itself. Without `fair`, it is the order of sending. With it, the owners that have sent
  * messages take turns, and two orders remain: one owner's messages run in the order of sending, and so do those for one service. If an
  * owner's oldest message is not the oldest for its service, the owner gives its turn to the message that is in the way.
+ * A message that is not admitted is asked about again as *urgent* if it delays an owner that is not held back (admission.ts).
  *
  * This queue is not durable. The messages are in a table of the node's state.
  */
@@ -18,6 +19,15 @@ export interface MessageRoute {
   readonly receiver: string | undefined;
 }
 
+export interface MessageGate {
+  /** A message that is not admitted waits until `release`, and so do the messages that must not overtake it. */
+  admits(id: number, isUrgent: boolean): boolean;
+  /** Whether the messages to this owner have to be admitted. */
+  hasBackpressure(owner: string): boolean;
+  /** Whether the messages that are in the way of this one are urgent. */
+  mustNotWait(id: number, sender: string, receiver: string | undefined): boolean;
+}
+
 interface Entry {
   readonly id: number;
   readonly sender: SendingOwner;
@@ -32,6 +42,8 @@ interface SendingOwner extends Linked<SendingOwner> {
   readonly name: string;
   first: Entry | undefined;
   last: Entry | undefined;
+  /** Its messages up to this one may all wait, so the next search for one that must not begins behind it. */
+  searched: Entry | undefined;
 }
 
 export class MessageQueue {
@@ -43,11 +55,10 @@ export class MessageQueue {
   readonly #newestFor = new ChurnMap<string, Entry>();
   /** The entry that `peek` has chosen. */
   #chosen: Entry | undefined;
-  readonly #admits: (id: number) => boolean;
+  readonly #gate: MessageGate;
 
-  /** A message that `admits` refuses waits until `release`, and so do the messages that must not overtake it. */
-  constructor(admits: (id: number) => boolean) {
-    this.#admits = admits;
+  constructor(gate: MessageGate) {
+    this.#gate = gate;
   }
 
   /** Whether no message can run. */
@@ -71,6 +82,7 @@ export class MessageQueue {
     if (sender.last === undefined) sender.first = entry;
     else sender.last.nextOfSender = entry;
     sender.last = entry;
+    this.#senders.releaseOne(sender);
     if (receiver === undefined) return;
     const newest = this.#newestFor.get(receiver);
     entry.nextForReceiver = newest?.nextForReceiver ?? entry;
@@ -79,7 +91,14 @@ export class MessageQueue {
   }
 
   #addSender(name: string): SendingOwner {
-    const sender: SendingOwner = { name, first: undefined, last: undefined, previous: undefined, next: undefined };
+    const sender: SendingOwner = {
+      name,
+      first: undefined,
+      last: undefined,
+      searched: undefined,
+      previous: undefined,
+      next: undefined,
+    };
     this.#senders.add(sender);
     this.#senders.enqueue(sender);
     return sender;
@@ -89,7 +108,7 @@ export class MessageQueue {
   peek(): number | undefined {
     const first = this.#inOrder.peek();
     if (first === undefined) return this.#choose()?.id;
-    this.#isHeld ||= !this.#admits(first);
+    this.#isHeld ||= !this.#gate.admits(first, false);
     return this.#isHeld ? undefined : first;
   }
 
@@ -98,10 +117,23 @@ export class MessageQueue {
       const sender = this.#senders.first;
       const entry = sender.first && this.#firstInTheWay(sender.first);
       if (entry === undefined) this.#rotate();
-      else if (this.#admits(entry.id)) this.#chosen = entry;
+      else if (this.#gate.admits(entry.id, false) || this.#admitsAsUrgent(entry, sender)) this.#chosen = entry;
       else this.#senders.hold(sender);
     }
     return this.#chosen;
+  }
+
+  /** `entry` is the first message of `waiting`, or is in the way of that message. */
+  #admitsAsUrgent(entry: Entry, waiting: SendingOwner): boolean {
+    const gate = this.#gate;
+    if (!gate.admits(entry.id, true)) return false;
+    if (entry.sender !== waiting && !gate.hasBackpressure(waiting.name)) return true;
+    const from = waiting.searched === undefined ? waiting.first : waiting.searched.nextOfSender;
+    for (let later = from; later !== undefined; later = later.nextOfSender) {
+      if (later !== entry && gate.mustNotWait(later.id, waiting.name, later.receiver)) return true;
+      waiting.searched = later;
+    }
+    return false;
   }
 
   /** The entry itself, if nothing is in its way. Each round of the loop leads to an older entry. */
@@ -123,6 +155,7 @@ export class MessageQueue {
     this.#chosen = undefined;
     sender.first = entry.nextOfSender;
     if (sender.first === undefined) sender.last = undefined;
+    if (sender.searched === entry) sender.searched = undefined;
     const newest = receiver === undefined ? undefined : this.#newestFor.get(receiver);
     if (newest === entry) this.#newestFor.delete(receiver!);
     else if (newest !== undefined) newest.nextForReceiver = entry.nextForReceiver;
@@ -144,6 +177,11 @@ export class MessageQueue {
   release(): void {
     this.#isHeld = false;
     this.#senders.release();
+  }
+
+  /** Call it when `mustNotWait` may have become true for a message. */
+  searchAgain(): void {
+    for (const sender of this.#senders.all) sender.searched = undefined;
   }
 
   /** The messages that will probably run soon. */

@@ -13,7 +13,7 @@ import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import { lengthOfArguments } from "../../turn/state/payload.ts";
 import { callOfInput, serviceName, type TurnInput, requestOf } from "../../turn/contract/turn-input.ts";
 import { keyToWake } from "../../turn/running/upkeep-messages.ts";
-import { makeLane, type Lane } from "./lanes.ts";
+import { makeLane, type Lane, type Lanes } from "./lanes.ts";
 import { LinkedMap } from "../../turn/collections/linked-map.ts";
 
 /**
@@ -27,8 +27,11 @@ type AsideInput = Exclude<TurnInput, { kind: "request" | "outcome" | "system" | 
  * their channels, unless that could be a deadlock (inboxes.ts).
  */
 const maxInputsAside = 10_000;
+/** Full lanes drain to this share of their limits. They would otherwise all be woken again for each message. */
+const drainedShare = 0.9;
 
 export interface RetryPorts {
+  readonly conditions: Lanes["conditions"];
   state(): NodeState;
   now(): number;
   /** The owner that has sent a message of the node to itself. Empty for all messages that keep one order. */
@@ -44,6 +47,8 @@ interface Group {
   readonly inputs: Queue<AsideInput>;
   /** The memory that each of these inputs uses. */
   readonly weights: Queue<number>;
+  /** The last of these inputs for whose answer a peer waits. */
+  lastCall: TurnInput | undefined;
 }
 
 export class RetryLanes {
@@ -52,6 +57,7 @@ export class RetryLanes {
   readonly #ports: RetryPorts;
   #length = 0;
   #bytes = 0;
+  #isDraining = false;
 
   constructor(ports: RetryPorts) {
     this.#ports = ports;
@@ -62,7 +68,17 @@ export class RetryLanes {
   }
 
   get isFull(): boolean {
-    return this.#length >= maxInputsAside || this.#bytes >= this.#ports.maxBytes;
+    return this.#isFilledTo(1);
+  }
+
+  #isFilledTo(share: number): boolean {
+    return this.#length >= share * maxInputsAside || this.#bytes >= share * this.#ports.maxBytes;
+  }
+
+  /** Whether a peer's message at the head of this lane would stop a channel, or delay a call, if it waited for a backlog (admission.ts). */
+  isUrgent(lane: Lane): boolean {
+    const group = this.#byLane.get(lane);
+    return this.#isDraining || (group?.lastCall !== undefined && group.lastCall !== group.inputs.peek());
   }
 
   /** Undefined if this is no retry lane, or its first message is still in its channel. */
@@ -92,13 +108,23 @@ export class RetryLanes {
 
   /** Returns the lane that the input has now. */
   add(input: TurnInput, name: string): Lane {
-    const { lane, inputs, weights } = this.#groupOf(input, name);
+    const { conditions } = this.#ports;
+    const group = this.#groupOf(input, name);
+    const { lane, inputs, weights } = group;
     const message = input.kind === "local" ? this.#ports.state().local.get(input.id) : undefined;
     const bytes = message === undefined ? 0 : weightOf(message);
     inputs.push(input as AsideInput);
     weights.push(bytes);
     this.#length++;
     this.#bytes += bytes;
+    if (message !== undefined && isCallOfPeer(message)) {
+      group.lastCall = input;
+      if (lane.wait?.ofKind.kind === "backlog") conditions.broadcast("backlog", lane.wait.ofTopic.topic);
+    }
+    if (this.isFull && !this.#isDraining) {
+      this.#isDraining = true;
+      conditions.signal("backlog");
+    }
     return lane;
   }
 
@@ -110,6 +136,7 @@ export class RetryLanes {
     const group: Group = {
       inputs,
       weights: new Queue<number>(),
+      lastCall: undefined,
       lane: makeLane(
         name,
         true,
@@ -132,10 +159,13 @@ export class RetryLanes {
     return inputs.peek();
   }
 
-  #take(key: string, { lane, inputs, weights }: Group): void {
-    inputs.shift();
+  #take(key: string, group: Group): void {
+    const { lane, inputs, weights } = group;
+    const input = inputs.shift();
+    if (input === group.lastCall) group.lastCall = undefined;
     this.#length--;
     this.#bytes -= weights.shift()!;
+    this.#isDraining &&= this.#isFilledTo(drainedShare);
     if (inputs.length > 0) return;
     this.#groups.delete(key);
     this.#ports.emptied(lane);
@@ -189,6 +219,10 @@ function groupOfMessage(input: TurnInput, state: NodeState, sender = ""): string
   const call = callOfInput(input, state);
   const service = state.calls.get(call)?.service ?? null;
   return service === null ? `call ${call}` : `${sender} to ${serviceName(service, state)}`;
+}
+
+function isCallOfPeer(message: LocalMessage): boolean {
+  return "request" in message && message.request.origin.kind === "node" && message.request.origin.call !== 0;
 }
 
 /** Returns the memory that a peer's message uses, or 0 for the node's own messages. */

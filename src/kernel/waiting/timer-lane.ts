@@ -12,6 +12,7 @@ import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import type { Admission } from "./admission.ts";
 import type { Backlog } from "./backlog.ts";
 import { needOfDue } from "./needs.ts";
 import type { Linked } from "../../turn/collections/linked-list.ts";
@@ -45,6 +46,7 @@ export interface SleepingTimerSource {
 export interface TimerPorts {
   readonly isFair: boolean;
   readonly backlog: Backlog;
+  readonly admission: Admission;
   readonly onDisk: Pick<WorkOnDisk, "isReadable">;
   state(): NodeState;
   now(): number;
@@ -233,9 +235,9 @@ export class TimerLane {
   }
 
   #mayBegin(timer: DueEntry | SleepingTimer): boolean {
-    const { backlog, onDisk } = this.#ports;
+    const { backlog, admission, onDisk } = this.#ports;
     if ("entry" in timer && !onDisk.isReadable) return false;
-    return !backlog.hasHeavyOwners || backlog.admits("timer", this.#serviceOf(timer), timer.id);
+    return !backlog.hasHeavyOwners || admission.admitsTimer(this.#serviceOf(timer), timer.id);
   }
 
   #serviceOf(timer: DueEntry | SleepingTimer): string {

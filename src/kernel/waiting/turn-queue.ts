@@ -23,6 +23,7 @@ import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-in
 import type { ChooseOwner, KernelObserver } from "../contract/kernel-observer.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { ClientRequests } from "../requests/client-requests.ts";
+import { Admission } from "./admission.ts";
 import { Backlog, type PinnedBytes } from "./backlog.ts";
 import type { Condition } from "./conditions.ts";
 import { CrowdedMilliseconds } from "./crowded-milliseconds.ts";
@@ -75,6 +76,8 @@ export interface TurnQueuePorts extends Required<Omit<DeferredPorts, "waitsAside
   isStepLong(): boolean;
   /** The stored name of the service that an input is for, if that is known. */
   receiverOf(input: TurnInput): string | undefined;
+  isWaitedFor(call: number): boolean;
+  onlyReads(service: string, method: string): boolean;
   readonly outboxes: Pick<OutboxWatch, "crowded">;
   outboxBytes(peer: string): number;
   /** Whether the readers of a global list wait for rows from this part. */
@@ -102,6 +105,7 @@ export class TurnQueue {
   readonly aside: RetryLanes;
   readonly lanes = new Lanes();
   readonly #ports: TurnQueuePorts;
+  readonly #admission: Admission;
   readonly #deferred: DeferredRequests;
   readonly #waitingDeferred: WaitingDeferred;
   readonly #postponed = new PostponedRequests((requests) => this.#admitFirst(requests));
@@ -147,7 +151,7 @@ export class TurnQueue {
       peek: () => this.#nextTimer(),
       take: () => {
         this.timers.shift();
-        this.backlog.timerTaken();
+        this.#admission.timerTaken();
       },
     }),
     effect: makeLane("effects", true, {
@@ -171,10 +175,16 @@ export class TurnQueue {
     const backlog = new Backlog({
       ...ports,
       countPinned: () => this.countPinned(),
-      release: () => this.#release(),
+      recounted: ({ isNewInterval, hasRelievedOwner }) => {
+        this.#admission.renew(isNewInterval);
+        if (hasRelievedOwner) this.local.ownerRelieved();
+        this.#release();
+      },
     });
+    const admission = new Admission({ ...ports, backlog });
     const aside = new RetryLanes({
       ...ports,
+      conditions: lanes.conditions,
       senderOf: (id) => this.local.senderOf(id),
       emptied: (lane) => {
         this.#waitingDeferred.release(lane);
@@ -189,17 +199,20 @@ export class TurnQueue {
     const timerPorts: TimerPorts = {
       ...ports,
       backlog,
+      admission,
       isAside: (id) => this.isTimerAside(id),
       onDisk: this.timersOnDisk,
     };
     const maxAsleep = ports.limits.awakeBytes / 4 / sleepingTimerBytes;
     this.backlog = backlog;
+    this.#admission = admission;
     this.aside = aside;
     this.timers = new TimerLane(timerPorts, maxAsleep);
     this.inboxes = new Inboxes({ ...ports, lanes, aside, backlog, mustWait: () => this.local.hasInherited });
     this.local = new LocalMessages({
       ...ports,
       backlog,
+      admission,
       aside,
       putAside: (input, name) => lanes.wake(aside.add(input, name)),
       inheritedDone: () => this.inboxes.wakeAll(),
@@ -224,6 +237,7 @@ export class TurnQueue {
   /** Adds the timers and messages that a committed turn has left to be done. */
   addOutputs(outputs: TurnOutputs): void {
     const { lanes } = this;
+    this.#admission.committed(outputs);
     if (outputs.timers.length > 0)
       for (const timer of this.#crowded.entriesOf(outputs.timers, this.#ports.now())) this.timers.add(timer);
     if (outputs.localIds.length > 0) {
@@ -305,7 +319,11 @@ export class TurnQueue {
       const next = this.#headOf(lane);
       if (next === undefined) {
         if (lane.pausedUntil === 0) this.lanes.conditions.remove(lane);
-      } else if (!this.#mayHaveToWait(lane) || !this.#beginsToWait(next)) return next;
+      } else if (!this.#mayHaveToWait(lane)) return next;
+      else if (!this.#beginsToWait(next)) {
+        if (this.backlog.hasHeavyOwners) this.#admission.begin(next.input);
+        return next;
+      }
     }
     return undefined;
   }
@@ -370,7 +388,8 @@ export class TurnQueue {
     const earlier = this.#waitingDeferred.conditionBefore(handlerName(receiver, method));
     // Behind a closed guard, its turn defers the message, which keeps the order too.
     if (earlier !== undefined && this.#deferred.mayRun(state, { service: receiver, method })) return earlier;
-    return !isLimited || this.backlog.admits("message", receiver, 0) ? undefined : { kind: "backlog", topic: receiver };
+    if (!isLimited || this.#admission.admitsMessage(receiver, method, this.aside.isUrgent(lane))) return undefined;
+    return { kind: "backlog", topic: receiver };
   }
 
   /** Refuses the requests from outside that were accepted before memory became short. */
@@ -458,7 +477,7 @@ export class TurnQueue {
   /** Call it when the need of the timer at the head of its lane is met. The timer fires at the lane's next turn. */
   keyWokeFor(timer: number): void {
     this.#wakingsLeft--;
-    this.backlog.keyWakesFor(timer);
+    this.#admission.keyWokeFor(timer);
     this.timers.keyWoke();
     this.lanes.wake(this.#laneOf.timer);
   }
@@ -572,6 +591,8 @@ export class TurnQueue {
   /** Returns the lane that is paused for the input. */
   #pauseAside({ lane, input, channel }: NextTurn, condition: Condition | undefined, until: number): Lane {
     let waiting = lane;
+    // A timer in a side lane keeps its key in memory.
+    if (lane === this.#laneOf.timer) this.#admission.charge();
     if (channel !== undefined && input.kind === "system") {
       // The message cannot step aside, because the state cannot hold it: it stays at the head of the channel.
       this.aside.dropExpected();

@@ -1,0 +1,148 @@
+/**
+ * Decides which inputs of heavy owners (backlog.ts) may begin. In each interval, such an owner has an *allowance* of a few turns that add
+ * waiting work. When it is used up, the sources of those turns wait: the owner's timers, or the messages for one method.
+ *
+ * Messages keep their order, so one that waits may delay other owners. It is then *urgent*, and runs beyond the allowance (priority
+ * inheritance). A whole shortage of memory has only one allowance, which is reserved for urgent messages and limits them too.
+ */
+import { topOfName } from "../../base/service-key.ts";
+import { requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
+import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import type { Backlog } from "./backlog.ts";
+import type { MemoryUse } from "./memory-use.ts";
+
+/** This is not zero, because the backlog may be waiting for one of these turns. */
+const turnsPerAllowance = 5;
+/** With more heavy owners, each key may be an owner of its own. Ever new owners would then go on filling the heap. */
+const maxHeavyOwners = 100;
+/** The sources of turns that are not the name of a method. */
+const timers = "#timers";
+const answers = "#answers";
+
+export interface AdmissionPorts {
+  readonly backlog: Backlog;
+  readonly memory: Pick<MemoryUse, "verdict">;
+  state(): NodeState;
+  /** The stored name of the service that an input is for, if that is known. */
+  receiverOf(input: TurnInput): string | undefined;
+  onlyReads(service: string, method: string): boolean;
+}
+
+interface Allowance {
+  usedTurns: number;
+  /** The sources of these turns. */
+  readonly sources: Set<string>;
+  /** Answers or urgent messages have added work beyond the allowance. */
+  isOverdrawn: boolean;
+}
+
+export class Admission {
+  readonly #ports: AdmissionPorts;
+  /** By owner. An allowance that is unused has no entry. */
+  readonly #allowances = new Map<string, Allowance>();
+  #wasShort = false;
+  /** The turn that runs, if it is a heavy owner's and has not been charged yet. */
+  #running: { readonly owner: string; readonly source: string; readonly freedMessages: number } | undefined;
+  /** The timer for which a key has woken, or 0. */
+  #wokenTimer = 0;
+
+  constructor(ports: AdmissionPorts) {
+    this.#ports = ports;
+  }
+
+  get #isShort(): boolean {
+    return this.#ports.memory.verdict.shortage !== undefined;
+  }
+
+  /** Call it when the backlog has been counted. */
+  renew(isNewInterval: boolean): void {
+    const isShort = this.#isShort;
+    if (isShort !== this.#wasShort || (isNewInterval && !isShort)) this.#allowances.clear();
+    for (const owner of this.#allowances.keys())
+      if (!this.#ports.backlog.isHeavy(owner)) this.#allowances.delete(owner);
+    this.#wasShort = isShort;
+    this.#running = undefined;
+  }
+
+  // ---- before a turn
+
+  admitsTimer(service: string, id: number): boolean {
+    const { backlog } = this.#ports;
+    if (id === this.#wokenTimer) return true;
+    if (!backlog.isHeavy(service)) return !this.#isShort || backlog.heavyCount <= maxHeavyOwners;
+    return !this.#isShort && !this.#isUsedUp(topOfName(service), timers);
+  }
+
+  admitsMessage(receiver: string, method: string, isUrgent: boolean): boolean {
+    const { backlog, memory } = this.#ports;
+    if (!backlog.holdsMessagesTo(receiver)) return true;
+    const isAllowed = !this.#isUsedUp(topOfName(receiver), method);
+    return this.#isShort ? isAllowed && isUrgent && !memory.verdict.isPaused : isAllowed || isUrgent;
+  }
+
+  /**
+   * Whether the messages that this owner has sent wait, unless they are urgent. That slows down a loop through another service, whose
+   * answers and urgent messages cannot be held.
+   */
+  holdsMessagesFrom(owner: string): boolean {
+    return this.#allowances.get(owner)?.isOverdrawn === true && this.#ports.backlog.holdsMessagesTo(owner);
+  }
+
+  #isUsedUp(owner: string, source: string): boolean {
+    const allowance = this.#allowances.get(owner);
+    return allowance !== undefined && allowance.usedTurns >= turnsPerAllowance && allowance.sources.has(source);
+  }
+
+  /** The timer fires even if its key's work makes the owner heavy. Otherwise the key could wake and fall asleep for ever. */
+  keyWokeFor(timer: number): void {
+    this.#wokenTimer = timer;
+  }
+
+  /** A periodic timer comes again under the same number, and is then another input. */
+  timerTaken(): void {
+    this.#wokenTimer = 0;
+  }
+
+  // ---- charging a turn
+
+  /** Call it before each turn while some owner is heavy. Afterwards, the state no longer says whose input it was. */
+  begin(input: TurnInput): void {
+    const { backlog } = this.#ports;
+    this.#running = undefined;
+    if (!isChargeable(input)) return;
+    const receiver = this.#ports.receiverOf(input);
+    if (receiver === undefined || !backlog.isHeavy(receiver)) return;
+    const request = requestOf(input, this.#ports.state());
+    const source = input.kind === "timer" ? timers : (request?.method ?? answers);
+    this.#running = { owner: topOfName(receiver), source, freedMessages: input.kind === "local" ? 1 : 0 };
+    // Above the operator's budget, writes from outside the process are refused. A peer's cannot be refused, so each of them counts.
+    if (request?.origin.kind !== "node" || !backlog.isAboveOperatorBudget || this.#isShort) return;
+    if (!this.#ports.onlyReads(receiver, source) && !this.#isUsedUp(topOfName(receiver), source)) this.charge();
+  }
+
+  /** Messages usually run at once, so they count as waiting work only when they pile up. */
+  committed({ effectKeys, localIds }: TurnOutputs): void {
+    if (this.#running === undefined) return;
+    const addsMessages = localIds.length > this.#running.freedMessages && this.#ports.backlog.hasManyMessages;
+    if (effectKeys.length > 0 || addsMessages) this.charge();
+  }
+
+  /** Counts the running turn against its owner's allowance, if that owner is heavy. */
+  charge(): void {
+    if (this.#running === undefined) return;
+    const { owner, source } = this.#running;
+    const allowance = this.#allowances.get(owner) ?? { usedTurns: 0, sources: new Set(), isOverdrawn: false };
+    allowance.isOverdrawn ||= this.#isUsedUp(owner, source);
+    allowance.usedTurns++;
+    allowance.sources.add(source);
+    this.#allowances.set(owner, allowance);
+    this.#running = undefined;
+  }
+}
+
+/** Requests from outside and outcomes of effects have their own backpressure. A timer with a need only wakes its key. */
+function isChargeable(input: TurnInput): boolean {
+  if (input.kind === "timer") return input.need === undefined;
+  return input.kind === "local" || (input.kind === "request" && input.request.origin.kind === "node");
+}

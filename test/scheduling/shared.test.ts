@@ -1,0 +1,256 @@
+/**
+ * Goal: a heavy owner is slowed down only where it adds waiting work, and delays no other owner through a shared service or a channel.
+ * Method: kernels with a tiny budget, whose provider never answers. No time passes unless a test says so.
+ */
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
+import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
+import type { AppDefinition } from "#maceken/service/app.js";
+import fc from "../lib/fast-check.ts";
+import { KernelWorld } from "../lib/kernel-world/world.ts";
+import { KernelOnFiles, shown } from "../sleep/kernel-on-files.ts";
+import { org, range, seat } from "./tenants.ts";
+
+const effects = { mail: effect(async (_, text: string) => text) };
+let seen: { readonly to: string; readonly text: string }[] = [];
+
+type Send = readonly [to: string, method: "mail" | "note", text?: string];
+const actor = (name: string) => ref<Actor>(`node/${name}`);
+
+class Actor extends Service<typeof effects> {
+  static readonly messages: Messages<Actor> = {
+    fill: true,
+    mail: true,
+    note: true,
+    send: true,
+    ask: true,
+    later: true,
+    loop: true,
+  };
+  readonly name: string;
+  constructor(name: string) {
+    super();
+    this.name = name;
+  }
+  fill() {
+    for (const _ of range(20)) void this.turn.outside("mail", "x".repeat(100_000));
+  }
+  mail(text: string) {
+    void this.turn.outside("mail", "");
+    this.note(text);
+  }
+  note(text: string) {
+    seen.push({ to: this.name, text });
+  }
+  send(sends: readonly Send[]) {
+    for (const [to, method, text = ""] of sends) void actor(to)[method](text);
+  }
+  /** Calls the first service, which calls the next one. */
+  async ask([first, ...rest]: string[]): Promise<string> {
+    return first === undefined ? "done" : await actor(first).ask(rest);
+  }
+  later(sends: readonly Send[]) {
+    for (const send of sends) this.turn.schedule(this.send, 1_000, [send]);
+  }
+  async loop(rounds: number) {
+    for (let round = 0; round < rounds; round++) {
+      await actor("audit").ask([]);
+      this.mail("");
+    }
+  }
+}
+class Tenant extends Actor {}
+class Member extends Actor {
+  constructor(tenant: string, id: string) {
+    super(`${tenant}/${id}`);
+  }
+}
+
+const actors = (fair: boolean) =>
+  app({ version: 1, fair })
+    .service("audit", () => new Actor("audit"))
+    .service("gateway", () => new Actor("gateway"))
+    .keyed("orgs/:org", Tenant)
+    .keyed("orgs/:org/seats/:id", Member)
+    .outside(effects);
+
+const big = org("big");
+const small = org("small");
+const backlogBytes = 2_000_000;
+const shortage = { shortage: "memory is short", isPaused: false };
+const toBig = (method: Send[1], keys = 4, text = ""): Send[] =>
+  range(100).map((at) => [seat("big", at % keys), method, `${at} ${text}`]);
+
+function withHeavyOwner(fair = true, sleeps = false): KernelOnFiles {
+  const node = new KernelOnFiles(actors(fair), { audit: "off", limits: { backlogBytes }, sleepsNow: () => sleeps });
+  node.call(`${big}.fill`);
+  assert.ok(node.kernel.backlog.isHeavy(big));
+  seen = [];
+  return node;
+}
+
+describe("a light owner is answered at once", () => {
+  for (const shared of ["audit", org("common")])
+    for (const sleeps of [false, true])
+      test(`by ${shared}, for which the heavy owner has a message${sleeps ? ", while keys sleep" : ""}`, () => {
+        const node = withHeavyOwner(true, sleeps);
+        node.call(`${big}.send`, [[...toBig("mail"), [shared, "note"], ...toBig("mail")]]);
+        assert.equal(seen.length, 5);
+        assert.equal(node.call(`${small}.ask`, [["gateway", shared]]), "done");
+        assert.equal(seen.length, 101, "only the messages in the way have run");
+        node.pass(6_000);
+        assert.equal(seen.length, 201);
+      });
+
+  for (const path of [["gateway"], ["gateway", "audit"], [seat("big", 3)]])
+    test(`through ${path.join(" and ")}, while the gateway's messages to the heavy owner wait`, () => {
+      const node = withHeavyOwner();
+      node.call("gateway.send", [toBig("mail")]);
+      assert.equal(seen.length, 5);
+      assert.equal(node.call(`${small}.ask`, [path]), "done");
+    });
+
+  test("by the heavy owner, whose own messages wait", () => {
+    const node = withHeavyOwner();
+    node.call(`${big}.send`, [toBig("mail")]);
+    assert.equal(node.call(`${small}.ask`, [[big]]), "done");
+  });
+
+  for (const wasFair of [true, false])
+    test(`after a restart of an app ${wasFair ? "with" : "without"} \`fair\``, () => {
+      const node = withHeavyOwner(wasFair);
+      node.call(`${big}.send`, [[...toBig("mail"), ["audit", "note"]]]);
+      node.restart(actors(true));
+      assert.equal(node.call(`${small}.ask`, [["audit"]]), "done");
+    });
+});
+
+test("in a shortage, the messages in the way run unless they add waiting work", () => {
+  const node = withHeavyOwner();
+  node.setMemory(shortage);
+  node.call("gateway.send", [toBig("note")]);
+  assert.equal(seen.length, 0);
+  assert.equal(node.call(`${small}.ask`, [["gateway"]]), "done");
+  node.call("gateway.send", [toBig("mail")]);
+  const answer = node.ask(`${small}.ask`, [["gateway"]]);
+  node.pass(5_000);
+  assert.deepEqual([seen.length, node.call(`${org("other")}.ask`, [["audit"]])], [105, "done"]);
+  node.setMemory({ shortage: undefined, isPaused: false });
+  assert.equal(shown(answer()), "done");
+});
+
+test("a loop through a shared service is slowed down, and stops in a shortage", () => {
+  const node = withHeavyOwner();
+  node.call(`${big}.loop`, [1_000]);
+  node.pass(1_000);
+  assert.ok(seen.length >= 20 && seen.length <= 30, `${seen.length} rounds have run`);
+  node.setMemory(shortage);
+  node.pass(10_000);
+  assert.equal(node.call(`${small}.ask`, [["audit"]]), "done");
+  assert.ok(seen.length <= 40, `${seen.length} rounds have run`);
+});
+
+test("messages between light owners never wait, and all messages keep their order", () => {
+  const name = fc.constantFrom(big, seat("big", 1), small, "audit", "gateway");
+  const requests = fc.array(fc.tuple(name, fc.array(name, { maxLength: 15, size: "max" })), { minLength: 5 });
+  const ownerOf = (service: string): string => (service.startsWith(big) ? big : service);
+  fc.assert(
+    fc.property(requests, (drawn) => {
+      const node = withHeavyOwner();
+      let count = 0;
+      for (const [from, targets] of drawn) {
+        const sends = targets.map((to): Send => [to, "mail", `${ownerOf(from)} ${count++}`]);
+        node.call(`${from}.send`, [sends]);
+        for (const [to, , text] of sends)
+          if (ownerOf(from) !== big && ownerOf(to) !== big) assert.ok(seen.some((each) => each.text === text));
+      }
+      node.pass(10_000);
+      assert.equal(seen.length, count);
+      const last = new Map<string, number>();
+      for (const { to, text } of seen) {
+        const [from, number] = text.split(" ");
+        for (const group of [`from ${from}`, `to ${to}`]) {
+          assert.ok(Number(number) > (last.get(group) ?? -1), `${number} came late ${group}`);
+          last.set(group, Number(number));
+        }
+      }
+    }),
+    { numRuns: 15 },
+  );
+});
+
+for (const fair of [true, false])
+  test(`a heavy owner's timers and messages that add no work are not slowed down (fair: ${fair})`, () => {
+    const node = withHeavyOwner(fair, true);
+    node.call(`${seat("big", "timers")}.later`, [toBig("note")]);
+    node.pass(1_001);
+    assert.equal(seen.length, 100);
+    node.call("gateway.send", [[...toBig("mail").slice(0, 5), ...toBig("note")]]);
+    assert.equal(seen.length, 205);
+  });
+
+describe("the channel from a peer", () => {
+  function connected(limits: Partial<KernelLimits> = {}) {
+    const world = new KernelWorld(() => 0);
+    world.perform = () => undefined;
+    const options = {
+      app: actors(true) as unknown as AppDefinition,
+      limits: { backlogBytes, inboxMemoryBytes: 50_000, ...limits },
+    };
+    const node = world.add("node", { ...options, dials: [] });
+    const peer = world.add("peer", { ...options, dials: ["node"] });
+    world.request(node, { service: big, method: "fill", args: [] });
+    world.run(1_000);
+    seen = [];
+    const call = (method: string, argument: unknown): unknown => {
+      const request = world.request(peer, { service: small, method, args: [argument] });
+      world.run(100);
+      return shown(peer.answers.get(request)?.at(-1));
+    };
+    return { world, node, call };
+  }
+
+  for (const [keys, bytes] of [
+    [1, 1_000],
+    [100, 1_000],
+    [4, 60_000],
+  ] as const)
+    test(`keeps moving behind messages of ${bytes} bytes to ${keys} keys of the heavy owner`, () => {
+      const { world, node, call } = connected();
+      call("send", toBig("mail", keys, "x".repeat(bytes)));
+      assert.equal(call("ask", ["audit"]), "done");
+      assert.ok(node.kernel!.state.local.size * bytes <= 50_000);
+      if (bytes === 1_000) assert.ok(seen.length < 80, `${seen.length} messages have run`);
+      world.run(5_000);
+      const numbers = seen.filter(({ to }) => to === "big/0").map(({ text }) => Number.parseInt(text, 10));
+      assert.deepEqual([seen.length, numbers], [100, range(100 / keys).map((at) => at * keys)]);
+    });
+
+  test("brings a call to the heavy owner behind the messages that wait, also after a crash", () => {
+    const { world, node, call } = connected();
+    call("send", toBig("mail", 1));
+    world.crash(node, "all");
+    world.start(node);
+    world.run(1_000);
+    assert.ok(seen.length < 50, `${seen.length} messages have run`);
+    assert.deepEqual([call("ask", [seat("big", 0)]), seen.length], ["done", 100]);
+  });
+
+  test("is slowed down for messages that add no work only above the operator's budget", () => {
+    connected().call("send", toBig("note"));
+    assert.equal(seen.length, 100);
+    connected({ pinnedBytes: backlogBytes }).call("send", toBig("note"));
+    assert.ok(seen.length <= 10, `${seen.length} messages have run`);
+  });
+
+  test("adds no more than one allowance of work in a shortage", () => {
+    const { world, node, call } = connected();
+    world.lackMemory(node, shortage.shortage);
+    call("send", toBig("mail", 4, "x".repeat(1_000)));
+    world.run(5_000);
+    assert.equal(seen.length, 5);
+    world.lackMemory(node, undefined);
+    assert.equal(call("ask", ["audit"]), "done");
+  });
+});
