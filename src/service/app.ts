@@ -21,7 +21,7 @@ import type {
 } from "./kind-types.ts";
 import { type KindDefinition, type KindOptions, Kinds, needsOwnerRemedy } from "./kinds.ts";
 import type { FailureRule } from "./messages.ts";
-import { checkedMetrics, type Metrics } from "./metric-options.ts";
+import { checkedMetrics, type GivenMetrics, type Metrics } from "./metric-options.ts";
 import { isOfAnotherCopy, noteCopyBy, oneCopyRemedy } from "../base/other-copy.ts";
 import type { Service } from "./service.ts";
 import type { Outside } from "./turn-context.ts";
@@ -142,7 +142,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    *   .service("bank", () => new Bank())
    *   .metrics({ ann_balance: ({ bank }) => bank.balance("ann") });
    */
-  metrics(metrics: Metrics<S>): App<S, O, U, E>;
+  metrics(metrics: GivenMetrics<S>): App<S, O, U, E>;
 }
 
 /**

@@ -18,6 +18,17 @@ export interface MetricCounts {
 
 export type Metrics<S> = Readonly<Record<string, (services: S, counts: MetricCounts) => MetricValue>>;
 
+/**
+ * A metric whose further parameters are optional, and its own. The generic twin of the signature keeps TypeScript from using this type as
+ * the context of an inline function, whose parameters would otherwise lose their types.
+ */
+interface MetricWithoutCounts<S> {
+  (services: S): MetricValue;
+  <_>(services: S): MetricValue;
+}
+
+export type GivenMetrics<S> = Readonly<Record<string, Metrics<S>[string] | MetricWithoutCounts<S>>>;
+
 const metricName = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 
 /** Errors: MK_APP_INVALID. */
