@@ -32,6 +32,11 @@ test("the log of a service has its own turns, and none of a service with a longe
   assert.match(await desk.text("log", "data", "--service", "orgs/acme.com/tickets/1"), /"open" -> "closed"/);
 });
 
+test("a name that no service has selects the changes of a field", async () => {
+  assert.doesNotMatch(await desk.text("log", "data", "--service", "ann.text"), /own note/);
+  assert.match(await desk.text("log", "data", "--service", "orgs.--acme.com.last"), /acme\.com\.last: 0 -> 1/);
+});
+
 test("a typed path means the longest name, and brackets lead to the field of a shorter one", async () => {
   assert.match(await desk.text("inspect", "data", "ann.text"), /foreign note/);
   assert.match(await desk.text("inspect", "data", 'ann["text"]'), /^"own note"/);

@@ -22,7 +22,7 @@ import { loadApp } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
 import { suggestion } from "../command/parse.ts";
 import { requireDirectory, whileRunning } from "../../observe/log/read-directory.ts";
-import { narrowedTo } from "../../observe/log/narrowed-turn.ts";
+import { narrowedTo, narrowedToPath } from "../../observe/log/narrowed-turn.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";
 
 export const command: CommandSpec = {
@@ -43,7 +43,11 @@ export const command: CommandSpec = {
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: {
-    service: { type: "string", value: "NAME", help: "show only this service or service key, such as orgs/acme" },
+    service: {
+      type: "string",
+      value: "NAME",
+      help: "show only this service or service key, such as orgs/acme, or one field, such as bank.total",
+    },
     from: { type: "number", value: "TURN", help: "start with this turn" },
     last: { type: "number", value: "N", help: "show only the last N turns of the node; --service selects among these" },
     app: {
@@ -68,6 +72,7 @@ interface OpenLog {
   /** The first turn that was asked for. */
   readonly first: number;
   readonly lastTurn: number;
+  readonly directory: string;
 }
 
 async function run(input: CommandInput, { parts, log, whole }: NodeLogs): Promise<number> {
@@ -86,7 +91,8 @@ async function run(input: CommandInput, { parts, log, whole }: NodeLogs): Promis
   }
   if (app !== undefined) await loadApp(app);
   // Only the app knows whether a service is named, and so in part 0, or keyed.
-  const partsOfService = storedNamesOf(service ?? "").map((name) => partOfName(name, parts.length));
+  const names = [...storedNamesOf(service ?? ""), ...servicesOfField(service ?? "")];
+  const partsOfService = names.map((name) => partOfName(name, parts.length));
   const wanted = service === undefined ? parts : parts.filter((_, i) => i === 0 || partsOfService.includes(i));
   const logs: OpenLog[] = [];
   /** The copies of all logs have to exist at once, so each is opened within the previous one. */
@@ -113,11 +119,19 @@ async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined
   const { last } = input.numbers;
   const json = input.flags["json"] === true;
   const { name, read, first, lastTurn } = logs[0]!;
-  const turns = byTime(logs.map(({ read, index }) => turnsAbout(read, service, index)));
-  // Each log has been cut to its own last turns already.
-  const shown = last === undefined || logs.length === 1 ? turns : [...turns].slice(-last);
   const format = (text: string): string => formatPaths(text, (name) => logs.some(({ read }) => read.hasService(name)));
-  if (await printTurns(shown, wholeName ?? name, json, format)) return;
+  const printMerged = (ofLogs: readonly Generator<ShownTurn>[]): Promise<boolean> => {
+    const turns = byTime(ofLogs);
+    // Each log has been cut to its own last turns already.
+    const shown = last === undefined || logs.length === 1 ? turns : [...turns].slice(-last);
+    return printTurns(shown, wholeName ?? name, json, format);
+  };
+  if (await printMerged(logs.map(({ read, index }) => turnsAbout(read, service, index)))) return;
+  // Only the whole log shows that no service has this name, so a field needs a second pass.
+  if (service !== undefined && mayBeField(logs, service)) {
+    const again = await Promise.all(logs.map(({ directory, index }) => openLog(directory, index, input)));
+    if (await printMerged(again.map(({ read }, i) => turnsAboutField(read, service, logs[i]!.index)))) return;
+  }
   if (service !== undefined && !logs.some(({ read }) => mayHaveService(read, service))) {
     if (wholeName === undefined) throw noSuchService(name, service, read.services());
     throw new MaceKenError("MK_SERVICE_UNKNOWN", `${wholeName} has no service ${JSON.stringify(service)}`, {
@@ -148,7 +162,7 @@ async function openLog(
     if (problem !== null) throw problem;
     const first = last === undefined ? from : Math.max(from, lastTurn - last + 1);
     const read = streamTurns(disk, directory, manifest, { first, last: lastTurn }, warnOfGap);
-    return { name: manifest.name, read, first, lastTurn: Math.max(lastTurn, read.snapshotTurn) };
+    return { name: manifest.name, directory, read, first, lastTurn: Math.max(lastTurn, read.snapshotTurn) };
   });
 }
 
@@ -178,6 +192,16 @@ function storedNameIn({ kinds, hasService }: TurnsRead, typed: string): string |
  */
 function mayHaveService(read: TurnsRead, typed: string): boolean {
   return storedNameIn(read, typed) !== undefined || storedNamesOf(typed, read.kinds()).some(read.maySleep);
+}
+
+/** The stored names of the services of which this path may be a field. */
+function servicesOfField(path: string): string[] {
+  const head = /^[\w.-]*\[?/.exec(path)![0];
+  return Array.from(head.matchAll(/\.(?!-)|\[/g), ({ index }) => path.slice(0, index));
+}
+
+function mayBeField(logs: readonly OpenLog[], typed: string): boolean {
+  return servicesOfField(typed).length > 0 && logs.every(({ read }) => storedNameIn(read, typed) === undefined);
 }
 
 const maxListed = 50;
@@ -212,6 +236,13 @@ function* turnsAbout(read: TurnsRead, service: string | undefined, part?: number
   for (const whole of read.turns) {
     if (service !== undefined) name ??= storedNameIn(read, service);
     const turn = service === undefined ? whole : narrowedTo(whole, name ?? service);
+    if (turn !== undefined) yield part === undefined ? turn : { part, ...turn };
+  }
+}
+
+function* turnsAboutField(read: TurnsRead, path: string, part?: number): Generator<ShownTurn> {
+  for (const whole of read.turns) {
+    const turn = narrowedToPath(whole, path);
     if (turn !== undefined) yield part === undefined ? turn : { part, ...turn };
   }
 }
