@@ -43,7 +43,7 @@ function report(name: string): true {
   errors.stackTraceLimit = stackTraceLimit;
   moduleWrites.set(name, location);
   runningHeap()!.note({
-    message: `${name} is changed by a turn, but is not part of the state: a restart sets it back, and a Rejection does not undo the change. Keep it in a field of a service. If it is only a cache or a connection, this is fine`,
+    message: `${name} is changed by a turn, but is not part of the state: a restart sets it back, and a Rejection does not undo the change. Keep it in a field of a service. If it is only a cache or a connection, put "cache" into its name, which ends this warning`,
     fields: {
       // Lazy, because the engine resolves the location through source maps, which would make the turn slow.
       get at() {

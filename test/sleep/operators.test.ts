@@ -193,6 +193,13 @@ test("the keys of a kind share one notice for a slow handler, and one for stuck 
   );
   assert.match(found[0]!.why, /^it ran for 900 ms .*; 4 times /);
   assert.match(found[1]!.why, /; at least \d+ more of its calls wait too$/);
+  assert.match(found[0]!.remedy!, /^Look in its code/);
+
+  const own = ["#keys.rebuild orders.all", "#keys.erase", "orders.--1.waking"];
+  watch.lately = own.map((handler) => ({ handler, ms: 200, atMs }));
+  watch.failing.add("#keys.wake", new Error("the disk has failed"), atMs);
+  const notices = await attentionOf(watched, atMs + 60_000);
+  assert.equal(notices.filter(({ remedy }) => remedy?.startsWith("This is the node's own work")).length, 4);
 });
 
 test("the progress of an upgrade is shown, with the keys that could not wake", async () => {

@@ -21,6 +21,7 @@ import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { firstKeys } from "../../turn/view/key-view.ts";
 import type { Attention } from "./dashboard-data.ts";
 import { absentServiceOf } from "../../turn/work/letter-view.ts";
+import { adviceIfFailing, adviceIfSlow } from "../watching/own-handlers.ts";
 import { labelOf } from "../watching/service-labels.ts";
 import type { FailingHandlers, TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
 import { pausesOf } from "../../observe/state/effects.ts";
@@ -309,7 +310,9 @@ function failingHandlers(failing: FailingHandlers, nowMs: number): Attention[] {
       level: "warn",
       what: `${handler} fails`,
       why: `${firstLine(error)}; ${count === 1 ? "once" : `${count} times in ${span(lastMs - sinceMs)}`}, last ${span(nowMs - lastMs)} ago`,
-      remedy: "Its changes were undone. The node's notes have the stack; repair the code, and deploy a new version.",
+      remedy:
+        adviceIfFailing(handler) ??
+        "Its changes were undone. The node's notes have the stack; repair the code, and deploy a new version.",
     }),
   );
   const more = all.length - found.length;
@@ -345,7 +348,9 @@ function slowHandlers(kernel: KernelView, slowTurns: readonly SlowTurn[], nowMs:
       level: "warn",
       what: `${handler} is slow`,
       why: `it ran for ${span(ms)} and held up everything else; ${count === 1 ? "once" : `${count} times`} in the last 10 minutes, last ${span(nowMs - atMs)} ago`,
-      remedy: "Look in its code for loops over much data, and for files or programs that it waits for synchronously.",
+      remedy:
+        adviceIfSlow(handler) ??
+        "Look in its code for loops over much data, and for files or programs that it waits for synchronously.",
     }));
 }
 

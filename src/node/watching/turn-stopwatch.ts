@@ -10,6 +10,7 @@ import { formatHandler, splitHandler } from "../../base/service-key.ts";
 import { setImmediate, wallMs } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
+import { adviceIfSlow } from "./own-handlers.ts";
 import type { Watchdog } from "./watchdog.ts";
 import type { TurnWatch } from "../../turn/contract/turn-ports.ts";
 import { messageOf } from "../../base/error.ts";
@@ -174,11 +175,12 @@ export class TurnStopwatch implements TurnWatch {
     if (this.lately.length === maxRecent) this.lately.shift();
     this.lately.push({ handler, ms, atMs: wallMs() });
     const repeated = runs > 1 ? `. The turn had to be repeated, so this is the sum of ${runs} runs` : "";
+    const remedy = adviceIfSlow(handler);
     setImmediate(note, {
       level: "warn",
       code: "MK_TURN_SLOW",
       message: `${formatHandler(handler)} ran for ${ms} ms and blocked everything else${repeated}`,
-      fields: { handler, ms, ...(runs > 1 && { runs }) },
+      fields: { handler, ms, ...(runs > 1 && { runs }), ...(remedy !== undefined && { remedy }) },
     });
   }
 }

@@ -15,6 +15,7 @@ import { messageOf } from "../../base/error.ts";
 import { clearInterval, setImmediate, setInterval } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { programFrames } from "../../observe/format/program-frames.ts";
+import { slowOwnHandlers } from "./own-handlers.ts";
 
 /**
  * The exit code that a supervisor sees, see docs/reference/commands.md. It is 137 (SIGKILL) if the loop is in native code.
@@ -46,7 +47,7 @@ const describeName = "maceken.busy";
  * native code: SIGKILL follows after a time in which the main thread gets a processor on a busy machine, too.
  */
 const program = `
-const { workerData: { shared, code, remedy, json } } = require("node:worker_threads");
+const { workerData: { shared, code, usualRemedy, slowOwnHandlers, json } } = require("node:worker_threads");
 const { writeSync } = require("node:fs");
 const { Session, url } = require("node:inspector");
 const head = new Int32Array(shared, 0, ${headBytes} / 4);
@@ -68,6 +69,8 @@ const timer = setInterval(() => {
   const ms = ticks * ${tickMs};
   const tell = (handler, stack) => {
     clearInterval(timer);
+    const own = slowOwnHandlers.find(([pattern]) => pattern.test(handler));
+    const remedy = own ? own[1] + " Start the node again with a higher --max-turn-ms: the data are intact." : usualRemedy;
     const message = handler + " ran for " + ms + " ms, longer than maxTurnMs (" + most + "): the process ends, and " + (inTurn ? "the turn leaves no trace" : "the effect is tried again");
     try {
       writeSync(2, json ? JSON.stringify({ code, message, remedy, details: { handler, stack } }) + "\\n" : code + ": " + message + "\\n" + (stack ? stack + "\\n" : "") + "  remedy: " + remedy + "\\n");
@@ -251,7 +254,7 @@ export class Watchdog {
 
 function makeThread(): Worker {
   (globalThis as Record<symbol, unknown>)[Symbol.for(describeName)] = describe;
-  const workerData = { shared, code, remedy: errorCodes[code].remedy, json };
+  const workerData = { shared, code, usualRemedy: errorCodes[code].remedy, slowOwnHandlers, json };
   const made = new Worker(program, { eval: true, execArgv: [], env: {}, workerData });
   made.unref();
   return made;

@@ -92,7 +92,7 @@ function encodeRows(list: DeclaredList, params: readonly string[], returned: unk
   const rows = [...listed].map((each) => {
     const { group, order, row } = checkedRow(each);
     const sortText = encodeGroup(owner, group, invalidSortable) + encodeOrder(order, invalidSortable);
-    if (sortText.length > maxSortLength + (owner?.length ?? 0))
+    if (sortText.length > maxSortLength && writtenLength(group, order) > maxSortLength)
       throw new InvalidRow(
         `returned a group and an order of more than ${maxSortLength} characters (UTF-16 code units)`,
       );
@@ -102,6 +102,12 @@ function encodeRows(list: DeclaredList, params: readonly string[], returned: unk
     return [sortText, keyText, duplicate === 0 ? "" : encodeSortable(duplicate), terminator, encodeValue(row)].join("");
   });
   return storedRowsOf(rows);
+}
+
+/** The length of values without their encoding. Each counts at least once, which bounds the encoding too. */
+function writtenLength(group: readonly unknown[], order: unknown = []): number {
+  const values: unknown[] = [...group, ...(Array.isArray(order) ? order : [order])];
+  return values.reduce<number>((sum, value) => sum + (typeof value === "string" ? Math.max(1, value.length) : 1), 0);
 }
 
 function checkedRow(listed: unknown): {
@@ -164,7 +170,9 @@ function encodeValue(row: unknown): string {
   scratch.reset();
   writeMessageValue(scratch, row, "row");
   if (scratch.length > maxRowBytes)
-    throw new InvalidRow(`returned a row of ${scratch.length} bytes; the limit is ${maxRowBytes}`);
+    throw new InvalidRow(
+      `returned a row of ${scratch.length} bytes; the limit is ${maxRowBytes}, which includes the names of fields and a few bytes for each value`,
+    );
   return String.fromCharCode.apply(null, scratch.view() as unknown as number[]);
 }
 

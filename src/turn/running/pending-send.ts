@@ -33,7 +33,10 @@ export interface PendingSend extends OutgoingMessage {
 }
 
 export function tooLarge(what: string, bytes: number, limit: number): MaceKenError {
-  return new MaceKenError("MK_TOO_LARGE", `${what} has ${bytes} bytes; the limit for a message is ${limit}`);
+  return new MaceKenError(
+    "MK_TOO_LARGE",
+    `${what} has ${bytes} bytes; the limit for a message is ${limit}, which includes its encoding and the names in it`,
+  );
 }
 
 export function bytesByNode(sends: readonly PendingSend[]): Map<string, number> {
