@@ -7,23 +7,25 @@ import { test } from "node:test";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
 import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 
+type CardOrder = [string | number, ...(string | number)[]];
+
 class Card extends Service {
   static readonly messages: Messages<Card> = { sort: { creates: true }, count: true, ask: true, askLater: true };
   static readonly lists = { all: list((card: Card) => ({ order: card.order, row: card.id })) };
   readonly id: string;
-  order: (string | number)[] = [0];
+  order: CardOrder = [0];
   constructor(id: string) {
     super();
     this.id = id;
   }
-  sort(order: (string | number)[]) {
+  sort(order: CardOrder) {
     this.order = [...order];
   }
   count(): number {
     return Card.lists.all().page().rows.length;
   }
-  async ask(): Promise<number> {
-    return await ref(Card, "missing").count();
+  async ask(): Promise<void> {
+    await ref(Card, "missing").count();
   }
   askLater() {
     this.turn.schedule(this.ask, 1);

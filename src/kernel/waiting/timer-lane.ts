@@ -102,7 +102,8 @@ export class TimerLane {
   constructor(ports: TimerPorts, maxAsleep: number) {
     this.#ports = ports;
     this.#maxAsleep = maxAsleep;
-    this.#soleOwner = ports.isFair ? undefined : this.#ownerOf("");
+    this.#soleOwner = ports.isFair ? undefined : newOwner("");
+    if (this.#soleOwner !== undefined) this.#owners.enqueue(this.#soleOwner);
   }
 
   /** When `peek` may next find an input, in node time. */
@@ -317,17 +318,7 @@ export class TimerLane {
     const name = topOfName(service);
     const known = this.#owners.get(name);
     if (known !== undefined) return known;
-    const due = new TimerQueue<DueEntry | SleepingTimer>();
-    const owner: TimerOwner = {
-      name,
-      due,
-      asleepCount: 0,
-      trimmedLength: 0,
-      skipped: undefined,
-      lastSkipped: "",
-      previous: undefined,
-      next: undefined,
-    };
+    const owner = newOwner(name);
     this.#owners.add(owner);
     this.#owners.enqueue(owner);
     return owner;
@@ -424,6 +415,19 @@ export class TimerLane {
     owner.skipped = undefined;
     this.#endStarving(owner);
   }
+}
+
+function newOwner(name: string): TimerOwner {
+  return {
+    name,
+    due: new TimerQueue(),
+    asleepCount: 0,
+    trimmedLength: 0,
+    skipped: undefined,
+    lastSkipped: "",
+    previous: undefined,
+    next: undefined,
+  };
 }
 
 function inputFor(timer: DueEntry | SleepingTimer): TurnInput {
