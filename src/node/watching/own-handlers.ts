@@ -7,13 +7,13 @@ const ownWork = "This is the node's own work.";
 export const slowOwnHandlers: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [
     new RegExp(`^${upkeepService}\\.rebuild`),
-    `${ownWork} It rebuilds lists, and ends by itself. Large keys, a slow function of a list, or a busy machine slow it down.`,
+    `${ownWork} It rebuilds lists. Large keys, a slow function of a list, or a busy machine slow it down.`,
   ],
   [
     new RegExp(`^${upkeepService}\\.(?:upgrade|wake)|\\.waking$`),
     `${ownWork} It loads sleeping keys. Large keys, a slow \`upgraded\` or \`restarted\`, or a busy machine slow it down.`,
   ],
-  [new RegExp(`^${upkeepService}\\.`), `${ownWork} It ends by itself. Large keys or a busy machine slow it down.`],
+  [new RegExp(`^${upkeepService}\\.`), `${ownWork} Large keys or a busy machine slow it down.`],
 ];
 
 /** Undefined for a handler of the program. */

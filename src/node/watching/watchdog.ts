@@ -70,7 +70,7 @@ const timer = setInterval(() => {
   const tell = (handler, stack) => {
     clearInterval(timer);
     const own = slowOwnHandlers.find(([pattern]) => pattern.test(handler));
-    const remedy = own ? own[1] + " Start the node again with a higher --max-turn-ms: the data are intact." : usualRemedy;
+    const remedy = own ? own[1] + " If a line of your program is shown, fix it; otherwise raise --max-turn-ms. Then start the node again: the data are intact." : usualRemedy;
     const message = handler + " ran for " + ms + " ms, longer than maxTurnMs (" + most + "): the process ends, and " + (inTurn ? "the turn leaves no trace" : "the effect is tried again");
     try {
       writeSync(2, json ? JSON.stringify({ code, message, remedy, details: { handler, stack } }) + "\\n" : code + ": " + message + "\\n" + (stack ? stack + "\\n" : "") + "  remedy: " + remedy + "\\n");
