@@ -137,6 +137,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    * figure for each of its keys, with the label `kind`. Throws MK_APP_INVALID if a name is invalid.
    * The functions run between two turns, so they should be quick, and they cannot change anything. The first argument has the named services and the
    * keys that are awake. To count all keys of a kind, or the rows of a list, declare a second parameter without a default: see `MetricCounts`.
+   * If that parameter is optional and the function does not use it as the counts, the function runs again without it, unless the app has `defaults`.
    * @example
    * app({ version: 1 })
    *   .service("bank", () => new Bank())
