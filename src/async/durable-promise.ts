@@ -26,6 +26,8 @@ export class DurablePromise {
    * Absent in most promises.
    */
   declare isWatched?: true;
+  /** The program has passed this promise to `this.turn.cancel`, so its end with MK_CANCELLED is no failure. */
+  declare isCancelled?: true;
   /** In an app with keys, for the promise of a reply or timer: the keyed service that waits, or null for a named one (turn/keys/promise-owners.ts). */
   declare owner?: object | null;
 
@@ -197,14 +199,14 @@ export function isOutcomeNeeded(promise: DurablePromise): boolean {
 export function settle(promise: DurablePromise, ok: boolean, value: unknown): void {
   if (promise.state !== pending) return;
   const written = touch(promise);
-  const { waiters } = written;
+  const { waiters, source } = written;
   written.state = ok ? fulfilled : rejected;
   written.value = value;
   written.waiters = null;
   written.source = null;
   if (!ok) noteRejected(value);
   if (waiters === null) {
-    if (!ok) noteUnhandled(promise);
+    if (!ok) noteUnhandled(promise, source);
   } else if (Array.isArray(waiters)) {
     for (const waiter of waiters) enqueue(waiter, ok, value, promise);
   } else enqueue(waiters, ok, value, promise);

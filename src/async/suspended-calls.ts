@@ -26,7 +26,7 @@ import {
   waitersOf,
 } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";
-import { leave } from "./left-promises.ts";
+import { leave, noteCancelledWait } from "./left-promises.ts";
 import { enqueue, type Waiter, wasThrownHere } from "./ready-jobs.ts";
 import { beginUnwinding, type UndoneRuns } from "./unwinding.ts";
 
@@ -46,7 +46,7 @@ export function* framesBelow(promise: DurablePromise | null): Generator<CallFram
 }
 
 /** Also true for a frame whose function is not in the program: it has the fields, but no methods. */
-function isFrame(source: object): source is CallFrame {
+export function isFrame(source: object): source is CallFrame {
   return Object.hasOwn(source, "$at");
 }
 
@@ -94,11 +94,29 @@ export function cancelCall(promise: DurablePromise, error: Error): void {
     whenNoneRuns(() => cancelAfterStep(promise, error, running, caller));
     return;
   }
+  noteWaitsOf(promise, frames);
   if (frames.length === 0) {
     abandonCall(promise);
     settle(promise, false, error);
   }
   for (const frame of frames) if (isEmpty(framesBelow(frame.$awaits))) cancelFrame(frame, error);
+}
+
+function noteWaitsOf(call: DurablePromise, frames: readonly CallFrame[]): void {
+  const privates = new Set(frames.filter(awaitsNewTimer).map(({ $awaits }) => $awaits));
+  const promises = new Set([call, ...frames.map(({ $awaits }) => $awaits)]);
+  // The loop also visits the promises that it adds.
+  for (const promise of promises) {
+    if (promise === null || promise.source === null || isFrame(promise.source)) continue;
+    noteCancelledWait({ promise, source: promise.source, isPrivate: privates.has(promise) });
+    for (const child of childrenOf(promise.source)) promises.add(child);
+  }
+}
+
+/** Whether the function waits at `await this.turn.sleep(…)` or `await this.turn.within(…)`. A stopped node has no code to tell by. */
+function awaitsNewTimer({ $facts, $at }: Partial<CallFrame>): boolean {
+  const [, , text = ""] = $facts?.sites?.().find(([at]) => at === $at) ?? [];
+  return /^this\.turn\.(?:sleep|within)\(/.test(text);
 }
 
 let selfCancelled: CallFrame | undefined;

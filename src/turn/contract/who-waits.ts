@@ -1,10 +1,11 @@
 /** Finds what waits for a promise: the handler, with its name for people, and effects that have called this node or feed a loop. */
 import { firstWaiterOf, type DurablePromise } from "../../async/durable-promise.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
-import { describeFrame, type SuspendedFunction, titleOfFrame } from "../../async/suspended-calls.ts";
+import { describeFrame, isFrame, type SuspendedFunction, titleOfFrame } from "../../async/suspended-calls.ts";
 import type { EffectState, NodeState, Origin } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
 import { YieldedValues } from "../state/yielded-values.ts";
+import { formatName } from "../../base/service-key.ts";
 
 type Frame = Waiter & { readonly $result: DurablePromise; readonly $this?: unknown };
 /** A waiter that may be a frame, or the end of a handler's call. */
@@ -36,6 +37,18 @@ export function whoWaitsFor(promise: DurablePromise, services: ReadonlyMap<strin
     if (waiter.$result !== undefined) outermost = waiter as Frame;
   }
   return outermost === undefined ? "a call that nobody awaits" : nameOf(outermost, services);
+}
+
+/** The name of a call that nobody awaits, as far as it is known. `source`: that of its promise. `key`: the stored name of its key. */
+export function nameOfUnawaited(
+  source: object | null,
+  key: string | undefined,
+  services: ReadonlyMap<string, object>,
+): string | undefined {
+  if (source === null || !isFrame(source)) return key && formatName(key);
+  if (key === undefined) return nameOf(source, services);
+  const title = titleOfFrame(source);
+  return `${formatName(key)}.${title.slice(title.indexOf(".") + 1)}`;
 }
 
 /** The function's title, with the service's name in place of the class. */

@@ -60,6 +60,8 @@ export class Deadline extends TimedPromise implements Waiter {
   }
 
   due(): void {
+    // Releases before 0.6.0 have kept the timer of a time limit that was cancelled.
+    if (this.state !== pending) return;
     leave(this.source as DurablePromise);
     settle(this, false, this.outcome.error);
   }
