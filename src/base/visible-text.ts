@@ -49,3 +49,8 @@ export function bigintText(value: bigint): string {
   const digits = value.toString(16);
   return `${digits.slice(0, 40)}… (${digits.length} hexadecimal digits)`;
 }
+
+/** The text as one word of a command for a POSIX shell. */
+export function shellWord(text: string): string {
+  return /^[\w@%+:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}

@@ -6,7 +6,7 @@ import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
 import type { DeferredReports } from "../observe/state/deferred.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
 import { formatErrorText } from "../observe/format/format-names.ts";
-import { callTitle, letterText, waitText } from "../observe/format/phrase.ts";
+import { callTitle, letterText, timersOfCallsText, waitText } from "../observe/format/phrase.ts";
 import type { SuspendedCallReports } from "../observe/state/suspended.ts";
 import type { TimerReports } from "../observe/state/timers.ts";
 import { announce, useKeptFocus } from "./announce.ts";
@@ -15,6 +15,7 @@ import { ActionButton, Button, Table, ErrorMessage } from "./components.tsx";
 import { useAnswer, type Asked } from "./use-answer.ts";
 import { shown, shownWithKeys, spanText, timeText } from "./format.ts";
 import { Value } from "./value.tsx";
+import { formatPause, resumeCommand } from "../observe/format/pauses.ts";
 
 const everyMs = 5_000;
 const maxLetterLength = 200;
@@ -258,7 +259,16 @@ export function EffectsView() {
       none="No effect waits, runs or has failed."
       command="effects ls"
       rowsOf={(answer: EffectReports) => answer.effects}
-      before={({ effects, paused = [] }, again) => <PauseButtons effects={effects} paused={paused} again={again} />}
+      before={({ effects, paused = [], pausedOwners = [] }, again) => (
+        <>
+          <PauseButtons effects={effects} paused={paused} again={again} />
+          {pausedOwners.map((pause) => (
+            <p key={resumeCommand(pause)}>
+              {shown(formatPause(pause))} <b>is paused</b> until <code>{shown(resumeCommand(pause))}</code>
+            </p>
+          ))}
+        </>
+      )}
     >
       {(effects, again) => (
         <Table name="Effects" heads={["ID", "Effect", "State", " Tries", ""]}>
@@ -347,7 +357,13 @@ export function DeadView() {
 
 export function TimersView() {
   return (
-    <List title="Timers" none="No timer is set." command="timers ls" rowsOf={(answer: TimerReports) => answer.timers}>
+    <List
+      title="Timers"
+      none="No timer is set by schedule or every."
+      command="timers ls"
+      rowsOf={(answer: TimerReports) => answer.timers}
+      before={({ ofCalls }) => ofCalls !== undefined && <p>{timersOfCallsText(ofCalls)}</p>}
+    >
       {(timers) => (
         <Table name="Timers" heads={["ID", "Message", "Due", "Repeats"]}>
           {timers.map(({ id, what, dueAt, periodMs, name, cron, timeZone }) => (

@@ -118,7 +118,9 @@ export class SnapshotSchedule {
         level: "error",
         code: error.code,
         message: `a snapshot could not be written: ${error.message}`,
-        fields: { remedy: error.remedy },
+        fields: {
+          remedy: log.failure === null ? `Nothing is lost, and the node keeps running. ${error.remedy}` : error.remedy,
+        },
       });
     for (const done of waiting) done();
   }

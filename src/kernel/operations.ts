@@ -4,10 +4,12 @@ import type { TurnInput } from "../turn/contract/turn-input.ts";
 import type { ChannelRestarts } from "./peers/channel-restarts.ts";
 import type { EffectQueues } from "./effects/effect-queues.ts";
 import type { Operation } from "./contract/kernel-input.ts";
+import type { KeyExpiry } from "./requests/key-expiry.ts";
 
 export interface OperationPorts {
   readonly effects: Pick<EffectQueues, "hurry" | "resumed">;
   readonly restarts: Pick<ChannelRestarts, "forgetPeer">;
+  readonly expiry: Pick<KeyExpiry, "turn">;
   readonly executor: OperatedState;
 }
 
@@ -19,6 +21,8 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
         what: `forget ${operation.peer}`,
         run: () => kernel.restarts.forgetPeer(operation.peer),
       };
+    case "expireKeys":
+      return kernel.expiry.turn();
     case "hurryEffect":
       return { ...operatorTurn(kernel.executor, operation), committed: () => kernel.effects.hurry(operation.key) };
     case "resumeEffect":

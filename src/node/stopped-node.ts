@@ -95,8 +95,7 @@ export class StoppedNode {
         const { purgeStopped } = await import("./running/purge.ts");
         const store = async (): Promise<void> => location.store?.();
         this.#isPurged = true;
-        await purgeStopped(stopped, kernel.view, { disk, directory, salt: manifest.salt, store });
-        return { oldFiles: [] };
+        return purgeStopped(stopped, kernel.view, { disk, directory, salt: manifest.salt, store });
       },
       status: () => ({}),
       isStopped: true,

@@ -16,9 +16,10 @@ import { loadApps, loadWorld } from "../command/load-world.ts";
 import { print, printJson, printStyled } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
 import { progressLine } from "../command/progress-line.ts";
-import { readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import { readDirectory } from "../../observe/log/read-directory.ts";
 import { partDirectory, readParts } from "../../node/discovery/parts-directory.ts";
 import { requireWritable, exportOptions, writeExports, writeTraceFile } from "./trace-output.ts";
+import { readBesideNode } from "../command/beside-node.ts";
 
 export const command: CommandSpec = {
   name: "check",
@@ -142,7 +143,7 @@ async function run(input: CommandInput): Promise<number> {
   const directories = new Map<string, string>();
   const from = new Map<string, ReturnType<typeof readDirectory>>();
   for (const directory of input.lists["from"]!.flatMap(directoriesOfParts)) {
-    const stored = await whileRunning(directory, () => readDirectory(directory));
+    const stored = await readBesideNode(directory, (disk) => readDirectory(directory, Infinity, disk));
     const { name } = stored.kernel.view.options;
     if (from.has(name)) throw usage(command, `--from: two of the directories belong to node ${name}`);
     from.set(name, stored);

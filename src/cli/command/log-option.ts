@@ -7,6 +7,7 @@ import type { ReadCopyOptions } from "../../database/read-copy.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "./command.ts";
 import type { NodeLogs } from "./each-part.ts";
 import type { LogLocation } from "../../node/stopped-node.ts";
+import { shellWord } from "../../base/visible-text.ts";
 
 /** What a command needs of a log that is in a database. */
 export interface CopyNeeds extends Pick<ReadCopyOptions, "orStandby" | "skipsSorted"> {
@@ -80,4 +81,9 @@ export async function withDirectory<T>(
       copiedLogs.delete(directory);
     }
   });
+}
+
+/** The words that name the same node in a command that is printed. The URL is left out, because it may have a password. */
+export function locationWords(input: CommandInput): string {
+  return `${shellWord(input.arguments["DIR"]!)}${input.values["log"] === undefined ? "" : " --log URL"}`;
 }

@@ -2,11 +2,12 @@
 import { installRuntime } from "../../async/install.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { stopTracking } from "../../heap/changes/tracked-collections.ts";
-import { type DirectoryState, readDirectory, turnAt, whileRunning } from "../../observe/log/read-directory.ts";
+import { type DirectoryState, readDirectory, turnAt } from "../../observe/log/read-directory.ts";
 import type { OptionSpec } from "./command.ts";
 import { inPart, type NodeLogs, onlyForOnePart } from "./each-part.ts";
 import { withDirectory } from "./log-option.ts";
 import type { TurnOrTime } from "./moment-option.ts";
+import { readBesideNode } from "./beside-node.ts";
 
 export const atOption: OptionSpec = {
   type: "string",
@@ -39,8 +40,8 @@ export async function* statesOf(
 
 /** The state keeps its sorted files open, so they can be read after the node has replaced them, or the directory is gone. */
 function stateIn(directory: string, at: TurnOrTime | undefined): Promise<DirectoryState> {
-  return whileRunning(directory, () =>
-    readDirectory(directory, at && ("turn" in at ? at.turn : turnAt(directory, at.ms))),
+  return readBesideNode(directory, (disk) =>
+    readDirectory(directory, at && ("turn" in at ? at.turn : turnAt(directory, at.ms, disk)), disk),
   );
 }
 

@@ -308,12 +308,14 @@ async function takeSnapshot(directory: string): Promise<SnapshotAnswer | undefin
   const request = { command: "snapshot", searchesNames: true } as const;
   for (;;) {
     const answer = (await callControl(directory, request)) as SnapshotAnswer | undefined;
-    if (answer?.done !== false) return answer;
+    if (answer?.done !== false || answer.shortage !== undefined) return answer;
   }
 }
 
 interface SnapshotAnswer {
   readonly done: boolean;
+  /** Why the log cannot grow. The snapshot may then wait for ever, so the backup does without it. */
+  readonly shortage?: string;
   /** Earlier versions do not send this field. */
   readonly keepsHistory?: boolean;
   /** Set if the log keeps unused names of properties, and the node has looked for them. Earlier versions do not look. */

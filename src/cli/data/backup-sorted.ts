@@ -32,7 +32,10 @@ export async function flushSorted(disk: Disk, directories: readonly string[]): P
     if (status.kinds === undefined && !withLogErrors(() => disk.list(directory)).some(isSortedFile)) return true;
     try {
       for (let job: string | undefined; ; ) {
-        job = ((await callControl(directory, { command: "sorted flush", job })) as SortedAnswer | undefined)?.job;
+        const answer = (await callControl(directory, { command: "sorted flush", job })) as SortedAnswer | undefined;
+        // A node with a full disk needs its backup most.
+        if (answer?.shortage !== undefined) return false;
+        job = answer?.job;
         if (job === undefined) return true;
       }
     } catch (error) {

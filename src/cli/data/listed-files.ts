@@ -42,7 +42,7 @@ export function listedFilesOf(
   path: string,
   { upTo = Infinity, pinning, alwaysLoads = false }: ListingOptions = {},
 ): ListedFiles {
-  const disk = new NodeDisk();
+  const disk = pinning ?? new NodeDisk();
   const { directory, manifest } = requireDirectory(disk, path);
   const log = new LogFollower(disk, directory, manifest.salt);
   const [firstChunk] = log.chunks();

@@ -13,12 +13,14 @@ import { inPart, type NodeLogs, type PartLog } from "../command/each-part.ts";
 import { withDirectory, withNode } from "../command/log-option.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table, errorAsJson } from "../command/output.ts";
-import { requireDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { checkListedFiles, type ListedFiles, listedFilesOf, lossesIn } from "./listed-files.ts";
 import { formatLosses, inParts, type LostData } from "./losses.ts";
 import { checkedKeyFiles } from "./named-files.ts";
 import { assertComplete } from "./restore-report.ts";
-import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
+import { FreezingDisk } from "../../log/disk/freezing-disk-node.ts";
+import { readBesideNode } from "../command/beside-node.ts";
+import type { Manifest } from "../../log/disk/manifest.ts";
 
 export const command: CommandSpec = {
   name: "verify",
@@ -77,11 +79,11 @@ async function verifyPart({ whole, log }: NodeLogs, { index, place }: PartLog): 
 }
 
 async function verifyDirectory(path: string): Promise<Verified> {
-  const disk = new PinningDisk();
+  const disk = new FreezingDisk();
   const { directory, manifest } = requireDirectory(disk, path);
-  const report = { name: manifest.name, ...verifyLog(disk, directory, manifest.salt, manifest.born) };
-  if (report.problem !== null || report.lastTurn === 0) return report;
   try {
+    const report = { name: manifest.name, ...(await verifyBesideNode(disk, directory, manifest)) };
+    if (report.problem !== null || report.lastTurn === 0) return report;
     const { files: listed, answers, turn } = await pinListedFiles(disk, directory, manifest.backup !== undefined);
     const unlisted = withLogErrors(() => listLogFiles(disk, directory)).sorted.flatMap(({ name, number }) => {
       const sizeBytes = disk.pinnedBytes(directory, number);
@@ -112,6 +114,19 @@ async function verifyDirectory(path: string): Promise<Verified> {
   }
 }
 
+/** A problem is reported only if it is not the result of a race with the running node. */
+async function verifyBesideNode(disk: FreezingDisk, directory: string, { salt, born }: Manifest): Promise<LogReport> {
+  let report: LogReport | undefined;
+  const verify = (): void => {
+    report = verifyLog(disk, directory, salt, born);
+    if (report.problem !== null) throw report.problem;
+  };
+  await readBesideNode(directory, verify, { disk }).catch((error: unknown) => {
+    if (error !== report?.problem) throw error;
+  });
+  return report!;
+}
+
 const notListed: Omit<FileReport, "name" | "sizeBytes"> = {
   kind: "sorted",
   usedBytes: 0,
@@ -126,12 +141,14 @@ const notListed: Omit<FileReport, "name" | "sizeBytes"> = {
  * Returns the sorted files that the state lists, and keeps them open. A running node may write and replace a file while
  * its state is being loaded. So a file counts as missing only if two states list it.
  */
-async function pinListedFiles(disk: PinningDisk, directory: string, alwaysLoads: boolean): Promise<ListedFiles> {
+async function pinListedFiles(disk: FreezingDisk, directory: string, alwaysLoads: boolean): Promise<ListedFiles> {
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
   const missed = new Set<number>();
   for (let attempt = 1; ; attempt++) {
-    const listed = await whileRunning(directory, () => listedFilesOf(directory, { pinning: disk, alwaysLoads }));
+    const listed = await readBesideNode(directory, () => listedFilesOf(directory, { pinning: disk, alwaysLoads }), {
+      disk,
+    });
     const missing = listed.files
       .map(({ number }) => number)
       .filter((number) => disk.pinnedBytes(directory, number) === undefined);

@@ -10,11 +10,12 @@ import { answerFromState } from "../../node/operators/control-commands.ts";
 import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import type { LockOwner } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { requireDirectory, readDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import { requireDirectory, readDirectory } from "../../observe/log/read-directory.ts";
 import type { LogLocation, StoppedNode } from "../../node/stopped-node.ts";
 import { foreignOwner } from "../../node/operators/directory-owner.ts";
 import { loadApp } from "../command/load-app.ts";
 import { copiedLogs } from "../command/log-option.ts";
+import { readBesideNode } from "../command/beside-node.ts";
 
 export interface NodeAnswer<T> {
   readonly answer: T;
@@ -52,7 +53,9 @@ export async function ask<T>(
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
   // The directory may belong to a node that is still starting.
-  const { kernel, unknownClasses, sorted } = await whileRunning(path, () => readDirectory(resolve(path)));
+  const { kernel, unknownClasses, sorted } = await readBesideNode(path, (disk) =>
+    readDirectory(resolve(path), Infinity, disk),
+  );
   const loaded: LoadedState = { answer: (next) => answerFromState(kernel.view, next), close: () => sorted.close() };
   let continues = false;
   try {

@@ -105,16 +105,17 @@ export class AskedNode {
   /**
    * Gives each entry of a listing to `visit`, also those of sleeping keys (keys that are on disk and not in the heap),
    * and keeps none. They come in no order. An entry may come twice if its key wakes or falls asleep during the listing.
+   * Returns the first page of each part, for its other fields.
    */
   async list<Entry extends { readonly id: EntryId }>(
     command: "timers ls" | "frames ls",
     visit: (entry: InPart<Entry>) => void,
     { app }: Pick<ReadOptions, "app"> = {},
-  ): Promise<void> {
+  ): Promise<object[]> {
     const progress = new KeyProgress();
     const totals = new Map<AskedPart, number>();
     let count = 0;
-    await this.each((part) => {
+    return await this.each((part) => {
       const onPage = (sleepers: SleeperCursor): void => {
         count += sleepers.count;
         totals.set(part, sleepers.total);
@@ -266,7 +267,7 @@ async function listPart<Entry extends { readonly id: EntryId }>(
   app: string | undefined,
   visit: (entry: Entry) => void,
   onPage: (sleepers: SleeperCursor) => void,
-): Promise<void> {
+): Promise<object> {
   const field = commandTable[command].listField!;
   let loaded: LoadedState | undefined;
   const send = async (request: ControlRequest): Promise<Readonly<Record<string, unknown>>> => {
@@ -284,11 +285,12 @@ async function listPart<Entry extends { readonly id: EntryId }>(
       onPage(sleepers);
       page = await send({ command, afterKey: sleepers.afterKey });
     }
-    if (first["sleepers"] === undefined || loaded !== undefined) return;
+    if (first["sleepers"] === undefined || loaded !== undefined) return first;
     // A key that has woken before the listing came to it is in the heap now.
     const listed = new Set((first[field] as Entry[]).map(({ id }) => id));
     const awake = (await readAllPages(command, { awake: true }, send)) as Readonly<Record<string, unknown>>;
     for (const entry of awake[field] as Entry[]) if (!listed.has(entry.id)) visit(entry);
+    return first;
   } finally {
     loaded?.close();
   }

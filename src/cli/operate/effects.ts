@@ -2,7 +2,7 @@
  * `maceken effects`: lists effects that have not succeeded, tries them again or gives them up. An effect is a function
  * through which the program acts on the outside world, such as sending a mail.
  */
-import type { EffectAnswer, EffectChoice, PauseAnswer } from "../../node/operators/effect-commands.ts";
+import type { EffectAnswer, EffectChoice, PauseAnswer, PauseChoice } from "../../node/operators/effect-commands.ts";
 import { inBatches } from "../../node/process/slices.ts";
 import type { InPart } from "../../node/operators/listing.ts";
 import type { EffectReport, EffectReports } from "../../observe/state/effects.ts";
@@ -15,6 +15,8 @@ import { type AskedNode, type AskedPart, idText, onNode, type PartResult, readAl
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
+import { locationWords } from "../command/log-option.ts";
+import { type EffectPause, formatPause, resumeCommand } from "../../observe/format/pauses.ts";
 
 export const command: CommandSpec = {
   name: "effects",
@@ -29,6 +31,7 @@ export const command: CommandSpec = {
     "`pause` suspends all effects with a given name until `resume`, even across restarts and upgrades. Use it while a mail",
     "provider is down, for instance. Tries that are under way may finish, and calls with a time limit still time out.",
     "With --owner, each action is only about the effects of that owner, and without a name about all of them.",
+    "The pause of an owner ends only with `resume --owner`, also if the owner is erased. `resume` names the pauses that remain.",
     "All this also works when the node is not running: effects are then tried, and calls get the error, when the node starts.",
   ].join("\n"),
   arguments: [
@@ -114,9 +117,7 @@ function pausedText(
 ): string {
   const pausesIn = ({ paused = [], pausedOwners = [] }: (typeof parts)[number]["answer"]): string[] => [
     ...paused.filter((name) => name === "" || isNamed(name)).map((name) => name || "every effect"),
-    ...pausedOwners
-      .filter(({ effect }) => effect === null || isNamed(effect))
-      .map(({ owner, effect }) => `${effect ?? "every effect"} of ${owner}`),
+    ...pausedOwners.filter(({ effect }) => effect === null || isNamed(effect)).map(formatPause),
   ];
   const names = [...new Set(parts.flatMap(({ answer }) => pausesIn(answer)))];
   const texts = names.map((name) => {
@@ -139,23 +140,39 @@ async function pause(node: AskedNode, action: "pause" | "resume", input: Command
   const request = { command: `effects ${action}`, names, ...(owner === undefined ? {} : { owner }) } as const;
   const { result, running } = await node.write(request.command, (order) => order<PauseAnswer>(request));
   const { changed } = result;
-  if (input.flags["json"] === true) await printJson({ action, changed, ...runningField(running) });
-  else await print(pauseText(action, names, changed, owner));
+  // Each part reports the same pauses.
+  const stillPaused = [...new Map(result.stillPaused?.map((each) => [resumeCommand(each), each])).values()];
+  if (input.flags["json"] === true)
+    return printJson({ action, changed, ...(stillPaused.length > 0 && { stillPaused }), ...runningField(running) });
+  const lines = [
+    ...(action === "pause" ? pauseLines(request, changed) : resumeLines(request, changed, stillPaused)),
+    ...stillPaused.map(
+      (each) => `${formatPause(each)} stays paused until: ${resumeCommand(each, locationWords(input))}`,
+    ),
+  ];
+  if (lines.length === 0) lines.push(`no effect${owner === undefined ? "" : ` of ${owner}`} is paused`);
+  await print(lines.map((line) => `${visibleLine(line)}\n`).join(""));
 }
 
-function pauseText(
-  action: "pause" | "resume",
-  names: readonly string[],
-  changed: readonly string[],
-  owner: string | undefined,
-): string {
-  const [done, before] = action === "pause" ? ["is paused", "was paused before"] : ["goes on", "was not paused"];
-  const all = action === "pause" && names.length === 0 ? [""] : [...new Set([...names, ...changed])];
-  const whose = owner === undefined ? "" : ` of ${visibleLine(owner)}`;
-  const lines = all.map(
-    (name) => `${visibleLine(name || "every effect")}${whose} ${changed.includes(name) ? done : before}\n`,
+function pauseLines({ names, owner }: PauseChoice, changed: readonly string[]): string[] {
+  return [...new Set(names.length === 0 ? [""] : names)].map(
+    (name) =>
+      `${formatPause({ owner, effect: name || null })} ${changed.includes(name) ? "is paused" : "was paused before"}`,
   );
-  return lines.join("") || `no effect${whose} is paused\n`;
+}
+
+function resumeLines(
+  { names, owner }: PauseChoice,
+  changed: readonly string[],
+  stillPaused: readonly EffectPause[],
+): string[] {
+  return [...new Set([...names, ...changed])].flatMap((name) => {
+    const what = formatPause({ owner, effect: name || null });
+    const hasOtherPause = stillPaused.some(({ effect }) => effect === null || effect === name);
+    if (!changed.includes(name)) return hasOtherPause ? [] : [`${what} was not paused`];
+    // Without an owner, the other pauses are those of single owners, so the effect goes on for everybody else.
+    return [hasOtherPause && owner !== undefined ? `${what} has one pause less` : `${what} goes on`];
+  });
 }
 
 /**

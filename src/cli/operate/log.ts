@@ -21,9 +21,11 @@ import { exitCode } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print } from "../command/output.ts";
 import { suggestion } from "../command/parse.ts";
-import { requireDirectory, whileRunning } from "../../observe/log/read-directory.ts";
+import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { narrowedTo, narrowedToPath } from "../../observe/log/narrowed-turn.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";
+import { readBesideNode } from "../command/beside-node.ts";
+import { FreezingDisk } from "../../log/disk/freezing-disk-node.ts";
 
 export const command: CommandSpec = {
   name: "log",
@@ -64,6 +66,8 @@ export const command: CommandSpec = {
 
 /** A log may be long, so lines are printed while it is read, this many at a time. */
 const linesAtOnce = 500;
+/** A frozen log keeps two segments in memory, so further parts are frozen only when they have lost a race. */
+const maxFrozenParts = 8;
 
 interface OpenLog {
   readonly index: number | undefined;
@@ -72,6 +76,7 @@ interface OpenLog {
   /** The first turn that was asked for. */
   readonly first: number;
   readonly lastTurn: number;
+  readonly disk: FreezingDisk;
   readonly directory: string;
 }
 
@@ -100,14 +105,17 @@ async function run(input: CommandInput, { parts, log, whole }: NodeLogs): Promis
     const part = wanted[logs.length];
     if (part === undefined) return printLogs(logs, whole?.name, input);
     const { index, place } = part;
+    const disk = new FreezingDisk();
     const open = async (directory: string): Promise<void> => {
-      const opened = await openLog(directory, index, input).catch((error) => Promise.reject(inPart(index, error)));
+      const opened = await openLog(disk, directory, index, input).catch((error) =>
+        Promise.reject(inPart(index, error)),
+      );
       if (!json && opened.read.snapshotTurn >= Math.max(1, opened.first))
         await print(`${index === undefined ? "" : `part ${index}: `}${replacedText(opened.read)}`);
       logs.push({ index, ...opened });
       return openNext();
     };
-    return withDirectory(place, log, open, { skipsSorted: true });
+    return withDirectory(place, log, open, { skipsSorted: true }).finally(() => disk.thaw());
   };
   await openNext();
   return exitCode.ok;
@@ -129,7 +137,7 @@ async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined
   if (await printMerged(logs.map(({ read, index }) => turnsAbout(read, service, index)))) return;
   // Only the whole log shows that no service has this name, so a field needs a second pass.
   if (service !== undefined && mayBeField(logs, service)) {
-    const again = await Promise.all(logs.map(({ directory, index }) => openLog(directory, index, input)));
+    const again = await Promise.all(logs.map(({ disk, directory, index }) => openLog(disk, directory, index, input)));
     if (await printMerged(again.map(({ read }, i) => turnsAboutField(read, service, logs[i]!.index)))) return;
   }
   if (service !== undefined && !logs.some(({ read }) => mayHaveService(read, service))) {
@@ -146,24 +154,29 @@ async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined
 
 /** The turns end with the one that is the last now, because a busy node adds turns faster than they can be printed. */
 async function openLog(
+  disk: FreezingDisk,
   path: string,
   index: number | undefined,
   { numbers: { from = 1, last } }: CommandInput,
 ): Promise<Omit<OpenLog, "index">> {
-  const disk = new NodeDisk();
   const { directory, manifest } = requireDirectory(disk, path);
   const { streamTurns } = await import("../../observe/log/read-turns.ts");
   const warnOfGap = (firstMissed: number, lastMissed: number): void => {
     const part = index === undefined ? "" : `part ${index}: `;
     process.stderr.write(`${part}turns ${firstMissed} to ${lastMissed} are left out: the node has just removed them\n`);
   };
-  return whileRunning(directory, () => {
+  const open = (): Omit<OpenLog, "index"> => {
+    // No sorted file is read, so none needs to keep its space.
+    disk.unpin();
     const { lastTurn, problem } = verifyLog(disk, directory, manifest.salt, manifest.born);
     if (problem !== null) throw problem;
     const first = last === undefined ? from : Math.max(from, lastTurn - last + 1);
     const read = streamTurns(disk, directory, manifest, { first, last: lastTurn }, warnOfGap);
-    return { name: manifest.name, directory, read, first, lastTurn: Math.max(lastTurn, read.snapshotTurn) };
-  });
+    return { name: manifest.name, disk, directory, read, first, lastTurn: Math.max(lastTurn, read.snapshotTurn) };
+  };
+  // A long listing can go on behind turns that the node has removed, but of the last few turns nothing would be left.
+  const freezesAtOnce = last !== undefined && (index ?? 0) < maxFrozenParts;
+  return readBesideNode(directory, open, { disk, staysFrozen: true, freezesAtOnce });
 }
 
 function replacedText({ snapshotTurn }: TurnsRead): string {

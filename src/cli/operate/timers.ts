@@ -2,18 +2,19 @@
 import { formatNames } from "../../observe/format/format-names.ts";
 import type { InPart } from "../../node/operators/listing.ts";
 import { compareTexts } from "../../base/first-items.ts";
-import { rhythmOf, type TimerReport } from "../../observe/state/timers.ts";
+import { rhythmOf, type TimerReport, type TimerReports } from "../../observe/state/timers.ts";
 import { type AskedNode, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, TableLayout } from "../command/output.ts";
 import { batchesOf, printJsonItems } from "./long-output.ts";
 import { Spool } from "./spool.ts";
+import { timersOfCallsText } from "../../observe/format/phrase.ts";
 
 export const command: CommandSpec = {
   name: "timers",
   summary: "list durable timers",
   description:
-    "Lists what `this.turn.schedule` and `this.turn.every` have set, the next one first. Also works when the node is not running.\nIf sleeping keys have timers, it reads all sleeping keys, and wakes none.",
+    "Lists what `this.turn.schedule` and `this.turn.every` have set, the next one first. Also works when the node is not running.\nIf sleeping keys have timers, it reads all sleeping keys, and wakes none.\nIt only counts the timers of `sleep` and of time limits. `maceken status` shows the sum of both.",
   arguments: [
     { name: "ACTION", choices: ["ls"], help: "ls" },
     { name: "DIR", help: "the data directory" },
@@ -31,14 +32,19 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const isJson = input.flags["json"] === true;
   const timers = new Spool<Timer>(compareTimers);
   const layout = new TableLayout(head);
-  await node.list<Timer>("timers ls", (timer) => {
+  const pages: Pick<TimerReports, "ofCalls">[] = await node.list<Timer>("timers ls", (timer) => {
     timers.add(timer);
     if (!isJson) layout.fit(rowOf(timer));
   });
   if (isJson) return printJsonItems(withoutRepeats(timers.drain()));
-  await print(timers.count === 0 ? "no timers\n" : layout.line(head));
+  const ofCalls = pages.reduce((sum, page) => sum + (page.ofCalls ?? 0), 0);
+  const others = `${timersOfCallsText(ofCalls)} \`maceken calls ls\` shows the calls.\n`;
+  if (timers.count === 0) return print(ofCalls === 0 ? "no timers\n" : others);
+  await print(layout.line(head));
   for (const batch of batchesOf(withoutRepeats(timers.drain())))
     await print(batch.map((timer) => layout.line(rowOf(timer))).join(""));
+  // Scripts read the table line by line.
+  if (ofCalls > 0) process.stderr.write(others);
 }
 
 function compareTimers(a: Timer, b: Timer): number {

@@ -124,8 +124,12 @@ export interface TrialOptions {
 }
 
 /** Throws only if the directory cannot be read. Errors in the app are part of the result. */
-export function tryUpgrade(path: string, app: AppDefinition, options: TrialOptions): UpgradeTrial {
-  const disk = new PinningDisk();
+export function tryUpgrade(
+  path: string,
+  app: AppDefinition,
+  options: TrialOptions,
+  disk = new PinningDisk(),
+): UpgradeTrial {
   const sorted = new StoredReader(disk, resolve(path));
   try {
     return tryWith(path, app, options, { disk, sorted });

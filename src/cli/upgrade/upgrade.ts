@@ -13,7 +13,7 @@ import { progressLine } from "../command/progress-line.ts";
 import { usage } from "../command/parse.ts";
 import { formatPaths } from "../../observe/format/format-names.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
-import { whileRunning } from "../../observe/log/read-directory.ts";
+import { readBesideNode } from "../command/beside-node.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
 import { resumeWarnings } from "./resume-warnings.ts";
 import { formatSuspendedFate } from "../../turn/start/suspended-fates.ts";
@@ -81,7 +81,9 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
     };
     const takesBack = input.numbers["take-back-from"] ?? input.flags["take-back"] === true;
     const options = { takesBack, part, onProgress };
-    const own = await whileRunning(path, () => tryUpgrade(path, app, options)).finally(() => progress.clear());
+    const own = await readBesideNode(path, (disk) => tryUpgrade(path, app, options, disk)).finally(() =>
+      progress.clear(),
+    );
     return { ...own, error: inPart(index, own.error) };
   });
   const tried = mergeTrials(parts);

@@ -5,6 +5,10 @@ import { print, printJson } from "../command/output.ts";
 import { runningField } from "../operate/ask.ts";
 import { type AskedNode, onNode } from "../operate/asked-node.ts";
 import { runJob } from "./sorted-job.ts";
+import { visibleLine } from "../../base/visible-text.ts";
+import { resumeCommand } from "../../observe/format/pauses.ts";
+import type { KeptCopies, KeptCounts } from "../../observe/kept-copies.ts";
+import { locationWords } from "../command/log-option.ts";
 
 export const command: CommandSpec = {
   name: "purge",
@@ -15,7 +19,7 @@ export const command: CommandSpec = {
     "no earlier turn. The merge needs free space for one more copy of the sleeping keys.",
     "A running node first finishes the erasures that it has begun, keeps answering requests, and lets its archive catch up.",
     "After the purge of a stopped node, its archive has a gap, and gets all files again.",
-    "The command then lists where copies may remain (`copies` with --json). If it is interrupted, repeat it.",
+    "The command then lists where copies may remain, and until when (`copies` with --json). If it is interrupted, repeat it.",
   ].join("\n"),
   arguments: [{ name: "DIR", help: "the data directory" }],
   options: { json: { type: "boolean", help: "print JSON" } },
@@ -26,42 +30,94 @@ export const command: CommandSpec = {
 interface Copy {
   /** A name for programs. */
   readonly where: string;
+  /** The place, and until when it may have the data. */
   readonly what: string;
+  /** For answers in a running node: from this time on, another purge removes them. */
+  readonly expiresAt?: string;
+  /** For a pause: the name that it keeps. */
+  readonly owner?: string;
 }
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   // Part 0 comes last, because the other parts tell it which rows of global lists are erased.
   const { result, running } = await runJob(node, { command: "purge" }, "purging", node.parts.toReversed());
-  const copies = copiesOf(result, input.values["log"] !== undefined);
-  if (input.flags["json"] === true) return printJson({ copies, ...runningField(running) });
-  await print(
-    `The node's files are purged. Copies of erased data may remain in:\n${copies.map(({ what }) => `- ${what}\n`).join("")}`,
-  );
+  const { kept = {} } = result;
+  const inState = [...copiesInAnswers(kept), ...copiesInWork(kept), ...copiesInPauses(kept, locationWords(input))];
+  const elsewhere = copiesElsewhere(result, input.values["log"] !== undefined);
+  if (input.flags["json"] === true) return printJson({ copies: [...inState, ...elsewhere], ...runningField(running) });
+  const lines = [
+    "The node's files are purged. Copies of erased data may remain in:",
+    ...[...inState, ...elsewhere].map(({ what }) => `- ${visibleLine(what)}`),
+    ...(inState.length === 0
+      ? []
+      : ["What the node still keeps leaves its files with the first purge after that has ended."]),
+  ];
+  await print(`${lines.join("\n")}\n`);
 }
 
-function copiesOf({ kept, oldFiles = [], hasArchive }: SortedAnswer, isInDatabase: boolean): Copy[] {
-  const { erasures = 0, deadLetters = 0, outboxMessages = 0, answerFiles = 0 } = kept ?? {};
+/** A node of a release before 0.6.0 does not say whether it has answers, or how old they are. */
+function copiesInAnswers({ answers, answerFiles = 0, lastAnswerAt, keepAnswersMs }: Partial<KeptCopies>): Copy[] {
+  const timeAfter = (ms: number): string =>
+    new Date(Math.min((lastAnswerAt ?? Date.now()) + ms, latestDate)).toISOString();
+  const expiry = keepAnswersMs === undefined ? undefined : { expiresAt: timeAfter(keepAnswersMs) };
+  const until = expiry
+    ? `until ${expiry.expiresAt} (--keep-answers)`
+    : `until the node runs when --keep-answers (24 h by default) has passed since ${timeAfter(0)}`;
+  const copies: Copy[] = [];
+  if (answers !== 0) {
+    const count = answers === undefined ? "" : ` (${answers})`;
+    const what = `answers and refusals that are kept for repeated requests${count}, also of reads, with their idempotency keys and the ids of their users, ${until}`;
+    copies.push({ where: "answers", what, ...expiry });
+  }
+  if (answerFiles > 0)
+    copies.push({ where: "answerFiles", what: `files of long answers (${answerFiles}), ${until}`, ...expiry });
+  return copies;
+}
+
+const latestDate = 8.64e15;
+
+const workTexts: Record<Exclude<keyof KeptCounts, "answers" | "answerFiles">, (count: number) => string> = {
+  erasures: (count) => `the keys of unfinished erasures (${count}), until \`maceken status\` shows none`,
+  deadLetters: (count) => `dead letters (${count}), until they are retried or dropped`,
+  outboxMessages: (count) =>
+    `messages that other nodes or parts have not acknowledged (${count}), and the rows of global lists that they remove, until they are delivered`,
+  messages: (count) => `queued and deferred messages (${count}), until they have run`,
+  effects: (count) =>
+    `pending effects (${count}), also those of an erasing turn, until they have succeeded or are dropped`,
+  calls: () => "the arguments and variables of other services' waiting calls, until they end (`maceken calls ls`)",
+  timers: (count) =>
+    `timers of other services (${count}) and the calls that await them, until they are over or cancelled`,
+  scans: (count) =>
+    `the positions of rebuilds of lists and of upgrades (${count}), which name a key or a group, until they are done`,
+  lost: (count) => `the bounds of lost data (${count}), which name keys, until \`maceken forget --all\``,
+  crashes: (count) =>
+    `notes about inputs during which the process died (${count}), which name their keys, until the node is next stopped cleanly`,
+};
+
+function copiesInWork(kept: Partial<KeptCounts>): Copy[] {
+  return Object.entries(workTexts).flatMap(([where, text]) => {
+    const count = kept[where as keyof KeptCounts] ?? 0;
+    return count === 0 ? [] : [{ where, what: text(count) }];
+  });
+}
+
+function copiesInPauses({ pausedOwners = [], existingOwners }: Partial<KeptCopies>, location: string): Copy[] {
+  const existing = new Set(existingOwners);
+  return pausedOwners
+    .filter((owner) => !existing.has(owner))
+    .map((owner) => ({
+      where: "pauses",
+      what: `the name ${owner}, which has no key but a pause of effects, until: ${resumeCommand({ owner, effect: null }, location)}`,
+      owner,
+    }));
+}
+
+function copiesElsewhere({ oldFiles = [], hasArchive }: SortedAnswer, isInDatabase: boolean): Copy[] {
   const all: [applies: boolean, where: string, what: string][] = [
-    [
-      erasures > 0,
-      "erasures",
-      `the keys of unfinished erasures (${erasures}): purge again when \`maceken status\` shows none`,
-    ],
     [
       oldFiles.length > 0,
       "oldFiles",
       `${oldFiles.join(", ")}, which the archive or another process still has to read: the node removes them afterwards`,
-    ],
-    [deadLetters > 0, "deadLetters", `dead letters (${deadLetters}), until they are retried or dropped`],
-    [
-      outboxMessages > 0,
-      "outboxMessages",
-      `messages that other nodes or parts have not acknowledged (${outboxMessages})`,
-    ],
-    [
-      answerFiles > 0,
-      "answerFiles",
-      `files of long answers (${answerFiles}), until all answers in a file have expired (--keep-answers)`,
     ],
     [
       hasArchive !== false,
@@ -71,10 +127,16 @@ function copiesOf({ kept, oldFiles = [], hasArchive }: SortedAnswer, isInDatabas
     [
       isInDatabase,
       "database",
-      "the database: deleted rows until it is vacuumed, its own backups, and the names of erased properties",
+      "the database: deleted rows until it is vacuumed, its own backups, and the names of erased properties, which stay for good, also in the node's copy of the log",
     ],
-    [isInDatabase, "workingCopies", "TMPDIR on machines that no longer run the node"],
-    [true, "backups", "backups, and data that `restore --keep-old` has saved"],
+    [isInDatabase, "workingCopies", "TMPDIR on machines that no longer run the node, until you delete it"],
+    [true, "services", "the fields of other services, if the program has copied the data there, until it deletes them"],
+    [true, "backups", "backups, and data that `restore --keep-old` has saved, until you delete them"],
+    [
+      true,
+      "exports",
+      "exports, saved results of `sql` and `query`, and the files of imports with their refused rows, until you delete them",
+    ],
     [true, "disk", "unused regions of the disk, until they are overwritten"],
     [true, "outside", "other nodes, your own tables, maceken_effects, the node's log messages, and traces"],
   ];

@@ -24,6 +24,7 @@ export async function runJob(
   const beganMs = performance.now();
   const lost: LostData[] = [];
   const runInPart = async (order: SendOrder, { index }: AskedPart): Promise<SortedAnswer> => {
+    let shortage: string | undefined;
     for (let job: string | undefined; ; ) {
       const answer = await order<SortedAnswer>({ ...request, job });
       job = answer.job;
@@ -37,6 +38,12 @@ export async function runJob(
         return answer;
       }
       const where = index === undefined ? "" : ` of part ${index}`;
+      if (answer.shortage !== undefined && answer.shortage !== shortage) {
+        line.clear();
+        const waits = `\`${request.command}\`${where} waits, because ${answer.shortage}`;
+        process.stderr.write(`${waits}. It goes on when that changes, even if you end this command.\n`);
+      }
+      shortage = answer.shortage;
       line.show((performance.now() - beganMs) / 1_000, `${doing} ${formatSize(answer.before)}${where}`);
     }
   };

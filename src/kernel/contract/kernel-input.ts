@@ -158,6 +158,8 @@ export interface Caller {
 export type Operation =
   | StateOperation
   | { readonly kind: "forgetPeer"; readonly peer: string }
+  /** Removes a batch of the idempotency keys whose time is over. Only for a node that runs. */
+  | { readonly kind: "expireKeys" }
   /** Writes the tombstones of all deleted entries of the sorted files. "compact" then merges all files into one. */
   | { readonly kind: "flushSorted" | "compact"; readonly damage?: SortedMerge["damage"] };
 

@@ -34,15 +34,21 @@ export class KeyExpiry {
     if (clock.now < this.#nextAt) return;
     const { state, limits, queue } = this.#ports;
     this.#nextAt = clock.now + intervalMs;
+    const oldestAt = Math.min(oldestKeyAt(state), oldestOnDiskAt(state));
+    if (oldestAt <= clock.certainlyBefore(limits.idempotencyKeepMs)) queue.addSystem(this.turn());
+  }
+
+  /** The turn that removes a batch of what has expired by now. */
+  turn(): SystemInput {
+    const { state, limits, clock } = this.#ports;
     const keepMs = limits.idempotencyKeepMs;
     const before = clock.certainlyBefore(keepMs);
-    if (Math.min(oldestKeyAt(state), oldestOnDiskAt(state)) > before) return;
     const run = (): void => {
       expireOnDisk(state, before, clock.now);
       const gone = expireKeys(state, before + keepMs, keepMs, expiredPerTurn);
       // More keys may have expired: after a start, the keys of a whole day may be due.
       if (gone === expiredPerTurn) this.#nextAt = clock.now;
     };
-    queue.addSystem({ kind: "system", what: "keys expire", run });
+    return { kind: "system", what: "keys expire", run };
   }
 }

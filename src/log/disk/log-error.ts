@@ -33,10 +33,16 @@ export function requireKnownLayout(file: string, begins: Uint8Array, magic: numb
   );
 }
 
-export function logFailure(error: DiskError): MaceKenError {
+/** The usual remedies for a failed write or sync say that the node has stopped. That is not so for a snapshot, a merge or a backup. */
+export function logFailure(error: DiskError, { stopsNode = false } = {}): MaceKenError {
+  const code = codeOf(error);
   const details = { code: error.code, operation: error.operation, path: error.path };
-  return new MaceKenError(codeOf(error), error.message, { details, cause: error, ...remedyFor(error.code) });
+  const general = stopsNode || code === "MK_LOG_READ_FAILED" ? {} : { remedy: failedWriteRemedy };
+  return new MaceKenError(code, error.message, { details, cause: error, ...general, ...remedyFor(error.code) });
 }
+
+const failedWriteRemedy =
+  "Check the disk, its free space and its limits. A running node tries again by itself; repeat a command or a start that has failed.";
 
 /** A specific remedy for system codes that say more about the cause than the failed operation does. */
 export function remedyFor(code: string): { readonly remedy?: string } {
@@ -96,6 +102,20 @@ export function isExhaustion(error: unknown): boolean {
 export function hasVanished(error: unknown): boolean {
   const cause = error instanceof MaceKenError ? error.cause : error;
   return cause instanceof DiskError && cause.code === "ENOENT";
+}
+
+/** For the last error of a reader beside a node that has kept replacing its files. Any error but a vanished file is returned as it is. */
+export function asLostRace(error: unknown): unknown {
+  // A follower that finds the log shortened has no error of the disk.
+  const isShortened = error instanceof MaceKenError && error.code === "MK_LOG_READ_FAILED" && error.cause === undefined;
+  if (!isShortened && !hasVanished(error)) return error;
+  return new MaceKenError(
+    "MK_LOG_READ_FAILED",
+    "the node is busy, and replaces its files faster than they could be read",
+    {
+      remedy: "That is no sign of damage. Try again when the node or its machine has less to do.",
+    },
+  );
 }
 
 /** Runs `action`; a DiskError in it is thrown as the MaceKenError of its kind, everything else as it is. */

@@ -8,7 +8,7 @@ import { pathIn, type Disk, sizeOfFile } from "../disk/disk.ts";
 import { Chain } from "../format/chain.ts";
 import { blockName, listLogFiles } from "../disk/file-names.ts";
 import { frameMagic, getU32 } from "../format/group-format.ts";
-import { hasVanished, withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
+import { asLostRace, hasVanished, withLogErrors, emptyAfterBirth } from "../disk/log-error.ts";
 import { readPiece } from "../format/piece-file.ts";
 import { anchorOf } from "./recover.ts";
 import { requireSegmentLayout, readSegment } from "../format/scan.ts";
@@ -55,16 +55,18 @@ export interface GroupReport extends Frame {
 }
 
 /**
- * The files of a running node come and go. So if something looks wrong, and files have changed since, it is checked
- * again, at most this many times in all.
+ * The files of a running node come and go. So if something looks wrong, and files have changed since, it is checked once more. A reader
+ * that loses twice is too slow for that node, and needs a disk that keeps the files (disk/freezing-disk-node.ts).
  */
+const maxChecks = 2;
+/** A listing of groups goes on behind the files that it has reported, so each try gets further. */
 const maxTries = 10;
 
 /** Verifies the log. `born` is the manifest's flag: with it, an empty log counts as damage. */
 export function verifyLog(disk: Disk, directory: string, salt = 0, born = false): LogReport {
   for (let tries = 1; ; tries++) {
     const before = namesIn(disk, directory);
-    const isSettled = (): boolean => tries === maxTries || namesIn(disk, directory) === before;
+    const isSettled = (): boolean => tries === maxChecks || namesIn(disk, directory) === before;
     try {
       const found = verifyOnce(disk, directory, salt);
       const report = born && found.lastTurn === 0 ? { ...found, problem: found.problem ?? emptyAfterBirth() } : found;
@@ -146,7 +148,8 @@ export function* groupsOf(disk: Disk, directory: string, salt = 0): Generator<Gr
       }
       return;
     } catch (error) {
-      if (!hasVanished(error) || tries === maxTries) throw error;
+      if (!hasVanished(error)) throw error;
+      if (tries === maxTries) throw asLostRace(error);
     }
   }
 }

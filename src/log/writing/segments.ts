@@ -53,6 +53,8 @@ export class Segments {
   #closedBytes = 0;
   /** Segments up to this number get no further group, and are neither kept as history nor used again. */
   purgedUpTo = 0;
+  /** Segments up to this number are not used again, because a reader may have them open. */
+  #protectedUpTo = 0;
 
   constructor(
     disk: Disk,
@@ -103,6 +105,11 @@ export class Segments {
     this.purgedUpTo = this.current.use;
     this.reserve.discardAll();
     this.prepareNext();
+  }
+
+  /** It includes the next segment, which the log may begin before the reader has opened the files. */
+  protect(): void {
+    this.#protectedUpTo = this.current.use + 1;
   }
 
   #takeNext(): CurrentSegment {
@@ -167,7 +174,8 @@ export class Segments {
   free(segment: Omit<ClosedSegment, "lastGroup">): void {
     const path = pathIn(this.#directory, segment.name);
     // Keep only segments of the usual size: shorter ones would have to be filled, and longer ones waste space.
-    const isReusable = segment.sizeBytes === this.#segmentBytes && segment.use > this.purgedUpTo;
+    const isReusable =
+      segment.sizeBytes === this.#segmentBytes && segment.use > Math.max(this.purgedUpTo, this.#protectedUpTo);
     if (!isReusable || this.reserve.freeCount >= keepFree) {
       this.#work.remove(path);
       return;

@@ -151,7 +151,12 @@ export class SnapshotWriter {
   /** Gives the snapshot up and removes its file. Does nothing once its last pieces are being written. */
   abort(): void {
     if (this.#state === "ended" || this.#state === "renaming") return;
-    this.#stop(this.#options.failed() ?? new MaceKenError("MK_LOG_WRITE_FAILED", "the snapshot was abandoned"));
+    this.#stop(
+      this.#options.failed() ??
+        new MaceKenError("MK_LOG_WRITE_FAILED", "the snapshot was abandoned", {
+          remedy: "The node takes another one when that is due.",
+        }),
+    );
   }
 
   /** Called by the log when a group has become durable. */

@@ -205,6 +205,11 @@ export class TurnLog {
     return this.reserved ? null : formatShortage(this.#firstShortage!);
   }
 
+  /** True if the shortage has also used up the reserve, so that no turn becomes durable. */
+  get isStalled(): boolean {
+    return this.#shortages.has("group");
+  }
+
   get #firstShortage(): DiskError | undefined {
     return this.#shortages.values().next().value;
   }
@@ -496,6 +501,11 @@ export class TurnLog {
     this.#history?.trim(0);
   }
 
+  /** The segments so far are removed as usual, but never overwritten, so a process that has opened them can read them to their end. */
+  protectSegments(): void {
+    this.#segments.protect();
+  }
+
   /** While `keeps` is true, a snapshot frees no segment and no older snapshot, because another process is reading them. */
   keepReplaced(keeps: boolean): void {
     this.#keepsReplaced = keeps;
@@ -526,7 +536,7 @@ export class TurnLog {
   #fail(error: unknown): void {
     if (!(error instanceof DiskError)) throw error;
     if (this.#failure !== null) return;
-    this.#failure = logFailure(error);
+    this.#failure = logFailure(error, { stopsNode: true });
     this.#flight = null;
     this.#segments.reserve.stop();
     this.blocks.freeze();

@@ -30,6 +30,7 @@ import { formatStuck } from "../../observe/format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { canRetryLetter } from "./dead-letters.ts";
+import { resumeCommand } from "../../observe/format/pauses.ts";
 
 export interface Watched {
   readonly kernel: KernelView;
@@ -450,17 +451,17 @@ function failedLists({ state }: KernelView): Attention[] {
 function pausedEffects({ state }: KernelView): Attention[] {
   const { paused = [], pausedOwners = [] } = pausesOf(state);
   const pauses = [
-    ...paused.map((name) => ({ what: `${name} is paused`, words: name })),
+    ...paused.map((name) => ({ what: `${name} is paused`, pause: { effect: name } })),
     ...pausedOwners.map(({ owner, effect }) => ({
       what: `${effect ?? "every effect"} is paused for ${owner}`,
-      words: `${effect ?? "--all"} --owner ${owner}`,
+      pause: { owner, effect },
     })),
   ];
-  return pauses.slice(0, maxOfKind).map(({ what, words }) => ({
+  return pauses.slice(0, maxOfKind).map(({ what, pause }) => ({
     level: "warn",
     what,
     why: "an operator has paused this effect: what asks for it waits",
-    remedy: `Resume it as soon as it can work again: maceken effects resume DIR ${words}`,
+    remedy: `Resume it as soon as it can work again: ${resumeCommand(pause)}`,
     see: "effects",
   }));
 }

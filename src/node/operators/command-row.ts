@@ -6,6 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { PartCommands } from "../parts/part-commands.ts";
+import type { KeptCopies } from "../../observe/kept-copies.ts";
 
 /** What a command needs in order to read a node, whether the node is running or was loaded from its log. */
 export interface NodeReader {
@@ -38,6 +39,10 @@ export interface NodeWriter extends NodeReader {
   snapshot(): Promise<SnapshotProgress>;
   /** Removes what the state does not need from the node's files (running/purge.ts). */
   purge(): Promise<PurgedFiles>;
+  /** Why the log cannot grow at the moment; undefined if it can. */
+  shortage(): string | undefined;
+  /** See `TurnLog.protectSegments`. */
+  protectSegments(): void;
   /** Only in a running node whose log is in PostgreSQL. */
   readonly names?: NamesForBackup | undefined;
   /** True for a node that does not run, in which no operation can go on in the background. */
@@ -47,6 +52,7 @@ export interface NodeWriter extends NodeReader {
 export interface PurgedFiles {
   /** Old files that could not be removed yet. */
   readonly oldFiles: readonly string[];
+  readonly kept: KeptCopies;
   /** Absent if that is not known, as in a stopped node. */
   readonly hasArchive?: boolean;
 }
@@ -54,6 +60,8 @@ export interface PurgedFiles {
 export interface SnapshotProgress {
   readonly done: boolean;
   readonly keepsHistory: boolean;
+  /** Given if the snapshot is not done, and the log cannot grow: the reason. */
+  readonly shortage?: string;
 }
 
 /** See driver/backup-names.ts. */

@@ -20,7 +20,7 @@ import { inspectState } from "../../observe/state/inspect.ts";
 import { minOf, merged, type MergeRules } from "../../observe/state/merged.ts";
 import { peerReports } from "../../observe/state/peers.ts";
 import { type SuspendedCallReport, suspendedCallReport } from "../../observe/state/suspended.ts";
-import { isOfProgram, timerReport } from "../../observe/state/timers.ts";
+import { countTimersOfCalls, isOfProgram, timerReport } from "../../observe/state/timers.ts";
 import { findWaitingCall, waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
 import {
   type Check,
@@ -100,6 +100,14 @@ export const commandTable = {
 
   "snapshot blanks": writes({ arguments: {}, answer: ({ names }) => names?.blanks() ?? {} }),
 
+  "segments protect": writes({
+    arguments: {},
+    answer(node) {
+      node.protectSegments();
+      return {};
+    },
+  }),
+
   ...keyCommands,
   ...sortedCommands,
 
@@ -124,6 +132,7 @@ export const commandTable = {
       sorts: ["timer"],
       reports: ({ state }) => [...state.timers.values()].filter(isOfProgram).map((timer) => timerReport(timer, state)),
     },
+    extra: ({ kernel }) => countTimersOfCalls(kernel),
   }),
 
   "deferred ls": listing({

@@ -5,7 +5,7 @@
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { delay } from "../../base/timers-node.ts";
+import { clearTimeout, delay, setTimeout } from "../../base/timers-node.ts";
 import type { BackupNames } from "../../driver/backup-names.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
@@ -22,6 +22,7 @@ import {
 } from "./command-row.ts";
 import { commandTable, type ControlRequest } from "./command-table.ts";
 import type { PartTarget } from "../parts/part-commands.ts";
+import type { TurnLog } from "../../log/writing/turn-log.ts";
 
 export interface ControlTarget extends PartTarget {
   /** Resolves when the operation's turn is durable. */
@@ -29,6 +30,8 @@ export interface ControlTarget extends PartTarget {
   /** Resolves when a snapshot with all turns so far has been taken, or could not be. */
   snapshot(): Promise<void>;
   purge(node: NodeWriter): Promise<PurgedFiles>;
+  /** Only in a running node. */
+  log?(): Pick<TurnLog, "lack" | "isStalled" | "protectSegments"> | null;
   /** Only in a running node whose log is in PostgreSQL. */
   readonly names?: BackupNames | undefined;
   /** Whether turns that a snapshot replaces are kept. */
@@ -42,6 +45,10 @@ export interface ControlTarget extends PartTarget {
 /** A running node can do nothing else while it answers. Reaching any of these limits takes about ten milliseconds. */
 const runningLimits: ReadLimits = { maxMeasured: 20_000, maxSleepers: 100, maxEntries: 1_000, yieldsToTurns: false };
 const snapshotAnswerMs = 2_000;
+/** How long the result of a snapshot waits for its caller, which may be gone. */
+const keepSnapshotResultMs = 5_000;
+/** This is shorter than the caller's timeout, after which it would take the process for hung. */
+const stalledAnswerMs = 7_000;
 
 /** The returned function takes any JSON value. Its errors: MK_USAGE, and those of the command. */
 export function controlHandler(target: ControlTarget): (request: unknown) => Promise<unknown> {
@@ -56,10 +63,33 @@ export function controlHandler(target: ControlTarget): (request: unknown) => Pro
     operate: (operation) => operateDurably(target, operation),
     snapshot: sharedSnapshot(target, () => target.snapshot()),
     purge: () => target.purge(node),
+    shortage: () => target.log?.()?.lack ?? undefined,
+    protectSegments: () => target.log?.()?.protectSegments(),
     names: names && { search: sharedSnapshot(target, () => names.search()), blanks: () => blanksOf(names) },
     isStopped: target.isStopped === true,
   };
-  return async (request) => validRow(request).answer(node, request);
+  return async (request) => {
+    const row = validRow(request);
+    const answer = row.answer(node, request);
+    return row.writes ? unlessStalled(target, answer) : answer;
+  };
+}
+
+/** Errors: MK_NODE_SILENT if the answer waits for a log that cannot be written. The command goes on all the same. */
+function unlessStalled(target: ControlTarget, answer: unknown): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    const check = (): void => {
+      const log = target.log?.();
+      if (log?.isStalled !== true) return;
+      const remedy = "The node goes on by itself when the log can grow, and then finishes the command. Do not kill it.";
+      const details = { pid: process.pid, ended: false };
+      reject(new MaceKenError("MK_NODE_SILENT", `the node runs, but ${log.lack}`, { details, remedy }));
+    };
+    const timer = setTimeout(check, stalledAnswerMs).unref();
+    void Promise.resolve(answer)
+      .then(resolve, reject)
+      .finally(() => clearTimeout(timer));
+  });
 }
 
 /** Answers a request that only reads, for a kernel that was loaded from its log. Errors: MK_USAGE, MK_PATH_UNKNOWN. */
@@ -84,11 +114,20 @@ function validRow(request: unknown): AnyRow<NodeWriter> {
 /** A snapshot may take longer than the caller waits. The caller then asks again, and gets the result of the same snapshot. */
 function sharedSnapshot(target: ControlTarget, take: () => Promise<void>): NodeWriter["snapshot"] {
   let running: Promise<boolean> | undefined;
+  const forgetLater = async (snapshot: Promise<boolean>): Promise<void> => {
+    await Promise.allSettled([snapshot]);
+    await delay(keepSnapshotResultMs, undefined, { ref: false });
+    if (running === snapshot) running = undefined;
+  };
   return async () => {
-    running ??= take().then(() => true);
+    if (running === undefined) {
+      running = take().then(() => true);
+      void forgetLater(running);
+    }
     const done = await Promise.race([running, delay(snapshotAnswerMs, false, { ref: false })]);
     if (done) running = undefined;
-    return { done, keepsHistory: target.keepsHistory === true };
+    const shortage = done ? undefined : target.log?.()?.lack;
+    return { done, keepsHistory: target.keepsHistory === true, ...(shortage && { shortage }) };
   };
 }
 

@@ -13,9 +13,10 @@ import type { NodeReader, NodeWriter } from "./command-row.ts";
 import { inBatches } from "../process/slices.ts";
 import { anyEffectName } from "../../turn/operator-turns.ts";
 import { canRetry } from "../../turn/work/letter-view.ts";
-import { topOfName } from "../../base/service-key.ts";
+import { formatName, topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { UnreadEffect } from "../../turn/view/key-view.ts";
+import type { EffectPause } from "../../observe/format/pauses.ts";
 
 export interface EffectChoice {
   readonly ids: readonly number[];
@@ -32,6 +33,8 @@ export interface PauseChoice {
 export interface PauseAnswer {
   /** The names of the effects that this request has paused or resumed. An empty name stands for all effects of the owner. */
   readonly changed: readonly string[];
+  /** After a resumption: the other pauses that hold back some of the chosen effects. Absent if there are none. */
+  readonly stillPaused?: readonly EffectPause[];
 }
 
 export interface EffectAnswer {
@@ -129,7 +132,9 @@ export async function pauseEffects(
   const known = Object.keys(options.app.effects);
   const waiting = new Set([...keys.effects.names(), ...Array.from(state.effects.values(), ({ name }) => name)]);
   const owners = typed === undefined ? [undefined] : requireOwners(state, typed);
-  const paused = (typed === undefined ? state.paused : state.pausedOwners?.get(owners[0]!)) ?? new Set<string>();
+  const pausedFor = (owner: string | undefined): ReadonlySet<string> =>
+    (owner === undefined ? state.paused : state.pausedOwners?.get(owner)) ?? new Set();
+  const paused = new Set(owners.flatMap((owner) => [...pausedFor(owner)]));
   // A node that does not run has no app.
   const unknown = names.find(
     (name) => known.length > 0 && !known.includes(name) && !waiting.has(name) && !paused.has(name),
@@ -141,10 +146,17 @@ export async function pauseEffects(
     });
   const all = isPause ? (typed === undefined ? [] : [""]) : [...paused];
   const chosen = names.length === 0 ? all : [...new Set(names)];
-  const changed = chosen.filter((name) => paused.has(name) !== isPause);
+  const changed = chosen.filter((name) => owners.some((owner) => pausedFor(owner).has(name) !== isPause));
   const kind = isPause ? "pauseEffect" : "resumeEffect";
   await Promise.all(changed.flatMap((name) => owners.map((owner) => operate({ kind, name, owner }))));
-  return { changed };
+  if (isPause) return { changed };
+  const others = typed === undefined ? (state.pausedOwners?.keys() ?? []) : owners;
+  const stillPaused = [undefined, ...others].flatMap((owner) =>
+    [...pausedFor(owner)]
+      .filter((name) => name === anyEffectName || names.length === 0 || names.includes(name))
+      .map((name): EffectPause => ({ owner: owner && (typed ?? formatName(owner)), effect: name || null })),
+  );
+  return stillPaused.length === 0 ? { changed } : { changed, stillPaused };
 }
 
 /** The stored names of the owner that an operator has typed. Errors: MK_USAGE. */

@@ -12,6 +12,7 @@ import { storedNamesOf } from "../../observe/format/typed-keys.ts";
 import { merged } from "../../observe/state/merged.ts";
 import { inSlices } from "../process/slices.ts";
 import { exactly, listOf, type NodeWriter, optional, type PurgedFiles, text, writes } from "./command-row.ts";
+import { mergeKept } from "../../observe/kept-copies.ts";
 
 export interface SortedSize {
   readonly files: number;
@@ -21,6 +22,8 @@ export interface SortedSize {
 export interface SortedAnswer extends JobResult {
   /** Given while the operation is under way. */
   readonly job?: string;
+  /** Given with `job` while the log cannot grow: the reason. */
+  readonly shortage?: string | undefined;
   readonly before: SortedSize;
   readonly after: SortedSize;
 }
@@ -30,8 +33,6 @@ interface JobResult extends Partial<PurgedFiles> {
   readonly lost?: readonly LostRange[];
   /** The typed names of the keys that were forgotten. */
   readonly forgotten?: readonly string[];
-  /** After a purge: what the state still has that may contain erased data. */
-  readonly kept?: Readonly<Record<"erasures" | "deadLetters" | "outboxMessages" | "answerFiles", number>>;
 }
 
 interface Job {
@@ -46,7 +47,10 @@ const jobs = new Map<string, Job>();
 
 const job = optional(text);
 const merge = (answers: readonly { readonly answer: SortedAnswer }[]): SortedAnswer =>
-  merged(answers.map(({ answer }) => answer));
+  merged(
+    answers.map(({ answer }) => answer),
+    { kept: mergeKept },
+  );
 
 export const sortedCommands = {
   "sorted flush": writes({
@@ -79,8 +83,7 @@ export const sortedCommands = {
 
   purge: writes({
     arguments: { job },
-    answer: (node, args) =>
-      answerOfJob(node, args.job, async () => ({ ...(await node.purge()), kept: keptIn(node.kernel) })),
+    answer: (node, args) => answerOfJob(node, args.job, () => node.purge()),
     merge,
   }),
 };
@@ -94,7 +97,9 @@ async function answerOfJob(
   const job = given !== undefined && jobs.has(given) ? given : beginJob(node.kernel, run);
   const { before, ended } = jobs.get(job)!;
   const result = await Promise.race([ended, delay(answerMs, undefined, { ref: false })]);
-  return result === undefined ? { job, before, after: sizeOf(node.kernel) } : { before, ...result };
+  return result === undefined
+    ? { job, before, after: sizeOf(node.kernel), shortage: node.shortage() }
+    : { before, ...result };
 }
 
 function beginJob(kernel: KernelView, run: () => Promise<JobResult>): string {
@@ -155,15 +160,6 @@ async function forgetAll(node: NodeWriter): Promise<JobResult> {
   await Promise.all(Array.from(entries, ([name, own]) => node.operate({ kind: "forgetKey", name, entries: own })));
   await compact(node, "unmark");
   return { lost, forgotten: Array.from(entries.keys(), formatName) };
-}
-
-function keptIn({ state, channels }: KernelView): NonNullable<JobResult["kept"]> {
-  return {
-    erasures: state.erasing?.size ?? 0,
-    deadLetters: state.dead.size,
-    outboxMessages: [...channels.all()].reduce((sum, { outbox }) => sum + outbox.length, 0),
-    answerFiles: state.answers?.files.size ?? 0,
-  };
 }
 
 function sizeOf({ state }: KernelView): SortedSize {

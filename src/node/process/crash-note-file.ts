@@ -7,6 +7,9 @@ import { closeSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import type { CrashNote, Ending } from "../../kernel/contract/crash-note.ts";
 import { retryWhileHeld } from "../../system/files.ts";
+import { type DiskFile, withFile } from "../../log/disk/disk.ts";
+import { NodeDisk } from "../../log/disk/disk-node.ts";
+import { withLogErrors } from "../../log/disk/log-error.ts";
 
 export const crashNoteName = "maceken.running";
 
@@ -43,6 +46,23 @@ export class CrashNoteFile implements CrashNote {
     if (this.#file !== undefined) closeSync(this.#file);
     this.#file = undefined;
   }
+}
+
+/**
+ * Removes the remains of earlier notes, which name keys, from behind the first line. Returns whether that line names an input.
+ * Errors: those of a disk.
+ */
+export function trimCrashNote(directory: string): boolean {
+  const disk = new NodeDisk();
+  const path = join(directory, crashNoteName);
+  const trim = (file: DiskFile): boolean => {
+    const bytes = Buffer.alloc(disk.size(file));
+    disk.read(file, 0, bytes);
+    const length = bytes.indexOf("\n") + 1;
+    disk.truncate(file, length);
+    return length > 1;
+  };
+  return withLogErrors(() => disk.kind(path) !== null && withFile(disk, path, "write", trim));
 }
 
 /** Reads and removes the note of the previous process, because this process may never overwrite it. */

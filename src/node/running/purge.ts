@@ -26,32 +26,50 @@ import { writeSortedFile } from "../../log/sorted/whole-file.ts";
 import { writeLoneSnapshot } from "../../log/writing/lone-snapshot.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import { findsExpired } from "../../turn/sleep/expired-entries.ts";
-import type { NodeWriter } from "../operators/command-row.ts";
+import type { NodeWriter, PurgedFiles } from "../operators/command-row.ts";
 import { randomUint32 } from "../process/random-name.ts";
+import { trimCrashNote } from "../process/crash-note-file.ts";
+import { countKept, keptCopies } from "../../observe/kept-copies.ts";
+import { isOwnPart } from "../../observe/state/own-parts.ts";
 
 /** An archive needs some seconds to read the old files. One that is down is not waited for. */
 const removalTimeoutMs = 60_000;
+const deliveryTimeoutMs = 2_000;
 const pollMs = 100;
 
 export interface RunningPurge {
   readonly disk: Disk;
   readonly directory: string;
   log(): TurnLog | null;
+  /** Takes a snapshot that begins after this call. */
+  snapshot(): Promise<void>;
 }
 
-/** Returns the names of the old files that are still there. Errors: those of a merge. */
-export async function purgeRunning(node: NodeWriter, { disk, directory, log }: RunningPurge): Promise<string[]> {
+/** Errors: those of a merge. */
+export async function purgeRunning(
+  node: NodeWriter,
+  { disk, directory, log, snapshot }: RunningPurge,
+): Promise<PurgedFiles> {
   const { kernel } = node;
   const erasing = [...(kernel.state.erasing ?? [])];
   const goesOn = (name: string): boolean =>
     kernel.state.erasing?.has(name) === true && kernel.state.sorted?.stalledErasures?.has(name) !== true;
   while (erasing.some(goesOn)) await delay(pollMs, undefined, { ref: false });
+  await awaitDelivery(kernel);
+  await expireAnswers(node);
+  const counts = [countKept(kernel)];
   await node.operate({ kind: "compact" });
   const lastSorted = kernel.state.sorted?.lastFile ?? 0;
   const lastSegment = log()?.purgeSegments() ?? 0;
   await node.operate({ kind: "notePurge" });
-  const { snapshots: before } = withLogErrors(() => listLogFiles(disk, directory));
-  while (!(await node.snapshot()).done);
+  counts.push(countKept(kernel));
+  const { snapshots: before, answers, blocks } = withLogErrors(() => listLogFiles(disk, directory));
+  const { lastFile = 0, files: neededAnswers } = kernel.state.answers ?? {};
+  const unneeded = [
+    ...answers.filter(({ number }) => number <= lastFile && neededAnswers?.has(number) !== true),
+    ...blocks.filter(({ number }) => log()?.blocks.isKept(number) === false),
+  ];
+  await snapshot();
   const newest = withLogErrors(() => listLogFiles(disk, directory)).snapshots.at(-1)?.number ?? 0;
   if (newest <= (before.at(-1)?.number ?? 0))
     throw new MaceKenError("MK_LOG_WRITE_FAILED", "the node has not written the snapshot that replaces its log", {
@@ -59,6 +77,7 @@ export async function purgeRunning(node: NodeWriter, { disk, directory, log }: R
         "The node's notes say why. Repeat the command when the disk has room, and no other process is taking over.",
     });
   log()?.purgeHistory();
+  trimCrashNote(directory);
   const oldFiles = (): string[] => {
     const { segments, free, snapshots, sorted } = listLogFiles(disk, directory);
     const listed = new Set(kernel.state.sorted?.files.map(({ number }) => number));
@@ -68,6 +87,7 @@ export async function purgeRunning(node: NodeWriter, { disk, directory, log }: R
       ...snapshots.filter(({ number }) => number < newest),
       ...past.filter(({ kind, number }) => (kind === "segment" ? number <= lastSegment : number < newest)),
       ...sorted.filter(({ number }) => number <= lastSorted && !listed.has(number)),
+      ...unneeded.filter(({ name }) => disk.kind(pathIn(directory, name)) !== null),
     ].map(({ name }) => name);
   };
   for (let waitedMs = 0; waitedMs < removalTimeoutMs && withLogErrors(oldFiles).length > 0; waitedMs += pollMs) {
@@ -79,8 +99,27 @@ export async function purgeRunning(node: NodeWriter, { disk, directory, log }: R
   const failure = await new Promise<Error | null>((resolve) => disk.syncDirectory(directory, resolve));
   return withLogErrors(() => {
     if (failure !== null) throw failure;
-    return remaining;
+    const kept = { ...keptCopies(kernel, counts), keepAnswersMs: kernel.limits.idempotencyKeepMs };
+    return { oldFiles: remaining, kept };
   });
+}
+
+/** Gives the other parts a moment to acknowledge the messages so far. Those that remove rows of global lists name the erased keys. */
+async function awaitDelivery(kernel: KernelView): Promise<void> {
+  const outboxes = [...kernel.channels.outboxes()].filter(({ peer }) => isOwnPart(kernel, peer));
+  const sent = outboxes.map((outbox) => outbox.sent);
+  const isDelivered = (): boolean => outboxes.every(({ acknowledged }, at) => acknowledged >= sent[at]!);
+  for (let waitedMs = 0; waitedMs < deliveryTimeoutMs && !isDelivered(); waitedMs += pollMs)
+    await delay(pollMs, undefined, { ref: false });
+}
+
+/** By itself, the node looks for expired answers only once a minute. */
+async function expireAnswers({ kernel, operate }: NodeWriter): Promise<void> {
+  let before: number;
+  do {
+    before = kernel.state.keys.size;
+    await operate({ kind: "expireKeys" });
+  } while (kernel.state.keys.size < before);
 }
 
 export interface StoppedPurge {
@@ -99,7 +138,11 @@ const maxUnstoredBytes = 8 * 1024 * 1024;
  * durable, and nothing is removed before that, so a crash leaves the old state or the new one. Errors: those of a disk, and
  * MK_LOG_DAMAGED.
  */
-export async function purgeStopped(stopped: StoppedKernel, kernel: KernelView, place: StoppedPurge): Promise<void> {
+export async function purgeStopped(
+  stopped: StoppedKernel,
+  kernel: KernelView,
+  place: StoppedPurge,
+): Promise<PurgedFiles> {
   const { disk, directory, salt } = place;
   const merged = await mergeAll(stopped, kernel, place);
   stopped.operate({ kind: "notePurge", merged });
@@ -130,6 +173,9 @@ export async function purgeStopped(stopped: StoppedKernel, kernel: KernelView, p
     disk.syncDirectoryNow(directory);
   });
   await place.store();
+  const kept = keptCopies(kernel);
+  const namesInput = trimCrashNote(directory);
+  return { oldFiles: [], kept: { ...kept, crashes: kept.crashes + Number(namesInput) } };
 }
 
 async function mergeAll(

@@ -210,11 +210,12 @@ export class RunningNode {
       http: this.http,
       operate: this.operate,
       snapshot: this.snapshot,
+      log: () => this.log,
       purge: async (node) => {
         const { purgeRunning } = await import("./purge.ts");
         const { disk, directory } = this.storage;
-        const oldFiles = await purgeRunning(node, { disk, directory, log: () => this.log });
-        return { oldFiles, hasArchive: this.storage.archive !== undefined };
+        const purged = await purgeRunning(node, { disk, directory, log: () => this.log, snapshot: this.snapshot });
+        return { ...purged, hasArchive: this.storage.archive !== undefined };
       },
       names:
         this.storage.log && new BackupNames({ kernel: this.kernel, snapshot: this.snapshot, pause: () => delay(1) }),

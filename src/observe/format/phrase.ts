@@ -110,3 +110,9 @@ export function waitText(waitsFor: readonly string[], join?: JoinProgress): stri
   if (join === undefined) return waitsFor.join(", ");
   return `${join.left.toLocaleString("en")} of ${join.all.toLocaleString("en")} answers, such as ${waitsFor[0]}`;
 }
+
+/** Accounts for the timers that a node counts, but does not list. */
+export function timersOfCallsText(count: number): string {
+  const timers = count === 1 ? "1 timer" : `${count} timers`;
+  return `Not listed: ${timers} of sleeps and time limits. Those that no call awaits any more end when they are due.`;
+}

@@ -17,7 +17,7 @@ import { readManifest, unfinishedCopyError } from "../../log/disk/data-directory
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { DiskError, type Disk } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { logFailure, withLogErrors } from "../../log/disk/log-error.ts";
+import { asLostRace, logFailure, withLogErrors } from "../../log/disk/log-error.ts";
 import { followFrom } from "../../log/reading/history-start.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
@@ -68,15 +68,19 @@ const betweenTriesMs = 200;
  */
 export async function whileRunning<T>(
   path: string,
-  read: () => T,
+  read: () => T | Promise<T>,
   isRunning = async (): Promise<boolean> => (await lockOwner(resolve(path))) !== undefined,
 ): Promise<T> {
+  let firstNames: string | undefined;
   for (let attempt = 1; ; attempt++) {
     try {
-      return read();
+      return await read();
     } catch (error) {
-      if (attempt >= tries || !isTransient(error) || !(await isRunning()))
-        throw error instanceof DiskError ? logFailure(error) : error;
+      const failure = error instanceof DiskError ? logFailure(error) : error;
+      if (!isTransient(error) || !(await isRunning())) throw failure;
+      const names = withLogErrors(() => new NodeDisk().list(path)).join();
+      firstNames ??= names;
+      if (attempt === tries) throw names === firstNames ? failure : asLostRace(failure);
     }
     await delay(betweenTriesMs);
   }
@@ -116,8 +120,7 @@ export function readDirectory(path: string, upTo = Infinity, disk = new PinningD
 }
 
 /** The last turn that had run at this node time. Errors: those of `readDirectory`, and MK_USAGE if the log begins later. */
-export function turnAt(path: string, ms: number): number {
-  const disk = new NodeDisk();
+export function turnAt(path: string, ms: number, disk: Disk): number {
   const { directory, manifest } = requireDirectory(disk, path);
   let log = followFrom(disk, directory, manifest.salt, Infinity);
   let { turn, now } = beginningOf(log);

@@ -12,6 +12,7 @@ import type { Kinds } from "../../service/kinds.ts";
 import { maySleep, storedKinds } from "../../turn/view/key-view.ts";
 import { TurnDescriber, type TurnDescription } from "./describe-turn.ts";
 import { isTransient, kernelWithoutApp, scanIfLong } from "./read-directory.ts";
+import { asLostRace } from "../../log/disk/log-error.ts";
 
 export interface TurnsRead {
   readonly kernel: Kernel;
@@ -125,7 +126,8 @@ export function streamTurns(
         }
         return;
       } catch (error) {
-        if (!isTransient(error) || failures + 1 === maxTries) throw error;
+        if (!isTransient(error)) throw error;
+        if (failures + 1 === maxTries) throw asLostRace(error);
       }
     }
   }

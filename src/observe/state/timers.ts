@@ -5,6 +5,7 @@ import { promiseOfTimer } from "../../turn/state/suspended-call.ts";
 import { formatValueList } from "../format/print-view.ts";
 import { firstItems } from "../../base/first-items.ts";
 import { serviceName } from "../../turn/contract/turn-input.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
 
 export interface TimerReport {
   readonly id: number;
@@ -22,6 +23,8 @@ export interface TimerReports {
   readonly timers: readonly TimerReport[];
   /** Whether more timers follow the last one. */
   readonly more: boolean;
+  /** How many timers of calls the listing leaves out. Absent if there are none. */
+  readonly ofCalls?: number;
 }
 
 /** How many timers there are, and the first `max` in the order in which they are due. */
@@ -41,6 +44,13 @@ export function soonestTimers(
 /** False for a timer that an async function waits for. */
 export function isOfProgram(timer: TimerState): boolean {
   return promiseOfTimer(timer) === undefined;
+}
+
+/** The number of all other timers, awake or asleep. */
+export function countTimersOfCalls({ state, keys }: KernelView): Pick<TimerReports, "ofCalls"> {
+  let ofCalls = keys.asleep.countWork(["awaitedTimer"]);
+  for (const timer of state.timers.values()) if (!isOfProgram(timer)) ofCalls++;
+  return ofCalls === 0 ? {} : { ofCalls };
 }
 
 export function timerReport(timer: TimerState, state: NodeState): TimerReport {

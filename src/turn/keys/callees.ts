@@ -54,7 +54,7 @@ export class Callees implements LoadLimit {
     try {
       return this.#opener.make(turn, name, false, (key) => {
         turn.savepoints.onRollback(() => turn.entered.remove(key));
-        addKey(turn.state, name, key.service);
+        addKey(turn, name, key.service);
       });
     } finally {
       turn.constructing = constructing;

@@ -9,7 +9,8 @@ import { entryOf, requireEntry } from "../../service/message-table.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { EnteredKey, NewKey } from "../running/entered-keys.ts";
-import type { NodeState, RequestMessage } from "../state/node-state.ts";
+import type { RequestMessage } from "../state/node-state.ts";
+import { shellWord } from "../../base/visible-text.ts";
 
 const creatingMessages = new WeakMap<ServiceClass, readonly string[]>();
 
@@ -32,9 +33,16 @@ export function requireCreating(type: ServiceClass, request: RequestMessage): vo
   throw new MaceKenError("MK_NO_SUCH_KEY", `there is no key ${formatName(request.service)}`);
 }
 
-export function addKey(state: NodeState, name: string, service: object): void {
+export function addKey({ state, outputs }: ActiveTurn, name: string, service: object): void {
   state.keyed!.set(name, service);
   if (state.minFormat === undefined && (isPathName(name) || !isName(name))) touch(state).minFormat = "kinds";
+  if (state.pausedOwners?.has(name) !== true) return;
+  const owner = formatName(name);
+  outputs.note({
+    level: "warn",
+    message: `${owner} is new, but effects are paused for that name, perhaps for an earlier owner. They wait until they are resumed`,
+    fields: { remedy: `If the pause is not meant for it: maceken effects resume DIR --owner ${shellWord(owner)}` },
+  });
 }
 
 /** A keyed service that the running turn has made for its own request. */

@@ -101,7 +101,7 @@ export class OwnKeys {
     const { newborn, restartedReader, all } = turn.entered;
     if (newborn !== undefined) {
       if (!newborn.isKept()) return dropWithoutUndo(turn, newborn);
-      addKey(turn.state, newborn.key.name!, newborn.key.service);
+      addKey(turn, newborn.key.name!, newborn.key.service);
     }
     const [first] = all;
     const isReadCopy = first?.isOwn === true && first.state !== "awake" && !first.mayHaveChanged;

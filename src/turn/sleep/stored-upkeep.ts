@@ -59,8 +59,12 @@ export function listOnly(state: NodeState, store: SortedStore, merged: SortedFil
   const { sorted, idempotency } = state;
   sorted!.deleted.clear();
   store.replaceFiles(sorted!.files, merged);
-  // The merge has not seen the write buffer.
-  const isExpired = findsExpired(state);
-  for (const key of [...(sorted!.buffer?.entries.keys() ?? [])]) if (isExpired(key, store.get(key)!)) store.delete(key);
   if (idempotency !== undefined) forgetExpired(idempotency, idempotency.expiredBytes, merged.since);
+}
+
+/** In a system turn: does for the write buffer what a merge does for the files. */
+export function dropExpiredFromBuffer(state: NodeState, store: SortedStore): void {
+  const isExpired = findsExpired(state);
+  for (const key of [...(state.sorted?.buffer?.entries.keys() ?? [])])
+    if (isExpired(key, store.get(key)!)) store.delete(key);
 }

@@ -1,0 +1,52 @@
+/** Reads a log whose node may be running, and may replace its files faster than the command can read them. */
+import { resolve } from "node:path";
+import { MaceKenError } from "../../base/error.ts";
+import { lockOwner } from "../../log/disk/directory-lock-node.ts";
+import { FreezingDisk } from "../../log/disk/freezing-disk-node.ts";
+import { callControl } from "../../node/operators/control-socket.ts";
+import { whileRunning } from "../../observe/log/read-directory.ts";
+
+export interface BesideOptions {
+  readonly disk?: FreezingDisk;
+  /** The result goes on reading, so the files stay open until the caller thaws `disk`. */
+  readonly staysFrozen?: boolean;
+  /** Also freezes the files for the first try. */
+  readonly freezesAtOnce?: boolean;
+}
+
+const answerTimeoutMs = 1_000;
+
+/**
+ * The first try leaves the node alone. If it loses the race, the next one reads the files as they were when it began, and asks the node
+ * not to overwrite them. Errors: those of `whileRunning`.
+ */
+export async function readBesideNode<T>(
+  path: string,
+  read: (disk: FreezingDisk) => T,
+  { disk = new FreezingDisk(), staysFrozen = false, freezesAtOnce = false }: BesideOptions = {},
+): Promise<T> {
+  const directory = resolve(path);
+  let freezes = freezesAtOnce && (await lockOwner(directory)) !== undefined;
+  const attempt = async (): Promise<T> => {
+    if (freezes) {
+      await protectSegments(directory);
+      disk.freeze(directory);
+    }
+    freezes = true;
+    return read(disk);
+  };
+  try {
+    return await whileRunning(directory, attempt);
+  } finally {
+    if (!staysFrozen) disk.thaw();
+  }
+}
+
+async function protectSegments(directory: string): Promise<void> {
+  try {
+    await callControl(directory, { command: "segments protect" }, answerTimeoutMs);
+  } catch (error) {
+    // The node may hang, or be of a release that does not know the command. Open files still last longer than their names.
+    if (!(error instanceof MaceKenError)) throw error;
+  }
+}
