@@ -40,6 +40,8 @@ test("an app and an effect ignore a value of another type with a warning, and re
     { rate: null },
     { markStarts: "yes" },
     { perKey: 2 },
+    { perKey: null },
+    { perKey: String },
     { perKey },
   ]) {
     const mail = effect(() => 1, { ...given, tries: 8 });

@@ -59,7 +59,7 @@ test("a key that throws or is no string fails only its own call", async () => {
 
 test("a `perKey` that makes no sense is refused where the effect is made", () => {
   const key = (): string => "";
-  for (const perKey of [null, key, { key }, { key: "org", concurrency: 1 }, { key, concurrency: 0 }])
+  for (const perKey of [{ concurrency: 1 }, { key }, { key: "org", concurrency: 1 }, { key, concurrency: 0 }])
     assert.throws(() => effect(() => 1, { perKey } as object), { code: "MK_USAGE" });
 });
 

@@ -1,4 +1,5 @@
 /** The queues and the runner of effects without a node: a table of effects whose turns are durable at once, and a clock that the test moves. */
+import { firstDefaults } from "#maceken/service/defaults.js";
 import { setImmediate as nextRound } from "node:timers/promises";
 import type { Outcome } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
@@ -57,7 +58,7 @@ export function runnerOf(effects: Outside, ports: EffectPorts & { readonly keeps
     durable: 0,
     lastId: 0,
     clock,
-    options: { app: { effects }, durable: false },
+    options: { app: { effects, defaults: firstDefaults }, durable: false },
     limits: defaultLimits,
     ledger: new RunLedger(),
     queue: { addEffectOutcome: consume },

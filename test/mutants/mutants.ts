@@ -324,8 +324,8 @@ const turns: readonly Mutant[] = [
     name: "key-not-taken",
     file: "turn/running/consume.js",
     invariant: "K10",
-    find: 'state.keys.set(origin.key, new KeyState(input.fingerprint ?? "", turn.now));',
-    replace: "",
+    find: 'state.keys.set(origin.key, new KeyState(input.fingerprint ?? "", now));',
+    replace: ";",
     why: "the same key is done twice",
   },
   {

@@ -66,7 +66,7 @@ const skippedPattern = new RegExp(`; *${skippedParameter}=(\\d+(?:\\.\\d+)*)`);
 
 /** Undefined unless a page says that it has skipped arguments. */
 export function skippedPositions({ accept }: MessageHeaders): number[] | undefined {
-  return accept?.includes(";") === true ? skippedPattern.exec(accept)?.[1]!.split(".").map(Number) : undefined;
+  return accept?.includes(";") === true ? skippedPattern.exec(accept)?.[1]?.split(".").map(Number) : undefined;
 }
 
 function hasUtf8Escapes(query: string): boolean {
