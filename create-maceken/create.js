@@ -6,7 +6,8 @@ import { frameworks, makeProject } from "./project.js";
 const help = `npm create maceken FOLDER [-- --with ${frameworks.join("|")}]
 
 Makes a project with a small shop and a live page in FOLDER, which must be new or empty. Default: shop
-With --with, the services run in a web server of that framework. --with agent makes a chat with a model and tools instead.`;
+With --with, the services run in a web server of that framework.
+Instead of the shop, --with product makes a multi-tenant product with a login, and --with agent a chat with a model and tools.`;
 
 /** Undefined if the command line is not understood. */
 function read() {

@@ -15,8 +15,10 @@ import {
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** Each has a folder in with/. Those of web frameworks add to the shop in with/shared; `agent` is a chat instead. */
-export const frameworks = ["next", "express", "hono", "agent"];
+/** These bring their own app and page instead of the shop. */
+const otherApps = ["agent", "product"];
+/** Each has a folder in with/. Those of web frameworks add to the shop in with/shared. */
+export const frameworks = ["next", "express", "hono", ...otherApps];
 
 /**
  * Makes a project in the folder `given`, and returns the exit code. `program` is the path with which this process was started. `framework` is one of
@@ -66,15 +68,16 @@ function copyFiles(here, folder, framework) {
   const copy = (from, to = "") => copyTree(join(here, from), join(folder, to));
   if (framework === undefined) copy("template");
   else {
-    for (const name of ["gitignore", "run-tests.js", "tsconfig.json"]) copy(`template/${name}`, name);
-    if (framework === "agent") for (const name of ["dev.js", "upgrade-check.js"]) copy(`with/shared/${name}`, name);
+    for (const name of ["AGENTS.md", "gitignore", "run-tests.js", "tsconfig.json"]) copy(`template/${name}`, name);
+    if (otherApps.includes(framework))
+      for (const name of ["dev.js", "upgrade-check.js"]) copy(`with/shared/${name}`, name);
     else copy("with/shared");
     copy(`with/${framework}`);
   }
   // npm leaves files called .gitignore out of packages.
   renameSync(join(folder, "gitignore"), join(folder, ".gitignore"));
   copy("page/steady.js", "public/steady.js");
-  if (framework === "agent") return appendFileSync(join(folder, ".gitignore"), ".env\n");
+  if (otherApps.includes(framework)) return appendFileSync(join(folder, ".gitignore"), ".env\n");
   if (framework === "next") {
     appendFileSync(join(folder, ".gitignore"), ".next/\nnext-env.d.ts\n*.tsbuildinfo\n");
     return copy("page/page.css", "app/page.css");

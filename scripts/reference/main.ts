@@ -1,8 +1,9 @@
-/** `npm run reference`: writes the pages of docs/reference/, and the table of `defaults` in the guide. */
+/** `npm run reference`: writes the pages of docs/reference/, the table of defaults in the guide, and the code of docs/product.md. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { campaignOptions } from "../../test/lib/campaign-command.ts";
 import { referencePages } from "./pages.ts";
+import { productPage, productPageFile } from "./product-page.ts";
 import { olderProgramsPage, withDefaultsTable } from "./defaults-table.ts";
 
 campaignOptions({
@@ -18,3 +19,4 @@ for (const [name, text] of await referencePages()) writeFileSync(`${folder}${nam
 
 const guide = new URL(`../../${olderProgramsPage}`, import.meta.url);
 writeFileSync(guide, withDefaultsTable(readFileSync(guide, "utf8")));
+writeFileSync(productPageFile, productPage());

@@ -30,6 +30,7 @@ async function made(folder: string, program: string, shop: string): Promise<Mani
   const said = mock.method(console, "log", () => {});
   assert.equal(makeProject(shop, program), 0);
   said.mock.restore();
+  assert.ok(existsSync(join(shop, "AGENTS.md")));
   return JSON.parse(readFileSync(join(shop, "package.json"), "utf8")) as Manifest;
 }
 
@@ -87,6 +88,7 @@ test("`npm create` takes a framework in each way that npm passes it on, and refu
     [["shop", "express"], "true", "express"],
     [["shop"], "hono", "hono"],
     [["shop", "--with", "agent"], undefined, "ai"],
+    [["shop", "--with", "product"], undefined, "zod"],
     [["shop", "--with", "../template"], undefined, undefined],
     [["shop", "--with"], undefined, undefined],
     [["shop"], "true", undefined],
@@ -104,8 +106,12 @@ test("`npm create` takes a framework in each way that npm passes it on, and refu
     const { dependencies } = JSON.parse(readFileSync(join(cwd, "shop/package.json"), "utf8")) as Manifest;
     assert.ok(dependency in dependencies && dependencies.maceken.startsWith("file:"));
     assert.equal(existsSync(join(cwd, "shop/.npmrc")), "react" in dependencies);
-    // The key of the model's provider goes into that file.
-    assert.equal(/^\.env$/m.test(readFileSync(join(cwd, "shop/.gitignore"), "utf8")), dependency === "ai");
+    // The keys of providers go into that file.
+    assert.equal(
+      /^\.env$/m.test(readFileSync(join(cwd, "shop/.gitignore"), "utf8")),
+      ["ai", "zod"].includes(dependency),
+    );
+    assert.match(readFileSync(join(cwd, "shop/AGENTS.md"), "utf8"), /node_modules\/maceken\/docs\/product\.md/);
   }
 });
 

@@ -20,6 +20,7 @@ import sameOrder from "../../examples/same-order/maceken.ts";
 import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
+import { until } from "../lib/until.ts";
 
 const folder = temporaryDirectory("recipes");
 after(() => removeDirectory(folder));
@@ -256,7 +257,7 @@ test("a gateway encrypts, and lets each user send only what the role allows", as
   assert.equal(await call("Bearer a1", "place", ["tea"]), "200 1");
   assert.match(await call("Bearer x", "place", ["tea"]), /^401/);
   assert.equal(await call("Bearer a1", "refund", [1]), "403 you may not do this");
-  assert.equal(await call("Bearer a1", "ref%75nd", [1]), "403 you may not do this");
+  assert.match(await call("Bearer a1", "ref%75nd", [1]), /^404/);
   assert.equal(await call("Bearer a1", "constructor", [1]), "403 you may not do this");
   assert.equal(await call("Bearer c1", "refund", [1]), "200 null");
   server.close();
@@ -297,4 +298,67 @@ test("the order that is compared with other systems is shipped when it is paid, 
   await system.advance("2 d");
   assert.equal(await unpaid, "expired");
   assert.deepEqual(asked, ["reserve 1", "reserve 2", "ship 1", "release 2"]);
+});
+
+test("a room is booked or moved exactly if no other booking overlaps", async () => {
+  await using system: Anything = await startSystem({ a: await appOf("intervals/rooms") });
+  const acme = system.client("a/orgs")("acme");
+  const booking = (id: string): Anything => system.client("a/bookings")("acme", id);
+  const first = await acme.book("red", 1, 3);
+  await acme.book("red", 5, 6);
+  const moving = booking(await acme.book("blue", 1, 3));
+  await system.client("a/orgs")("other").book("red", 0, 7);
+  for (let start = 0; start < 7; start++) {
+    for (let end = start + 1; end <= 7; end++) {
+      const overlaps = (start < 3 && end > 1) || (start < 6 && end > 5);
+      if (overlaps) await assert.rejects(moving.move("red", start, end), { code: "TAKEN" });
+      else await moving.move("red", start, end);
+    }
+  }
+  await assert.rejects(moving.move("red", 5, 7), { code: "TAKEN" }, "its own row must not hide the one before");
+  await assert.rejects(acme.book("red", 9, 9), /after the start/);
+  await booking(first).cancel();
+  const rivals = await Promise.allSettled([acme.book("red", 0, 2), acme.book("red", 1, 3)]);
+  assert.deepEqual(rivals.map(({ status }) => status).sort(), ["fulfilled", "rejected"]);
+});
+
+test("a search finds each name that contains the text once, in its own clinic", async () => {
+  await using system: Anything = await startSystem({ a: await appOf("name-search/clinic") });
+  const north = system.client("a/clinics")("north");
+  const found = async (typed: string): Promise<string[]> =>
+    (await north.search(typed)).patients.map(({ id }: Anything) => id).sort();
+  for (const name of ["Anna Müller", "Hannah Mann", "Jo Weiß", "𠮷田", "한".repeat(100)]) await north.admit(name);
+  await system.client("a/clinics")("south").admit("Tom Keller");
+  const expected = { mull: ["1"], LLER: ["1"], ann: ["1", "2"], "a mü": ["1"], eiss: ["3"], 田: ["4"], tom: [] };
+  for (const [typed, ids] of Object.entries(expected)) assert.deepEqual(await found(typed), ids, typed);
+  assert.equal((await north.search("한")).hasMore, true);
+  await system.client("a/patients")("north", "1").rename("Anna Roth");
+  assert.deepEqual([await found("mull"), await found("oth")], [[], ["1"]]);
+});
+
+test("one account has a role in each of its clinics, and loses only the one that is revoked", async () => {
+  const { start } = await moduleOf("several-tenants/start");
+  await using node = await start(
+    join(folder, "tenants"),
+    (request: Request) => request.headers.get("user") || undefined,
+  );
+  const call = async (user: string, path: string, ...args: unknown[]): Promise<Anything> => {
+    const init = { method: "POST", headers: { "content-type": "application/json", user }, body: JSON.stringify(args) };
+    const response = await node.fetch(new Request(`http://localhost/${path}`, init));
+    return response.ok ? await response.json() : response.status;
+  };
+  const hasMenu = (...ids: string[]): Promise<void> =>
+    until("the menu", async () => String(await call("ann", "accounts/ann/clinics")) === String(ids));
+  const [north, south] = [await call("ann", "accounts/ann/found"), await call("ben", "accounts/ben/found")];
+  assert.equal(await call("", `clinics/${south}/staff`), 401);
+  assert.equal(await call("ann", `clinics/${south}/staff`), 403);
+  assert.equal(await call("ann", "accounts/ben/clinics"), 403);
+  assert.equal(await call("ben", `clinics/${south}/members/ann/grant`, "staff"), null);
+  await hasMenu(north, south);
+  assert.equal((await call("ann", `clinics/${south}/staff`)).rows.length, 2);
+  assert.equal(await call("ann", `clinics/${south}/members/ann/grant`, "admin"), 403);
+  await call("ben", `clinics/${south}/members/ann/revoke`);
+  assert.equal(await call("ann", `clinics/${south}/staff`), 403);
+  assert.deepEqual((await call("ann", `clinics/${north}/staff`)).rows, [{ account: "ann", role: "admin" }]);
+  await hasMenu(north);
 });

@@ -18,7 +18,8 @@ after(() => removeDirectory(folder));
 const recipe = modules(readDocument("docs/recipes/gateway.md")).get("shop.ts")!.text;
 writeFiles(folder, {
   "package.json": '{ "type": "module" }',
-  "shop.ts": recipe.replace(".http({", '.http({ basePath: "/api",'),
+  // The harder case is a node that accepts several spellings.
+  "shop.ts": recipe.replace(".http({", '.http({ basePath: "/api", exactPaths: false,'),
 });
 
 const customer = "Bearer a1";

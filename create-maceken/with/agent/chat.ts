@@ -259,8 +259,8 @@ export class Chat extends Service<typeof effects> {
   }
 }
 
-export default app({ version: 1, fair: true })
+export default app({ version: 1, defaults: "0.6" })
   .keyed("users/:user", User)
-  .keyed("users/:user/chats/:id", Chat)
+  .keyed("users/:user/chats/:id", Chat, { needsOwner: false }) // there is no sign-up that would store the user
   .outside(effects)
   .http({ basePath: "/api" });

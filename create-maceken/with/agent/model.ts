@@ -1,7 +1,7 @@
 // The call of the model, as an effect that yields its tokens. MODEL_URL chooses the provider; without it, a stand-in answers.
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
 import { APICallError, asSchema, jsonSchema, streamText, type LanguageModel, type ModelMessage, type ToolSet } from "ai";
-import { effect, Rejection, type EffectContext } from "maceken";
+import { effect, Rejection, retryAfterMs, type EffectContext } from "maceken";
 import { messagesFor, sizeOf, type Limits } from "./history.ts";
 import { listenOnLoopback, standInModel } from "./stand-in-model.ts";
 import { tools, type ToolCall } from "./tools.ts";
@@ -36,15 +36,15 @@ export const think = effect(
         return;
       } catch (error) {
         if (error instanceof Rejection || signal.aborted) throw error;
-        const { reason, isRefusal, isFinal, retryAfterMs } = readError(error);
+        const { reason, isRefusal, isFinal, waitMs } = readError(error);
         limits = isRefusal ? lessThan(limits, history, reason) : undefined;
         hasOldText = true;
         if (limits !== undefined) continue;
         // The node does not repeat a Rejection, and it waits for `retryAfterMs` before it repeats another error.
         if (isRefusal || isFinal) throw new Rejection(reason);
-        const wait = retryAfterMs > 90_000 ? `in ${Math.round(retryAfterMs / 60_000)} minutes` : "shortly";
+        const wait = waitMs > 90_000 ? `in ${Math.round(waitMs / 60_000)} minutes` : "shortly";
         yield { type: "waiting", text: `Trying again ${wait}, after this error: ${reason}` };
-        throw Object.assign(new Error(reason), retryAfterMs > 0 && { retryAfterMs });
+        throw Object.assign(new Error(reason), waitMs > 0 && { retryAfterMs: waitMs });
       }
     }
   },
@@ -103,8 +103,7 @@ function readError(error: unknown) {
   const reason = (status >= 400 ? `status ${status}: ${said}` : said).slice(0, 1_000);
   const isRefusal = [400, 413, 422].includes(status) || /context.(length|size|window)|prompt is too long/i.test(reason);
   const isFinal = (status >= 400 && !call!.isRetryable) || /insufficient_quota/.test(call?.responseBody ?? "");
-  const after = call?.responseHeaders?.["retry-after"] ?? "";
-  return { reason, isRefusal, isFinal, retryAfterMs: Number(after) * 1_000 || Date.parse(after) - Date.now() };
+  return { reason, isRefusal, isFinal, waitMs: retryAfterMs(call?.responseHeaders?.["retry-after"]) };
 }
 
 /** The limits for the next request after a refusal. Undefined if there is nothing more to leave out. */

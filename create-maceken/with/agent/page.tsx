@@ -10,7 +10,7 @@ declare const MAY_BE_KILLED: boolean; // server.ts defines it
 
 const user = "ann"; // there is no login yet
 // A call is repeated until it is answered, also after a reload, and runs once.
-const api = browserClient<typeof app>("/api", { keep: `chat ${user}` });
+const api = browserClient<typeof app>("/api", { keep: `chat ${user}`, paths: ["users/:user/chats/:id"] });
 const suggestions = ["Tell me about yourself", "Where is order 17?", "Refund order 17", "Mail the customer of order 17"];
 // A model's text may come from an attacker's mail. So HTML stays text, and no picture is loaded: its URL could carry data away.
 const markdown = new MarkdownIt({ html: false, breaks: true }).disable("image");

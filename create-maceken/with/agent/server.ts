@@ -24,7 +24,7 @@ const files = new Map([
   ["/page.js", { type: "text/javascript", read: () => outputFiles[0]!.text }],
 ]);
 
-const node = await startNode({ app: chat, name: "chat", data: process.env["CHAT_DATA"] ?? "data/chat", awakeMemoryBytes: "32MB" });
+const node = await startNode({ app: chat, name: "chat", data: process.env["CHAT_DATA"] ?? "data/chat" });
 const host = process.env["HOST"];
 const server = createServer((request, response) => {
   // There is no login, and model calls cost money. Another site must not reach this server under its own name.

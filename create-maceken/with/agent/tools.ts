@@ -74,12 +74,12 @@ function checked<Shown>(run: (context: EffectContext, input: Shown) => Promise<s
 // An effect that a crash interrupts is started again. These are the three ways to make that harmless.
 export const toolEffects = {
   // It only reads.
-  findOrder: effect(checked((_, { order }: Input<"findOrder">) => shop.findOrder(order)), { timeoutMs: "1 min" }),
+  findOrder: effect(checked((_, { order }: Input<"findOrder">) => shop.findOrder(order)), { timeoutMs: "1 min", tries: 5 }),
 
   // The other system knows a repetition by its key. Only its answer says whether it has paid, so this asks for a quarter of an hour.
   refund: effect(
     checked(({ idempotencyKey }, { order, cents }: Input<"refund">) => shop.refund(order, cents, idempotencyKey)),
-    { timeoutMs: "1 min", tries: 20, maxRetryDelayMs: "1 min", markStarts: true },
+    { timeoutMs: "1 min", maxRetryDelayMs: "1 min", markStarts: true },
   ),
 
   // The other system takes no key. So the tool never runs twice, and says when it does not know the outcome.

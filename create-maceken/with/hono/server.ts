@@ -11,7 +11,6 @@ const node = await startNode({
   app: shop,
   name: "shop",
   data: process.env["SHOP_DATA"] ?? "data",
-  awakeMemoryBytes: "32MB",
   // The node opens the port, so that a second `npm start` can take over without a failed request.
   server: createAdaptorServer({ fetch: web.fetch }),
   http: `${host.includes(":") ? `[${host}]` : host}:${process.env["PORT"] ?? 3000}`,

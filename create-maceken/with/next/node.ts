@@ -2,4 +2,4 @@ import { sharedNode } from "maceken";
 import shop from "./shop.ts";
 
 // Pages, routes and actions call it like this: await node.client("customers")("ann").latest()
-export const node = sharedNode({ app: shop, name: "shop", data: process.env.SHOP_DATA ?? "data", awakeMemoryBytes: "32MB" });
+export const node = sharedNode({ app: shop, name: "shop", data: process.env.SHOP_DATA ?? "data" });

@@ -1,7 +1,9 @@
 // Tries the code against the stored data, without changing them. This is a script because shells differ in how they
 // read variables. Arguments: the variable that may name the data directory, the usual directory, and the app's file.
 import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
 
+if (existsSync(".env")) process.loadEnvFile();
 const [variable, usual, file] = process.argv.slice(2);
 const command = ["upgrade", "--dry-run", "--strict", process.env[variable] || usual, file];
 const maceken = "node_modules/maceken/dist/bundle/maceken.js";

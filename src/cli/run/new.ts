@@ -11,8 +11,8 @@ export const command: CommandSpec = {
     with: {
       type: "string",
       value: "FRAMEWORK",
-      choices: ["next", "express", "hono", "agent"],
-      help: "run the shop in a web server of this framework; agent creates a chat with a language model and tools instead",
+      choices: ["next", "express", "hono", "agent", "product"],
+      help: "run the shop in a web server of this framework; instead of the shop, product creates a multi-tenant product with a login, and agent a chat with a language model and tools",
     },
   },
   example: "maceken new shop",

@@ -5,7 +5,7 @@ import { useState, type ReactNode } from "react";
 import type { default as shop, Item } from "../shop.ts"; // types, no code
 
 // `next dev` reloads the page when its server is back. With `keep`, orders that still wait are sent after that.
-const api = browserClient<typeof shop>("/api", { keep: "shop" });
+const api = browserClient<typeof shop>("/api", { keep: "shop", paths: ["customers/:customer/orders/:id"] });
 const ann = api.customers("ann");
 
 export default function Page() {

@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { mock, test } from "node:test";
+import { startSystem } from "maceken/testing";
+import product from "./app.ts";
+import type { User } from "./member.ts";
+
+const email = "ann@example.com";
+const user: User = { id: `acme/${email}`, org: "acme", email, role: "admin" };
+
+test("loans are atomic, and reminders survive a crash", async () => {
+  const sendMail = mock.fn(async (_to: string, _text: string) => {});
+  await using system = await startSystem(
+    { product },
+    { effects: { product: { sendMail } } },
+  );
+  await system.client("product/signups")("acme").register(email, "");
+  const acme = system.client("product/orgs", { user })("acme");
+  const drill = await acme.add("Drill");
+  const saw = await acme.add("Saw");
+  await acme.borrow([drill]);
+  await assert.rejects(acme.borrow([saw, drill]), /taken/);
+  assert.equal((await acme.items("lent")).total, 1);
+
+  system.crash("product");
+  await system.advance("8 d");
+  assert.equal(sendMail.mock.callCount(), 1);
+});
