@@ -5,6 +5,7 @@ import { dirname, posix, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { build } from "vitepress";
 import { writeDocstrings } from "./docstrings.mjs";
+import { llmsText } from "./llms.mjs";
 import { pagesBySection, readText, repository, titleOf, withLinks } from "./pages.mjs";
 
 const { values: options } = parseArgs({ options: { base: { type: "string", default: "/" } } });
@@ -15,9 +16,13 @@ const collected = resolve(repository, "site/build");
 rmSync(collected, { recursive: true, force: true });
 const docstrings = await writeDocstrings(resolve(collected, "api"));
 const pages = new Map();
+const files = new Set();
 for (const path of [...pagesBySection().values()].flat()) collect(path);
 write("index.md", frontPage());
 await build(resolve(repository, "site"), { base, outDir });
+// The files keep the paths that they have in the repository, so the links in the plain Markdown work too.
+for (const path of files) cpSync(resolve(repository, path), resolve(outDir, path));
+writeFileSync(resolve(outDir, "llms.txt"), llmsText(base));
 console.log(`To look at the site: npx vite preview --outDir build/site${base} --base ${base}`);
 
 function write(page, markdown) {
@@ -30,9 +35,10 @@ function write(page, markdown) {
  * pages too, because a server would offer the files as downloads, and the folders not at all.
  */
 function collect(path) {
+  const isFolder = statSync(resolve(repository, path)).isDirectory();
+  if (!isFolder) files.add(path);
   if (/\.(?:png|svg|webp)$/.test(path)) return void cpSync(resolve(repository, path), resolve(collected, path));
   if (!pages.has(path)) {
-    const isFolder = statSync(resolve(repository, path)).isDirectory();
     const page = isFolder ? `${path}/index.md` : path.replace(/(?<!\.md)$/, ".md");
     pages.set(path, `/${page}`);
     let markdown = isFolder ? folderPage(path) : page === path ? readText(path) : sourcePage(path);

@@ -12,7 +12,7 @@ import { extname, join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { repository } from "../lib/consumer-project.ts";
-import { documents, modules, readDocument } from "../lib/markdown.ts";
+import { documents, links, modules, readDocument } from "../lib/markdown.ts";
 
 const base = "/some/path/";
 const chromium = findBrowser();
@@ -101,6 +101,23 @@ describe("the site", () => {
         .map(({ pathname, hash }) => `${page}: ${pathname}${hash}`),
     );
     assert.deepEqual(broken, []);
+  });
+
+  test("serves llms.txt, which leads to plain Markdown whose links work too", async () => {
+    const index = `http://127.0.0.1:${(server.address() as AddressInfo).port}${base}llms.txt`;
+    assert.match(readPage("llms.txt"), /^# MaceKen\n\n> MaceKen is /);
+    assert.equal(links(readPage("llms.txt"))[0], `${base}docs/product.md`);
+    assert.equal(readPage("docs/product.md"), readDocument("docs/product.md"));
+    const urls = new Set([index]);
+    for (const url of urls) {
+      const response = await fetch(url);
+      const text = await response.text();
+      assert.equal(response.status, 200, url);
+      if (!/\.(?:md|txt)$/.test(url)) continue;
+      for (const target of links(text).filter((each) => !/^[a-z]+:/.test(each)))
+        urls.add(new URL(target.split("#")[0]!, url).href);
+    }
+    assert.ok(urls.size > 150);
   });
 
   test("shows what this is, the README's code, the demo and a button in one screen", { skip }, () =>
