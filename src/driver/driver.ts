@@ -175,6 +175,7 @@ export class Driver {
       },
       answered: (request, outcome) => this.answer(request, outcome),
       changed: () => this.onDurable?.(),
+      throttled: (pause) => this.step({ kind: "throttled", pause }),
       wantsFlush: () => this.#queueRound(),
     });
   }
@@ -422,7 +423,11 @@ export class Driver {
         break;
       }
       case "outside":
-        runIn(effect.context, () => this.#node.effects.run(effect));
+        if (effect.hasRate && !this.#node.kernel.admitTry(effect.key, this.#ports.clock.now())) this.#queueTick();
+        else runIn(effect.context, () => this.#node.effects.run(effect));
+        break;
+      case "throttled":
+        this.#forwarded!.announce(effect.pause);
         break;
       case "askValues":
         this.#node.effects.ask?.(effect.key, effect.position);

@@ -51,6 +51,11 @@ export const forwardedKinds = {
   confirmsLeaving: 10,
   /** The sender has heard `leaving`, so no request follows until it hears `ready`. The number is 0. */
   leavingConfirmed: 11,
+  /**
+   * A provider has throttled an effect for this many ms, or with 0 the pause is over. The effect's name follows, and its lane or an
+   * empty string. Versions up to 0.5.0 ignore it.
+   */
+  throttled: 12,
 } as const;
 
 const flag = {

@@ -13,7 +13,7 @@ import { indexOfPart, maxParts, nameOfPart, type NodePart } from "../base/part.t
 import type { Outcome } from "../base/rejection.ts";
 import { DecodeError, ExcessError, Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import { type ExternalRequest, backpressureOutcome } from "../kernel/contract/kernel-input.ts";
+import { type EffectPause, type ExternalRequest, backpressureOutcome } from "../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { forwardedFrame } from "../protocol/frame.ts";
 import { LiveRead } from "../turn/state/live-reads.ts";
@@ -58,6 +58,8 @@ export interface ForwardingPorts extends PartPorts {
   answered(request: number, outcome: Outcome<unknown>): void;
   /** Called when live queries of this part have been notified. */
   changed(): void;
+  /** Called when another part has announced a pause. */
+  throttled(pause: EffectPause): void;
   /** Called when `flush` has something to write. */
   wantsFlush(): void;
 }
@@ -341,7 +343,21 @@ export class ForwardedRequests {
     link.line = line;
     this.#lines.set(connection, line);
     this.#sendControl(line, forwardedKinds.confirmsLeaving);
+    for (const pause of this.#ports.kernel.view.effects.pauses()) this.#sendPause(line, pause);
     this.#openIntake(line);
+  }
+
+  /** Tells the parts that are connected about the pause of an effect. */
+  announce(pause: EffectPause): void {
+    for (const line of this.#lines.values()) this.#sendPause(line, pause);
+  }
+
+  #sendPause({ output }: Line, { name, lane = "", afterMs }: EffectPause): void {
+    const at = beginFrame(output, forwardedKinds.throttled, afterMs);
+    output.string(name);
+    output.string(lane);
+    endFrame(output, at);
+    this.#ports.wantsFlush();
   }
 
   /** Tells the other part that this one takes requests, unless this one is leaving or still has to ignore some. */
@@ -429,6 +445,8 @@ export class ForwardedRequests {
       case forwardedKinds.changed:
         link.watches.heardChange(number);
         return this.#ports.changed();
+      case forwardedKinds.throttled:
+        return this.#ports.throttled({ name: reader.string(), lane: reader.string() || undefined, afterMs: number });
       case forwardedKinds.unwatch:
         return link.watches.heardUnwatch(number);
       case forwardedKinds.leaving:

@@ -29,6 +29,11 @@ export interface Kernel {
    * than a step for each.
    */
   addRequest(input: GatheredInput): void;
+  /**
+   * Tells the rates when a try really starts, because the turns of its step and the tries before it have taken time. Returns false
+   * if the try must not start now. Then send a `tick`.
+   */
+  admitTry(key: string, time: TimeOfStep): boolean;
   /** Also answers the repeated requests that wait in the kernel of an earlier start in this process. */
   joinRequestsOf(earlier: Kernel, stillWaits: (request: number) => boolean): void;
 

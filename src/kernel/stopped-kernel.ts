@@ -78,6 +78,12 @@ export class StoppedKernel {
     while (search?.slice() === true);
   }
 
+  /** Like `run`, for a turn that gives the state a new identity although no other copy of it has run, or ever will. */
+  runAsOnlyCopy(input: SystemInput): void {
+    const { state, ledger } = this.#kernel;
+    this.run({ ...input, run: () => keepStartMarks(state, ledger.beganAt, ledger.beganAt, input.run) });
+  }
+
   /** Runs one system turn. */
   run(input: SystemInput): void {
     const kernel = this.#kernel;

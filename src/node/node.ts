@@ -24,7 +24,7 @@ import { watchAbsentPeers, ConnectionNotes } from "./watching/peer-notes.ts";
 import { callsArriveAt } from "./effects/effect-context.ts";
 import type { CheckedOptions } from "./running/checked-options.ts";
 import { CrashNoteFile } from "./process/crash-note-file.ts";
-import { abandonmentNotes, effectNotes, longBackoffNotes } from "./effects/effect-notes.ts";
+import { abandonmentNotes, effectNotes, longBackoffNotes, pitfallNotes } from "./effects/effect-notes.ts";
 import { EffectWatch } from "./effects/effect-watch.ts";
 import { showHostPort } from "../transport/addresses.ts";
 import { loadedSoon } from "./running/loaded-soon.ts";
@@ -180,6 +180,7 @@ export async function start<S>(
     watch: effectWatch,
     watchdog,
     abandoned: abandonmentNotes(onNote),
+    pitfall: pitfallNotes(onNote),
     longBackoff: longBackoffNotes(onNote),
   });
   watchdog?.watchEffects({ running: () => effectWatch.running, all: () => effects.underWay });

@@ -57,13 +57,14 @@ export interface EffectOptions<
   readonly spacingMs?: Time | undefined;
   /**
    * At most `count` tries start within any period of length `per`. Each part of a node gets an equal share, and a restart begins to count
-   * again. Default: no limit.
+   * again. If `count` is below the number of parts, they take turns by the clock, so even a single call may wait. Default: no limit.
    * @example effect(async (_, card: string) => (await fetch(`https://pay.example/${card}`)).ok, { rate: { count: 100, per: "1 s" } });
    */
   readonly rate?: { readonly count: number; readonly per: Time } | undefined;
   /**
    * Writes a mark to disk before the first try, so that after a restart `mayHaveRun` is false for the calls that were still waiting. It is
-   * true for all pending calls after `maceken restore`, which a copy of the data directory must therefore go through. Default false.
+   * true for all pending calls after `maceken restore`, unless that only grows the node. So a copy of the data directory must go through
+   * that command. Default false.
    * @example
    * effect(
    *   async ({ mayHaveRun }, to: string) => {

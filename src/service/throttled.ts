@@ -10,13 +10,17 @@ const defaultAfterMs = 1_000;
  * Throw this in an effect when the provider refuses a request because there are too many, as with status 429. No call of
  * the effect starts until `after` has passed. Then one call probes the provider, and the others follow if it is not throttled.
  * The call that has thrown is tried again, and that try does not count towards `tries`.
+ * The pause holds in all parts of the node, and one of more than a second outlasts a restart. `maceken effects retry` ends it.
+ *
+ * With `{ certainlyDidNotRun: true }`, you state that this try has done none of its work, so it does not make `mayHaveRun` true.
  *
  * With `{ only: "key" }`, only the calls with the same `perKey` key wait, or without `perKey` those of the same owner. If `after` is
  * missing, NaN or not positive, the pause is one second. Throws MK_USAGE for any other value that is no length of time.
  * @example
  * effect(async ({ signal }, card: string) => {
  *   const { status, headers } = await fetch(`https://pay.example/${card}`, { signal });
- *   if (status === 429) throw new Throttled(retryAfterMs(headers.get("retry-after")));
+ *   const afterMs = retryAfterMs(headers.get("retry-after"));
+ *   if (status === 429) throw new Throttled(afterMs, { certainlyDidNotRun: true });
  * });
  */
 export class Throttled extends Error {
@@ -24,12 +28,18 @@ export class Throttled extends Error {
   readonly afterMs: number;
   /** "key" if only the calls with the same key or owner wait. */
   readonly only: "key" | undefined;
+  /** True if the try has done none of its work, and otherwise absent. */
+  declare readonly certainlyDidNotRun?: boolean;
 
-  constructor(after?: DurationLike, options?: { readonly only?: "key" | undefined }) {
+  constructor(
+    after?: DurationLike,
+    options?: { readonly only?: "key" | undefined; readonly certainlyDidNotRun?: boolean | undefined },
+  ) {
     const afterMs = validateAfter(after);
     super(`the provider takes no more requests for ${afterMs} ms`);
     this.afterMs = afterMs;
     this.only = validateOnly(options?.only);
+    if (options?.certainlyDidNotRun === true) this.certainlyDidNotRun = true;
   }
 
   /** Always "Throttled". */

@@ -78,7 +78,8 @@ export interface EffectContext<Value = unknown> {
   /** The name that the app gives the effect. Always there when a node runs it. */
   readonly effect?: string;
   /**
-   * Whether an earlier try may have begun, in this process or in one before it. If it is false, none has. Use it for work that must not
+   * Whether an earlier try may have begun, in this process or in one before it. If it is false, none has, except for tries that have
+   * thrown `Throttled` with `certainlyDidNotRun`. Use it for work that must not
    * happen twice and has no idempotency key. Without the option `markStarts`, it is true for every call that was pending when the node
    * started. Always there when a node runs the effect.
    * @example

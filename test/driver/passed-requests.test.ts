@@ -34,9 +34,18 @@ class Part {
         this.outcomes.set(request, outcome.ok ? outcome.value : (outcome.error as { code: string }).code),
       close: (connection) => this.closed.push(connection),
       changed() {},
+      throttled() {},
       wantsFlush() {},
     };
-    const kernel = { view: { options: { app }, limits: { maxWaitingRequests: 10 }, durable: turn, executed: turn } };
+    const kernel = {
+      view: {
+        options: { app },
+        effects: { pauses: () => [] },
+        limits: { maxWaitingRequests: 10 },
+        durable: turn,
+        executed: turn,
+      },
+    };
     const scheduler = { nowMs: () => 0, after() {}, cancel() {} };
     this.passed = new ForwardedRequests({ node: "n", index, count: 2 }, { ...ports, kernel, scheduler } as never);
   }

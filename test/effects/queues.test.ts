@@ -4,21 +4,26 @@ import { test } from "node:test";
 import { effect, type EffectContext, Throttled } from "#maceken/index.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { DueHeap } from "#maceken/kernel/collections/due-heap.js";
-import { shareOfRate } from "#maceken/kernel/effects/start-gate.js";
+import { shareOfRate } from "#maceken/kernel/effects/rate-shares.js";
+import { pitfallNotes } from "#maceken/node/effects/effect-notes.js";
+import type { NodePart } from "#maceken/base/part.js";
 import { Random } from "../lib/random.ts";
 import { runnerOf } from "./runner.ts";
 
 const ownerOf = (org: string): string => nameOfPath(["orgs", org]);
 
 /** One effect whose tries take 10 ms. `ask("aab")` has keys of the owners a, a and b ask for it. */
-function queueOf(options: object, work: (org: string, context: EffectContext) => unknown = () => {}) {
+function queueOf(options: object, work: (org: string, context: EffectContext) => unknown = () => {}, part?: NodePart) {
   const starts: string[] = [];
   const job = effect(async (context, org: string) => {
     starts.push(`${org}@${made.now()}`);
     await made.sleep(10);
     await work(org, context);
   }, options);
-  const made: ReturnType<typeof runnerOf> = runnerOf({ job });
+  const made: ReturnType<typeof runnerOf> = runnerOf(
+    { job },
+    { pitfall: pitfallNotes(({ message }) => made.notes.push(message)), ...(part && { part }) },
+  );
   let count = 0;
   const ask = (orgs: string, callers?: string): void => {
     for (const org of orgs) {
@@ -67,6 +72,132 @@ test("the shares of the parts add up to the rate", () => {
     const shares = [0, 1, 2, 3].map((index) => shareOfRate({ count, perMs: 3_000 }, { node: "n", index, count: 4 }));
     const sum = shares.reduce((all, share) => all + (share.count * 3_000) / share.perMs, 0);
     assert.equal(sum, count);
+  }
+});
+
+const onePerSecond = { count: 1, per: 1_000 };
+
+test("every rate counts from the moment at which a try really starts", async () => {
+  for (const options of [{ rate: onePerSecond }, { spacingMs: 1_000 }, { perKey: { ...byOrg, rate: onePerSecond } }]) {
+    const { ask, advance, starts, slowStepsMs } = queueOf(options);
+    slowStepsMs.push(0, 600);
+    ask("aaa");
+    await advance(5_000);
+    assert.equal(starts(), "a@0 a@1600 a@2600");
+  }
+});
+
+test("parts with less than one start per period keep the rate together, also with slow steps", async () => {
+  const random = new Random(1);
+  for (const [count, parts] of [
+    [1, 2],
+    [3, 4],
+    [2, 8],
+    [7, 8],
+  ] as const) {
+    const times: number[] = [];
+    for (let index = 0; index < parts; index++) {
+      const queue = queueOf({ rate: { count, per: 1_000 } }, undefined, { node: "n", index, count: parts });
+      for (let step = 0; step < 12; step++) queue.slowStepsMs.push(step % 3 === 2 ? 0 : random.below(300));
+      await queue.advance(random.below(2_000));
+      queue.ask("abcdef");
+      await queue.advance(100_000);
+      times.push(...queue.starts().match(/\d+/g)!.map(Number));
+    }
+    times.sort((a, b) => a - b);
+    assert.equal(times.length, 6 * parts);
+    assert.ok(
+      times.slice(count).every((ms, at) => ms - times[at]! >= 1_000),
+      `${count} in ${parts} parts: ${times}`,
+    );
+  }
+});
+
+test("a part that is always too late for its slice still starts its tries", async () => {
+  const { ask, advance, starts, slowStepsMs } = queueOf({ rate: onePerSecond }, undefined, {
+    node: "n",
+    index: 0,
+    count: 2,
+  });
+  slowStepsMs.push(...Array<number>(9).fill(200));
+  ask("a");
+  await advance(10_000);
+  assert.equal(starts(), "a@6800");
+});
+
+test("a part warns once if a single owner waits for its share of the rate", () => {
+  const notesFor = (orgs: string): string[] => {
+    const { ask, notes } = queueOf({ rate: { count: 4, per: 1_000 } }, undefined, { node: "n", index: 0, count: 2 });
+    ask(orgs.repeat(20));
+    return notes;
+  };
+  assert.match(notesFor("a").join("\n"), /^effect job has a `rate` of 4 .* a single owner gets only 2 .*$/);
+  assert.deepEqual(notesFor("ab"), []);
+});
+
+for (const [concurrency, only] of [[1], [16], [16, "key"]] as const)
+  test(`a call that is always throttled backs off and is reported (${concurrency} slots, ${only ?? "effect"})`, async () => {
+    const { ask, advance, outcomes, notes } = queueOf({ concurrency }, (_, { idempotencyKey }) => {
+      if (idempotencyKey === "0") throw new Throttled(1_000, { only });
+    });
+    ask(only === "key" ? "b" : "a");
+    ask("b".repeat(200));
+    for (let round = 0; round < 10; round++) {
+      ask("b".repeat(10));
+      await advance(900);
+    }
+    assert.equal(outcomes.length, 300);
+    assert.match(
+      notes.join("\n"),
+      /^call 1 of effect job was throttled 3 times in a row while other calls have passed.*$/,
+    );
+  });
+
+test("calls under an ordinary limit get no backoff of their own", async () => {
+  let lastAt = -Infinity;
+  const { ask, advance, outcomes, now } = queueOf({}, () => {
+    if (now() - lastAt < 1_000) throw new Throttled(1_000);
+    lastAt = now();
+  });
+  ask("abcd".repeat(5));
+  await advance(20_000);
+  assert.equal(outcomes.length, 20);
+});
+
+test("`certainlyDidNotRun` speaks only for its own try, and without it the reader of `mayHaveRun` is warned", async () => {
+  const refused = new Throttled(1, { certainlyDidNotRun: true });
+  for (const [errors, expected, warnings] of [
+    [[refused, refused], [false, false, false], 0],
+    [[new Error("lost"), refused], [false, true, true], 0],
+    [[refused, new Error("lost")], [false, false, true], 0],
+    [[new Throttled(1), refused], [false, true, true], 1],
+  ] as const) {
+    const seen: unknown[] = [];
+    const { ask, advance, notes } = queueOf({}, (_, { mayHaveRun }) => {
+      if (seen.push(mayHaveRun) < 3) throw errors[seen.length - 1];
+    });
+    ask("a");
+    await advance(2_000);
+    assert.deepEqual([seen, notes.length], [expected, warnings]);
+  }
+});
+
+test("a function that outlives its try is reported if the program has limited the concurrency", async () => {
+  for (const [options, heedsSignal, warnings] of [
+    [{ concurrency: 1, timeoutMs: 20 }, false, 1],
+    [{ perKey: { ...byOrg, concurrency: 1 } }, false, 1],
+    [{ concurrency: 1, timeoutMs: 20 }, true, 0],
+    [{ timeoutMs: 20 }, false, 0],
+  ] as const) {
+    const { ask, advance, notes, runner } = queueOf(
+      options,
+      (_, { signal }) => new Promise((end) => heedsSignal && signal.addEventListener("abort", end)),
+    );
+    ask("a");
+    await advance(500);
+    runner.abandon("0");
+    await advance(500);
+    assert.equal(notes.filter((note) => note.includes("is still running")).length, warnings);
   }
 });
 

@@ -5,7 +5,9 @@ import type { Outcome } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { EffectInput } from "#maceken/kernel/contract/kernel-input.js";
 import { defaultLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { type EffectQueuePorts, EffectQueues } from "#maceken/kernel/effects/effect-queues.js";
+import type { NodePart } from "#maceken/base/part.js";
+import type { EffectQueuePorts } from "#maceken/kernel/effects/queue-ports.js";
+import { EffectQueues } from "#maceken/kernel/effects/effect-queues.js";
 import { RunLedger } from "#maceken/kernel/records/run-ledger.js";
 import type { EffectTimers } from "#maceken/node/effects/effect-try.js";
 import { type EffectPorts, OutsideEffects } from "#maceken/node/effects/outside-effects.js";
@@ -32,9 +34,12 @@ interface Asked {
 }
 
 /** With `keepsOutcomes`, no turn consumes an outcome before the test calls `abandon`. */
-export function runnerOf(effects: Outside, ports: EffectPorts & { readonly keepsOutcomes?: true } = {}) {
+export function runnerOf(
+  effects: Outside,
+  ports: EffectPorts & { readonly keepsOutcomes?: true; readonly part?: NodePart } = {},
+) {
   const pending = new Set<TestTimer>();
-  const clock = { now: 0, processMs: 0 };
+  const clock = { now: 0, skew: 0, processMs: 0 };
   const timers: EffectTimers = {
     after(ms, action) {
       const timer = { atMs: clock.now + ms, action };
@@ -51,6 +56,8 @@ export function runnerOf(effects: Outside, ports: EffectPorts & { readonly keeps
   const emitted: KernelEffect[] = [];
   let alarm: object | undefined;
   let lastCall = 0;
+  /** How long each of the next steps takes that start a try. */
+  const slowStepsMs: number[] = [];
 
   const queues = new EffectQueues({
     state,
@@ -58,7 +65,8 @@ export function runnerOf(effects: Outside, ports: EffectPorts & { readonly keeps
     durable: 0,
     lastId: 0,
     clock,
-    options: { app: { effects, defaults: firstDefaults }, durable: false },
+    options: { app: { effects, defaults: firstDefaults }, durable: false, part: ports.part },
+    mayRunTurns: true,
     limits: defaultLimits,
     ledger: new RunLedger(),
     queue: { addEffectOutcome: consume },
@@ -91,12 +99,19 @@ export function runnerOf(effects: Outside, ports: EffectPorts & { readonly keeps
     step();
   }
 
+  function moveTo(ms: number): void {
+    clock.now = Math.max(clock.now, ms);
+    clock.processMs = clock.now;
+  }
+
   function step(): void {
     queues.advance();
     timers.cancel(alarm);
     if (queues.dueAt < Infinity) alarm = timers.after(queues.dueAt - clock.now, step);
+    if (emitted.some(({ kind }) => kind === "outside")) moveTo(clock.now + (slowStepsMs.shift() ?? 0));
     for (let effect = emitted.shift(); effect !== undefined; effect = emitted.shift())
-      if (effect.kind === "outside") outside.run(effect);
+      if (effect.kind === "outside" && effect.hasRate && !queues.admit(effect.key, clock.now)) timers.after(0, step);
+      else if (effect.kind === "outside") outside.run(effect);
       else if (effect.kind === "askValues") outside.ask(effect.key, effect.position);
       else if (effect.kind === "abandon") outside.abandon(effect.key, effect.isConsumed);
   }
@@ -134,11 +149,23 @@ export function runnerOf(effects: Outside, ports: EffectPorts & { readonly keeps
       const [first] = [...pending].sort((a, b) => a.atMs - b.atMs);
       if (first === undefined || first.atMs > endMs) break;
       pending.delete(first);
-      Object.assign(clock, { now: first.atMs, processMs: first.atMs });
+      moveTo(first.atMs);
       first.action();
     }
-    Object.assign(clock, { now: endMs, processMs: endMs });
+    moveTo(endMs);
   }
   const sleep = (ms: number): Promise<void> => new Promise((resolve) => timers.after(ms, resolve));
-  return { runner, queues, outcomes, abandoned, notes, failures, advance, sleep, pending, now: () => clock.now };
+  return {
+    runner,
+    queues,
+    outcomes,
+    abandoned,
+    notes,
+    failures,
+    advance,
+    sleep,
+    pending,
+    slowStepsMs,
+    now: () => clock.now,
+  };
 }

@@ -41,6 +41,8 @@ const skippedFields = new Set([
   ...["heap", "shape", "shapes", "recorder", "strictAudit", "groups", "deletedRuns", "stuck", "reported"],
   // An effect remembers as many starts as its rate allows.
   "windows",
+  // It has at most one entry for each effect.
+  "notedAt",
   // The next start removes the eras without keys, and the next long answer removes the names of expired ones.
   ...["eras", "inMemory"],
   // The next message removes the times of earlier ones, and the next acknowledgement the size of a full outbox.

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { MaceKenError } from "#maceken/base/error.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import type { EffectRequest, KernelEffect, Note } from "#maceken/kernel/contract/kernel-effect.js";
-import type { ExternalRequest, Operation } from "#maceken/kernel/contract/kernel-input.js";
+import type { ExternalRequest, Operation, TryFailure } from "#maceken/kernel/contract/kernel-input.js";
 import { type KernelOptions, type MemoryVerdict, noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { KernelLoader } from "#maceken/kernel/kernel-loader.js";
@@ -172,10 +172,10 @@ export class KernelOnFiles {
   }
 
   /** Lets the first try fail that is under way. */
-  failEffect(afterMs: number): void {
+  failEffect(afterMs: number, how: Partial<TryFailure> = {}): void {
     const failure = { cause: "error", afterMs, error: "down", stack: undefined, keepsValues: false } as const;
     const key = this.#running.shift()!;
-    this.#world.send(this.#node, { kind: "effectEvent", key, event: { kind: "failed", ...failure } });
+    this.#world.send(this.#node, { kind: "effectEvent", key, event: { kind: "failed", ...failure, ...how } });
     this.settle();
   }
 

@@ -278,7 +278,7 @@ export class LogDivider {
     );
     try {
       for (let part = index; part < count; part += before) {
-        stopped.run({
+        const input = {
           kind: "system",
           what: "become a part",
           run() {
@@ -287,7 +287,9 @@ export class LogDivider {
             // Peers know only part 0. The other parts reuse its turn numbers, so each needs its own incarnation to keep the keys of effects unique.
             if (part > 0 || !keepsPeers) touch(turn.state).incarnation = laterThan(newIncarnation(), [incarnation]);
           },
-        });
+        } as const;
+        if (keepsPeers) stopped.runAsOnlyCopy(input);
+        else stopped.run(input);
         yield [part, withLogErrors(() => this.#store(kernel, log, part, directoryOf(part)))];
       }
     } finally {

@@ -3,6 +3,7 @@
  * that it depends on are durable (K2). If another process can take the log, `answer` and `dial` still wait for the
  * lease. The bytes of `append` are a view that is valid until the next step.
  */
+import type { EffectPause } from "./kernel-input.ts";
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { SortedEntry, SortedFileId, SortedMerge, SortedRead } from "../../base/sorted-files.ts";
@@ -68,6 +69,8 @@ export type KernelEffect =
   | { readonly kind: "askValues"; readonly key: string; readonly position: YieldPosition }
   /** Nobody waits for this effect any more: end it if it still runs. `isConsumed`: a durable turn has taken its outcome. */
   | { readonly kind: "abandon"; readonly key: string; readonly isConsumed: boolean }
+  /** Tell the other parts about this pause. It is no output of a turn, and may be lost. */
+  | { readonly kind: "throttled"; readonly pause: EffectPause }
   /** Send a `tick` no later than this many ms from now. */
   | { readonly kind: "alarm"; readonly afterMs: number }
   /** Turns are ready to run: send a `tick` as soon as other inputs have had their chance. */
@@ -85,6 +88,10 @@ export interface EffectRequest {
   readonly trace?: string | undefined;
   /** A try may have begun before, in this process or another. */
   readonly mayHaveRun?: true | undefined;
+  /** `mayHaveRun` is true only because of throttled tries. */
+  readonly wasOnlyThrottled?: true | undefined;
+  /** A rate counts this try, so call `Kernel.admitTry` right before it. */
+  readonly hasRate?: true | undefined;
   /** How many tries have failed before, without those that do not count. */
   readonly tries?: number | undefined;
   /** Given if a call of this try to a node has to name it and these effects that wait for it (effects/slot-lending.ts). */

@@ -52,6 +52,8 @@ export type KernelInput =
   | EffectInput
   /** Memory has become short, or there is enough again. */
   | { readonly kind: "memory"; readonly verdict: MemoryVerdict }
+  /** Another part reports a pause. */
+  | { readonly kind: "throttled"; readonly pause: EffectPause }
   /** The alarm rang, or turns were left over from the last step. */
   | { readonly kind: "tick" }
   | OperatorRequest;
@@ -95,6 +97,15 @@ export interface TryFailure {
   readonly stack: string | undefined;
   /** The driver has values that the try has yielded, or waits for the loop to take them. */
   readonly keepsValues: boolean;
+  /** The throttled try says that it has done no work. */
+  readonly certainlyDidNotRun?: boolean;
+}
+
+/** A provider has throttled an effect, or only one of its lanes. With an `afterMs` of 0, an operator has ended that pause. */
+export interface EffectPause {
+  readonly name: string;
+  readonly lane: string | undefined;
+  readonly afterMs: number;
 }
 
 export interface ExternalRequest {

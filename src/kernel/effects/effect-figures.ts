@@ -1,7 +1,8 @@
 /** Describes the queues of effects and their runs for operators. It changes nothing in them. */
-import { findEffectOfSleeper, placeOfEffect, sleepingEffectGroups } from "../../turn/sleep/sleeper-work.ts";
+import { countSleepingEffects, findEffectOfSleeper, placeOfEffect } from "../../turn/sleep/sleeper-work.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import type { EffectPause } from "../contract/kernel-input.ts";
 import type { Run, TryHistory } from "./effect-lane.ts";
 import type { EffectQueue } from "./effect-queue.ts";
 
@@ -35,6 +36,8 @@ export interface QueuedEffectsView {
   progressOf(key: string, call?: number): EffectProgress | undefined;
   /** One entry for each effect of the app, and for each other that has had runs in this process. It reads no file. */
   backlog(): EffectBacklog[];
+  /** The effects that are throttled as a whole. */
+  pauses(): EffectPause[];
 }
 
 export interface FigurePorts {
@@ -73,20 +76,22 @@ export class EffectFigures {
   }
 
   /**
-   * An erasure removes sleeping effects without waking them, so it is unknown which of them had failed. This caps each count at the number
+   * An erasure or `maceken forget` removes sleeping effects without waking them, so it is unknown which of them had failed. This caps each count at the number
    * of effects that still sleep, and drops the error with the last of them, because it may quote erased data.
    */
   forgetGone(): void {
     for (const [name, { count, error }] of this.#failedAsleep) {
-      const asleep = this.#countAsleep(name);
+      const asleep = countSleepingEffects(this.#kernel.state, name);
       if (asleep === 0) this.#failedAsleep.delete(name);
       else this.#failedAsleep.set(name, { count: Math.min(count, asleep), error });
     }
   }
 
-  #countAsleep(name: string): number {
-    const groups = sleepingEffectGroups(this.#kernel.state);
-    return groups.reduce((sum, group) => sum + (group.name === name ? group.count : 0), 0);
+  pauses(): EffectPause[] {
+    return [...this.#queues.values()].flatMap(({ name, gate }) => {
+      const afterMs = gate.throttledUntil - this.#kernel.clock.processMs;
+      return afterMs > 0 ? [{ name, lane: undefined, afterMs }] : [];
+    });
   }
 
   progressOf(key: string, call?: number): EffectProgress | undefined {
@@ -126,10 +131,11 @@ export class EffectFigures {
   }
 
   backlog(): EffectBacklog[] {
+    this.forgetGone();
     for (const name of Object.keys(this.#kernel.options.app.effects)) this.#queueOf(name);
     return Array.from(this.#queues.values(), (queue) => {
       const { name } = queue;
-      const asleep = this.#countAsleep(name);
+      const asleep = countSleepingEffects(this.#kernel.state, name);
       const oldestAt = Math.min(queue.oldestAt, asleep === 0 ? Infinity : queue.sleeping.oldestAt);
       const failedAsleep = this.#failedAsleep.get(name);
       return {

@@ -2,12 +2,14 @@
  * What the kernel keeps in memory about an effect that is under way, which is its *run*, and the *lane* in which the run
  * waits: that of its `perKey` key, or else of its owner. A backlog may have a million of both, so they are small.
  */
+import { hash53 } from "../../base/hash.ts";
 import { topOfName } from "../../base/service-key.ts";
+import { Writer } from "../../codec/writer.ts";
 import type { LastTry, SleepingEffect } from "../../turn/sleep/sleeper-work.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
 import { type Due, DueHeap } from "../collections/due-heap.ts";
 import { type Linked, LinkedList } from "../../turn/collections/linked-list.ts";
-import type { StartGate } from "./start-gate.ts";
+import type { StartGate, TryStart } from "./start-gate.ts";
 
 export type RunPhase =
   /** The turn that has asked for the effect is not durable yet. */
@@ -35,6 +37,8 @@ export interface TryHistory extends LastTry {
 /** A run from its release until its outcome is consumed, or until it waits again and the driver has forgotten it. */
 export interface Activity {
   mayHaveRun: boolean;
+  /** Only under a rate: the start of its latest try, and whether it had a sender before that. */
+  start?: TryStart & { readonly hadSender: boolean };
   /** It has the slot of a run that waits (slot-lending.ts). */
   isBorrower: boolean;
   /** An outcome or a batch of values waits for its turn. */
@@ -66,6 +70,23 @@ export class Run implements Due, Linked<Run> {
     this.dueAt = dueAt;
   }
 
+  activate(): Activity {
+    this.activity ??= {
+      mayHaveRun: false,
+      isBorrower: false,
+      hasOutcome: false,
+      hasSender: false,
+      isAsked: false,
+      isSuspended: false,
+    };
+    return this.activity;
+  }
+
+  /** Whether an earlier try in this process may have done work. */
+  get mayHaveWorked(): boolean {
+    return this.history !== undefined && this.history.throttled?.work !== "none";
+  }
+
   /** Whether it has waited for less time than the effect with this time and number. */
   isYoungerThan(dueAt: number, call: number): boolean {
     return this.dueAt > dueAt || (this.dueAt === dueAt && this.effect.call > call);
@@ -84,6 +105,13 @@ export class Run implements Due, Linked<Run> {
 /** Empty for an effect that was stored by a release which did not note its service. */
 export function ownerOfEffect({ service = "" }: Pick<EffectState, "service">): string {
   return topOfName(service);
+}
+
+/** Stands for a lane in the state, because its name may be that of an owner who is erased later. */
+export function hashOfLane(name: string): string {
+  const writer = new Writer(256);
+  writer.string(name);
+  return hash53(writer.view()).toString(36);
 }
 
 /** What a lane knows of its effects that sleep with their keys (sleeping-lanes.ts). */

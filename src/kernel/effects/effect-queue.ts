@@ -13,16 +13,23 @@ import type { EffectPolicy, Rate } from "../../service/effect.ts";
 import { laneOfKey, laneOfOwner, ownerOfLane, type QueuePlace, queueEntryKey } from "../../turn/sleep/sleeper-work.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
 import { DueHeap } from "../collections/due-heap.ts";
-import { EffectLane, ownerOfEffect, Run } from "./effect-lane.ts";
+import { EffectLane, hashOfLane, ownerOfEffect, Run } from "./effect-lane.ts";
 import { Rotation } from "../collections/rotation.ts";
 import { type SleepingLanePorts, SleepingLanes } from "./sleeping-lanes.ts";
-import { shareOfRate, StartGate } from "./start-gate.ts";
+import type { Note } from "../contract/kernel-effect.ts";
+import { shareOfRate, slicesOf, untilSliceMs, unusedSharesNote } from "./rate-shares.ts";
+import { StartGate, type TryStart } from "./start-gate.ts";
 
 /** With fewer waiting runs, the slots could run dry before the turns that ask for further ones are durable. */
 const minBacklog = 128;
+/** After this many missed slices in a row, a try starts late. Otherwise a disk that is slower than a slice would stop marked effects. */
+const maxMissedSlices = 3;
+/** This many waiting runs of a single owner show that the calls are not spread over the parts. */
+const minLoneRuns = 10;
 
 export interface QueuePorts extends SleepingLanePorts {
   readonly part: NodePart | undefined;
+  wallMs(): number;
   hasPausedOwners(): boolean;
 }
 
@@ -30,6 +37,8 @@ export class EffectQueue {
   readonly name: string;
   readonly policy: EffectPolicy;
   readonly gate: StartGate;
+  /** Whether any gate counts the starts. */
+  readonly hasRate: boolean;
   readonly sleeping: SleepingLanes;
   /** The runs that have a slot. */
   readonly slots = new Set<Run>();
@@ -41,6 +50,12 @@ export class EffectQueue {
   readonly #timedLanes = new DueHeap<EffectLane>();
   readonly #timedRuns = new DueHeap<Run>();
   readonly #paused = new Set<Run>();
+  /** By the hash of a lane that this process has not used yet: until when the last process has throttled it. */
+  readonly #throttledHashes = new Map<string, number>();
+  #hashesExpireAt = 0;
+  readonly #nextSlice: ((from: number) => number) | undefined;
+  #missedSlices = 0;
+  #hasNotedShares = false;
 
   constructor(name: string, policy: EffectPolicy, ports: QueuePorts) {
     this.name = name;
@@ -48,7 +63,10 @@ export class EffectQueue {
     this.#ports = ports;
     const rates: Rate[] = policy.rate === undefined ? [] : [shareOfRate(policy.rate, ports.part)];
     if (policy.spacingMs > 0) rates.push({ count: 1, perMs: policy.spacingMs });
-    this.gate = new StartGate(rates);
+    const slices = policy.rate && slicesOf(policy.rate, ports.part);
+    this.#nextSlice = slices && ((from) => from + untilSliceMs(slices, ports.wallMs() + from - ports.now()));
+    this.gate = new StartGate(rates, this.#nextSlice);
+    this.hasRate = rates.length > 0 || policy.perKeyRate !== undefined;
     this.sleeping = new SleepingLanes(name, ports);
   }
 
@@ -85,6 +103,7 @@ export class EffectQueue {
       const rate = this.policy.perKeyRate;
       lane = new EffectLane(id, rate && new StartGate([rate]));
       this.#lanes.add(lane);
+      if (this.#throttledHashes.size > 0) this.#inheritThrottling(lane);
     }
     return lane;
   }
@@ -121,12 +140,26 @@ export class EffectQueue {
   start(run: Run): void {
     assert(run.phase === "released", "a run starts once for each slot that it gets");
     run.phase = "running";
-    this.#noteStart(run, this.#ports.now());
+    const activity = run.activity!;
+    if (this.hasRate) activity.start = { at: this.#ports.now(), hadSender: activity.hasSender };
+    this.#noteStart(run, activity.start);
   }
 
-  #noteStart({ lane }: Run, now: number | undefined): void {
-    this.gate.started(now);
-    lane.gate?.started(now);
+  /** Notes when a try really starts. If this part's slice is over by then and the run `mayWait`, queues it again and returns false. */
+  admit(run: Run, now: number, mayWait: boolean): boolean {
+    const isLate = this.#nextSlice !== undefined && this.#nextSlice(now) > now;
+    const waits = isLate && mayWait && this.#missedSlices < maxMissedSlices;
+    this.#missedSlices = waits ? this.#missedSlices + 1 : 0;
+    run.activity!.start!.at = waits ? -Infinity : now;
+    if (!waits) return true;
+    this.detach(run);
+    this.enqueue(run);
+    return false;
+  }
+
+  #noteStart({ lane }: Run, start: TryStart | undefined): void {
+    this.gate.started(start);
+    lane.gate?.started(start);
     this.#review(lane);
   }
 
@@ -186,8 +219,36 @@ export class EffectQueue {
   // ---- gates
 
   /** Starts no try before `until`: in the whole effect, or only in this lane. */
-  throttle(until: number, lane: EffectLane | undefined): void {
-    if (lane === undefined) return this.gate.close(until);
+  throttle(until: number, id: string | undefined): void {
+    if (id === undefined) return this.gate.close(until);
+    const lane = this.#laneOf(id);
+    this.#closeLane(lane, until);
+    this.#review(lane);
+  }
+
+  /** Like `throttle`, for a lane that does not exist yet. */
+  throttleHashed(until: number, hash: string): void {
+    this.#throttledHashes.set(hash, until);
+    this.#hashesExpireAt = Math.max(this.#hashesExpireAt, until);
+  }
+
+  #inheritThrottling(lane: EffectLane): void {
+    if (this.#hashesExpireAt <= this.#ports.now()) return this.#throttledHashes.clear();
+    const hash = hashOfLane(lane.name);
+    const until = this.#throttledHashes.get(hash);
+    this.#throttledHashes.delete(hash);
+    if (until !== undefined) this.#closeLane(lane, until);
+  }
+
+  unthrottle(id: string | undefined): void {
+    if (id === undefined) return this.gate.open();
+    const lane = this.#laneOf(id);
+    lane.gate?.open();
+    this.#review(lane);
+    if (this.sleeping.isCrowded) this.sleeping.searchAgain(false);
+  }
+
+  #closeLane(lane: EffectLane, until: number): void {
     if (lane.gate === undefined) {
       lane.gate = new StartGate([]);
       for (const run of this.slots) if (run.lane === lane && run.phase === "released") lane.gate.pass(run, 0);
@@ -201,14 +262,14 @@ export class EffectQueue {
   }
 
   nextTryIn(lane: string, dueAt: number): number | undefined {
-    const at = Math.max(dueAt, this.gate.throttledUntil, this.#lanes.get(lane)?.gate?.throttledUntil ?? 0);
+    const inherited = this.#throttledHashes.size > 0 ? this.#throttledHashes.get(hashOfLane(lane)) : undefined;
+    const ofLane = this.#lanes.get(lane)?.gate?.throttledUntil ?? inherited ?? 0;
+    const at = Math.max(dueAt, this.gate.throttledUntil, ofLane);
     return at > this.#ports.now() ? at : undefined;
   }
 
-  /** Ends the backoff of a waiting run, and the throttling that delays it. */
+  /** Ends the backoff of a waiting run. */
   hurry(run: Run): void {
-    this.gate.open();
-    run.lane.gate?.open();
     if (this.sleeping.isCrowded) this.sleeping.searchAgain(false);
     this.detach(run);
     this.enqueue(run, Math.min(run.dueAt, this.#ports.now()));
@@ -323,6 +384,19 @@ export class EffectQueue {
   }
 
   // ---- for operators
+
+  /** Call it while the gate delays runs. Returns a warning, once, if they are of a caller who cannot use the shares of other parts. */
+  takeSharesNote(services: ReadonlyMap<string, unknown>): Note | undefined {
+    const { part } = this.#ports;
+    const { rate, perKey, spacingMs } = this.policy;
+    if (part === undefined || rate === undefined || this.#hasNotedShares || this.gate.isClosed) return undefined;
+    const share = shareOfRate(rate, part);
+    if (spacingMs * share.count >= share.perMs) return undefined;
+    const isOfService = services.has(this.#lanes.first?.oldest?.effect.service ?? "");
+    const isOfOneOwner = perKey === undefined && this.#lanes.size === 1 && this.waitingCount >= minLoneRuns;
+    this.#hasNotedShares = isOfService || isOfOneOwner;
+    return this.#hasNotedShares ? unusedSharesNote(this.name, rate, part, isOfService) : undefined;
+  }
 
   /** Node time at which the oldest effect that is awake was asked for. Of each lane, only the front is looked at. */
   get oldestAt(): number {

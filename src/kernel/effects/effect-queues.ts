@@ -2,7 +2,7 @@
  * The kernel's side of outside effects (K10). It follows the table of effects, keeps a queue for each name
  * (effect-queue.ts), and has the driver start one try at a time for each free slot, never before the turn that asked for
  * the effect is durable (K2). A failed try returns to its queue. Tries, backoffs and rates are those of this process:
- * after a restart, every effect of the table is tried again at once.
+ * after a restart, every effect of the table is tried again at once, unless its provider still throttles it (throttling.ts).
  *
  * A run that only waits may fall asleep with its key, and then leaves memory. When its turn comes, its key is woken.
  */
@@ -10,29 +10,24 @@ import { type AsyncContext, contextOf, keepContext } from "../../base/async-cont
 import { Queue } from "../../base/queue.ts";
 import { topOfName } from "../../base/service-key.ts";
 import { type EffectPolicy, policyIn, withoutLimits } from "../../service/effect.ts";
-import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { effectsAbove } from "../../turn/contract/who-waits.ts";
 import { type QueuePlace, type SleepingEffect, sleepingEffectGroups } from "../../turn/sleep/sleeper-work.ts";
-import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
-import { type EffectState, isPausedFor, type NodeState } from "../../turn/state/node-state.ts";
+import { type EffectState, isPausedFor } from "../../turn/state/node-state.ts";
 import { yieldPositionOf } from "../../turn/state/yielded-values.ts";
 import { runOf } from "../contract/crash-note.ts";
-import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
-import type { EffectDone, EffectEvent, TryFailure } from "../contract/kernel-input.ts";
-import type { KernelCounters, KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
-import type { RunLedger } from "../records/run-ledger.ts";
-import type { MemoryUse } from "../waiting/memory-use.ts";
+import type { EffectDone, EffectEvent, EffectPause, TryFailure } from "../contract/kernel-input.ts";
 import { needOfDue } from "../waiting/needs.ts";
 import { poisonEffect, poisonNote } from "../waiting/parking.ts";
-import type { TurnQueue } from "../waiting/turn-queue.ts";
-import { type NeedPorts, WorkOnDisk } from "../waiting/work-on-disk.ts";
+import { WorkOnDisk } from "../waiting/work-on-disk.ts";
 import { type EffectLane, ownerOfEffect, type Run } from "./effect-lane.ts";
 import { EffectQueue, type QueuePorts } from "./effect-queue.ts";
 import { EffectFigures, type QueuedEffectsView } from "./effect-figures.ts";
 import { type AddedWork, HeldLoops } from "./held-loops.ts";
 import { SlotLending } from "./slot-lending.ts";
-import { beginningOfMarks, type LogAtStart, markingOf, mayHaveRunBefore } from "./start-marks.ts";
+import { beginningOfMarks, type LogAtStart, mayHaveRunBefore, PendingMarks } from "./start-marks.ts";
+import type { EffectQueuePorts } from "./queue-ports.ts";
+import { Throttling } from "./throttling.ts";
 import { BusyRuns } from "./busy-runs.ts";
 
 /**
@@ -54,28 +49,6 @@ const maxSleepingContexts = 10_000;
 
 /** How many runs memory allows. "one": one for each effect at a time, and none for an owner whose last outcome of that effect waits. */
 export type ReleaseLimit = "all" | "one" | "none";
-
-export interface EffectQueuePorts {
-  readonly state: NodeState;
-  readonly executed: number;
-  readonly durable: number;
-  readonly lastId: number;
-  readonly clock: { readonly now: number; readonly processMs: number };
-  readonly options: Pick<KernelOptions, "app" | "crashNote" | "durable" | "part">;
-  readonly limits: KernelLimits;
-  readonly counters: KernelCounters;
-  readonly ledger: RunLedger;
-  readonly memory: Pick<MemoryUse, "verdict">;
-  readonly queue: Pick<TurnQueue, "addEffectOutcome" | "keepEffectOutcome" | "backlog">;
-  readonly executor: { readonly sorted: SortedStore };
-  /** Undefined in a kernel that wakes no keys. */
-  readonly sleep: object | undefined;
-  /** False while turns wait for the disk, and after the last record. */
-  readonly mayRunTurns: boolean;
-  readonly turns: NeedPorts & { runNow(input: SystemInput): void };
-  emit(effect: KernelEffect): void;
-  note(note: Note): void;
-}
 
 /** What waits until `turn` is durable: a request for the effect or for its next values, its first try, or its end. */
 type Unsynced =
@@ -102,8 +75,8 @@ export class EffectQueues implements QueuedEffectsView {
   readonly #loops: HeldLoops;
   readonly #figures: EffectFigures;
   readonly #unsynced = new Queue<Unsynced>();
-  /** The runs of this step that need a mark. */
-  #unmarked: Run[] = [];
+  readonly #marks: PendingMarks;
+  readonly #throttling: Throttling;
   /** Undefined until a shortage of memory first needs it. */
   #busy: BusyRuns | undefined;
   /** How many runs have a generator or values in the driver. */
@@ -139,12 +112,15 @@ export class EffectQueues implements QueuedEffectsView {
       maxLanes: kernel.limits.sleepingEffectLanes,
       process: () => this.#firstTurn,
       now,
+      wallMs: () => kernel.clock.now + kernel.clock.skew,
       isOwnerPaused,
       hasPausedOwners: () => kernel.state.pausedOwners !== undefined,
       damaged: (error) => this.#onDisk.report(error),
     };
     this.#figures = new EffectFigures(kernel, this.#runs, this.#queues, (name) => this.#queueOf(name));
     this.#lending = new SlotLending({ find: (key) => this.#runs.get(key), now, note: (note) => kernel.note(note) });
+    this.#marks = new PendingMarks(kernel);
+    this.#throttling = new Throttling(kernel);
     this.#loops = new HeldLoops(kernel, (name) => this.#queueOf(name).waitingCount);
   }
 
@@ -158,6 +134,7 @@ export class EffectQueues implements QueuedEffectsView {
     const { state, ledger, lastId } = this.#kernel;
     this.#firstTurn = turn;
     this.#found = { beganAt: ledger.beganAt, lastId };
+    this.#throttling.restore((name) => this.#queueOf(name));
     // The sleeping effects of earlier processes are due from 0 on too.
     for (const effect of state.effects.values()) this.#queueOf(effect.name).enqueue(this.#add(effect), 0);
     for (const { name } of sleepingEffectGroups(state)) this.#queueOf(name).sleeping.searchAgain(false);
@@ -225,7 +202,7 @@ export class EffectQueues implements QueuedEffectsView {
   placeOf({ key, name }: EffectState): QueuePlace | undefined {
     const run = this.#runs.get(key);
     if (run === undefined || run.activity !== undefined || this.#lending.isAwaited(run)) return undefined;
-    return this.#queueOf(name).placeOf(run);
+    return this.#marks.isTakenBack(run) ? undefined : this.#queueOf(name).placeOf(run);
   }
 
   #fellAsleep(run: Run): void {
@@ -322,7 +299,7 @@ export class EffectQueues implements QueuedEffectsView {
 
   #noteOutcome(key: string, goesOn: boolean): void {
     const run = this.#runs.get(key)!;
-    const activity = this.#activate(run);
+    const activity = run.activate();
     activity.hasOutcome = true;
     activity.isAsked = false;
     if (!goesOn) {
@@ -345,19 +322,40 @@ export class EffectQueues implements QueuedEffectsView {
     this.#settle(run);
   }
 
-  #failed(run: Run, queue: EffectQueue, { cause, afterMs, error, stack, keepsValues }: TryFailure): void {
+  #failed(run: Run, queue: EffectQueue, failure: TryFailure): void {
     if (run.phase !== "running") return;
+    const { cause, afterMs, error, stack, keepsValues } = failure;
     const now = this.#kernel.clock.processMs;
     const tries = (run.history?.tries ?? 0) + (cause === "error" ? 1 : 0);
     const outages = cause === "outage" ? { count: (run.history?.outages?.count ?? 0) + 1, at: now } : undefined;
-    run.history = { tries, error, stack, outages };
+    const isThrottled = cause === "throttled" || cause === "throttledKey";
+    const throttled = isThrottled ? this.#throttling.throttled(queue, run, failure) : undefined;
+    run.history = { tries, error, stack, outages, throttled: throttled?.streak };
     this.#setSender(run, keepsValues);
     if (outages !== undefined)
       return queue.rest(run, now + Math.min(queue.policy.pauseAfter(outages.count), maxOutageBackoffMs));
-    const until = now + Math.ceil(afterMs);
-    if (cause !== "error") queue.throttle(until, cause === "throttledKey" ? run.lane : undefined);
+    if (throttled?.streak.work === "none") this.#marks.takeBack(run);
     queue.detach(run);
-    queue.enqueue(run, cause === "error" ? until : now);
+    queue.enqueue(run, now + (throttled?.backoffMs ?? Math.ceil(afterMs)));
+  }
+
+  /** See `Kernel.admitTry`. `now` is in ms since the start of the process. */
+  admit(key: string, now: number): boolean {
+    const run = this.#runs.get(key);
+    if (run?.phase !== "running") return true;
+    const queue = this.#queueOf(run.effect.name);
+    if (queue.admit(run, now, this.#kernel.mayRunTurns)) return true;
+    if (!run.activity!.mayHaveRun) this.#marks.takeBack(run);
+    this.#setSender(run, run.activity!.start!.hadSender);
+    this.#settle(run);
+    return false;
+  }
+
+  /** Another part has begun or ended a pause. During a deployment, it may have other effects. */
+  throttledElsewhere(pause: EffectPause): void {
+    if (!Object.hasOwn(this.#kernel.options.app.effects, pause.name)) return;
+    this.#throttling.apply(this.#queueOf(pause.name), pause);
+    this.#hasChanged = true;
   }
 
   /** The driver has ended the generator. If the loop has asked for more values since, the effect starts again. */
@@ -382,12 +380,18 @@ export class EffectQueues implements QueuedEffectsView {
     if (this.#loops.dueAt <= this.#kernel.clock.processMs)
       for (const run of this.#loops.takeDue()) this.#unsynced.push({ kind: "ask", turn: this.#kernel.executed, run });
     if (this.#unsynced.length > 0) this.#passDurable();
+    if ((this.#marks.hasTakenBack || this.#throttling.hasUnwritten) && this.#kernel.mayRunTurns) {
+      this.#marks.writeTakenBack();
+      this.#throttling.write();
+    }
     if (!this.#hasChanged && this.#dueAt > this.#kernel.clock.processMs) return;
     this.#dueAt = Infinity;
     this.#hasChanged = true;
     if (this.#limit === "none" || this.#durable < this.#firstTurn) return;
     this.#hasChanged = !this.#fillAll();
-    if (this.#unmarked.length > 0) this.#mark();
+    if (!this.#marks.hasAdded) return;
+    for (const run of this.#marks.writeAdded())
+      this.#unsynced.push({ kind: "start", turn: this.#kernel.executed, run });
   }
 
   /** Returns false if a later step has to go on. */
@@ -474,6 +478,8 @@ export class EffectQueues implements QueuedEffectsView {
     while (this.#releasesLeft > 0 && queue.hasReadyLanes && isOpen()) if (!this.#releaseNext(queue)) break;
     if (this.#lending.hasLenders) this.#lending.noteDeadlock(queue);
     const opensAt = queue.hasReadyLanes && !isPaused ? queue.gate.opensAt(clock.processMs) : 0;
+    const note = opensAt > clock.processMs ? queue.takeSharesNote(state.services) : undefined;
+    if (note !== undefined) this.#kernel.note(note);
     for (const at of [queue.dueAt, opensAt]) if (at > clock.processMs) this.#dueAt = Math.min(this.#dueAt, at);
     if (queue.sleeping.dueAt <= clock.processMs) {
       // Lanes that have closed make room for the cursor.
@@ -554,24 +560,12 @@ export class EffectQueues implements QueuedEffectsView {
     if (ledger.deaths.size > 0 && (ledger.deaths.get(runOf(effect).input) ?? 0) >= limits.deathsBeforeParked)
       return this.#parkPoison(effect);
     queue.release(run);
-    const activity = this.#activate(run);
+    const activity = run.activate();
     activity.isBorrower = isBorrower;
-    activity.mayHaveRun = run.history !== undefined || mayHaveRunBefore(state, effect, this.#found.lastId);
+    activity.mayHaveRun = run.mayHaveWorked || mayHaveRunBefore(state, effect, this.#found.lastId);
     this.#settle(run);
-    if (!activity.mayHaveRun && this.#marksStarts(queue.policy)) this.#unmarked.push(run);
+    if (!activity.mayHaveRun && this.#marksStarts(queue.policy)) this.#marks.add(run);
     else this.#start(run);
-  }
-
-  #activate(run: Run): NonNullable<Run["activity"]> {
-    run.activity ??= {
-      mayHaveRun: false,
-      isBorrower: false,
-      hasOutcome: false,
-      hasSender: false,
-      isAsked: false,
-      isSuspended: false,
-    };
-    return run.activity;
   }
 
   #parkPoison(effect: EffectState): void {
@@ -582,14 +576,6 @@ export class EffectQueues implements QueuedEffectsView {
     this.#kernel.note(poisonNote(attempt, deaths));
     this.#noteOutcome(effect.key, false);
     queue.addEffectOutcome(effect.key, poisonEffect(attempt, deaths, options.crashNote?.found), true);
-  }
-
-  #mark(): void {
-    const runs = this.#unmarked;
-    this.#unmarked = [];
-    const keys = runs.map(({ effect }) => effect.key);
-    this.#kernel.turns.runNow(markingOf(this.#kernel.state, keys));
-    for (const run of runs) this.#unsynced.push({ kind: "start", turn: this.#kernel.executed, run });
   }
 
   #start(run: Run): void {
@@ -612,6 +598,8 @@ export class EffectQueues implements QueuedEffectsView {
       name,
       args,
       mayHaveRun: activity.mayHaveRun || undefined,
+      wasOnlyThrottled: history?.throttled?.work === "unlikely" || undefined,
+      hasRate: queue.hasRate || undefined,
       tries: history?.tries,
       callers: isCrowded || callers.length > 0 ? callers : undefined,
       mistake: queue.mistakeOf(run),
@@ -656,10 +644,12 @@ export class EffectQueues implements QueuedEffectsView {
     const queue = run && this.#queueOf(run.effect.name);
     if (run === undefined || queue?.nextTryAt(run) === undefined) return;
     run.history &&= { ...run.history, tries: 0 };
+    this.#throttling.end(queue, run);
     queue.hurry(run);
     this.#hasChanged = true;
   }
 
   progressOf: QueuedEffectsView["progressOf"] = (key, call) => this.#figures.progressOf(key, call);
+  pauses: QueuedEffectsView["pauses"] = () => this.#figures.pauses();
   backlog: QueuedEffectsView["backlog"] = () => this.#figures.backlog();
 }

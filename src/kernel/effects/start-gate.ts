@@ -4,30 +4,36 @@
  *
  * Times are ms since the start of the process.
  */
-import type { NodePart } from "../../base/part.ts";
 import { Queue } from "../../base/queue.ts";
 import type { Rate } from "../../service/effect.ts";
 
 /** A probe that has run this long without being throttled opens the gate, because a try may run for days. */
 const probeMs = 1_000;
 
-/** The share of a rate that one part of a node may use. */
-export function shareOfRate({ count, perMs }: Rate, part: NodePart | undefined): Rate {
-  if (part === undefined) return { count, perMs };
-  if (count < part.count) return { count: 1, perMs: Math.ceil((perMs * part.count) / count) };
-  return { count: Math.floor(count / part.count) + (part.index < count % part.count ? 1 : 0), perMs };
+/** The time is that of the step at first, and is corrected when the driver calls the effect's function. */
+export interface TryStart {
+  at: number;
 }
 
 export class StartGate {
-  readonly #windows: readonly (Rate & { readonly starts: Queue<number> })[];
+  readonly #windows: readonly (Rate & { readonly starts: Queue<TryStart> })[];
   /** How many tries have passed the gate and have not started yet. */
   #passed = 0;
   /** 0 unless the provider has throttled, and no probe has succeeded since. */
   #closedUntil = 0;
   #probe: object | undefined;
+  /** How many more tries have ended without being throttled than were throttled. */
+  #balance = 0;
+  readonly #nextSlice: ((from: number) => number) | undefined;
 
-  constructor(rates: readonly Rate[]) {
-    this.#windows = rates.map((rate) => ({ ...rate, starts: new Queue<number>() }));
+  /** `nextSlice` returns the first time from the given one on at which this part has its turn (rate-shares.ts). */
+  constructor(rates: readonly Rate[], nextSlice?: (from: number) => number) {
+    this.#nextSlice = nextSlice;
+    this.#windows = rates.map((rate) => ({ ...rate, starts: new Queue<TryStart>() }));
+  }
+
+  get isClosed(): boolean {
+    return this.#closedUntil > 0;
   }
 
   /** Until when the provider has asked to be left alone; 0 if it has not. */
@@ -40,18 +46,18 @@ export class StartGate {
     if (this.#probe !== undefined && now >= this.#closedUntil) this.open();
     let at = this.#closedUntil;
     for (const { count, perMs, starts } of this.#windows) {
-      while (starts.length > 0 && starts.peek()! + perMs <= now) starts.shift();
+      while (starts.length > 0 && starts.peek()!.at + perMs <= now) starts.shift();
       const surplus = starts.length + this.#passed - count;
-      if (surplus >= 0) at = Math.max(at, (starts.at(surplus) ?? Infinity) + perMs);
+      if (surplus >= 0) at = Math.max(at, (starts.at(surplus)?.at ?? Infinity) + perMs);
     }
-    return at;
+    return this.#nextSlice === undefined || at === Infinity ? at : this.#nextSlice(Math.max(at, now));
   }
 
   /** From this time on the gate is like a new one, unless it is used again. */
   get idleAt(): number {
     let at = this.#closedUntil;
     for (const { perMs, starts } of this.#windows)
-      if (starts.length > 0) at = Math.max(at, starts.at(starts.length - 1)! + perMs);
+      if (starts.length > 0) at = Math.max(at, starts.at(starts.length - 1)!.at + perMs);
     return at;
   }
 
@@ -62,14 +68,21 @@ export class StartGate {
     this.#closedUntil = now + probeMs;
   }
 
-  /** Call it once for each try that has passed. `now` is undefined if the try will not start after all. */
-  started(now: number | undefined): void {
+  /** Call it once for each try that has passed. `start` is undefined if the try will not start after all, or if no rate counts it. */
+  started(start: TryStart | undefined): void {
     this.#passed--;
-    if (now !== undefined) for (const { starts } of this.#windows) starts.push(now);
+    if (start !== undefined) for (const { starts } of this.#windows) starts.push(start);
   }
 
   ended(run: object): void {
+    this.#balance++;
     if (run === this.#probe) this.open();
+  }
+
+  /** Call it for a throttled try, before `ended`, which counts every try as one that has passed. Returns the balance. */
+  countThrottled(): number {
+    this.#balance -= 2;
+    return this.#balance;
   }
 
   close(until: number): void {

@@ -9,16 +9,22 @@
 import { touch } from "../../heap/changes/barrier.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
+import type { Run } from "./effect-lane.ts";
+import type { EffectQueuePorts } from "./queue-ports.ts";
 
 /** `beganAt`: when the process began, according to the ledger (records/run-ledger.ts). */
 function processOf({ incarnation, restoredWith }: NodeState, beganAt: number): string {
   return `${incarnation} ${restoredWith?.id ?? ""} ${beganAt}`;
 }
 
-/** In a turn whose record moves the ledger's `beganAt`, although no effect has run since `before`. */
-export function keepStartMarks(state: NodeState, before: number, beganAt: number): void {
-  if (state.startMarks?.process === processOf(state, before))
-    touch(state.startMarks).process = processOf(state, beganAt);
+/**
+ * Keeps valid marks valid in a turn of a node that certainly has run no effect since. The turn's record may move the ledger's `beganAt`
+ * from `before`, and `change` may give the state a new identity.
+ */
+export function keepStartMarks(state: NodeState, before: number, beganAt: number, change?: () => void): void {
+  const areValid = state.startMarks?.process === processOf(state, before);
+  change?.();
+  if (areValid) touch(state.startMarks!).process = processOf(state, beganAt);
 }
 
 /** What the log said when the process began, before its first turn. */
@@ -45,13 +51,66 @@ export function beginningOfMarks(
   });
 }
 
-export function markingOf(state: NodeState, keys: readonly string[]): SystemInput {
-  return turnOnState(state, "effects are marked as started", ({ effects }) => {
-    for (const key of keys) touch(effects.get(key)!).wasTried = true;
-  });
+/** The marks that wait for a turn to write them, or to remove them. */
+export class PendingMarks {
+  readonly #kernel: Pick<EffectQueuePorts, "state" | "turns">;
+  #added: Run[] = [];
+  readonly #takenBack = new Set<Run>();
+
+  constructor(kernel: Pick<EffectQueuePorts, "state" | "turns">) {
+    this.#kernel = kernel;
+  }
+
+  get hasAdded(): boolean {
+    return this.#added.length > 0;
+  }
+
+  get hasTakenBack(): boolean {
+    return this.#takenBack.size > 0;
+  }
+
+  add(run: Run): void {
+    this.#added.push(run);
+  }
+
+  /** Call it if no try of the run has done any work. */
+  takeBack(run: Run): void {
+    if (run.effect.wasTried === true) this.#takenBack.add(run);
+  }
+
+  isTakenBack(run: Run): boolean {
+    return this.#takenBack.has(run);
+  }
+
+  /** Returns the runs, which may start when the turn is durable. */
+  writeAdded(): Run[] {
+    const runs = this.#added;
+    this.#added = [];
+    this.#write("effects are marked as started", runs, (effect) => {
+      touch(effect).wasTried = true;
+    });
+    return runs;
+  }
+
+  writeTakenBack(): void {
+    const runs = [...this.#takenBack].filter(({ effect }) => this.#kernel.state.effects.has(effect.key));
+    this.#takenBack.clear();
+    if (runs.length === 0) return;
+    this.#write("effects are marked as not started", runs, (effect) => {
+      delete touch(effect).wasTried;
+    });
+  }
+
+  #write(what: string, runs: readonly Run[], change: (effect: EffectState) => void): void {
+    const keys = runs.map(({ effect }) => effect.key);
+    const turn = turnOnState(this.#kernel.state, what, ({ effects }) => {
+      for (const key of keys) change(effects.get(key)!);
+    });
+    this.#kernel.turns.runNow(turn);
+  }
 }
 
-function turnOnState(state: NodeState, what: string, change: (state: NodeState) => void): SystemInput {
+export function turnOnState(state: NodeState, what: string, change: (state: NodeState) => void): SystemInput {
   return { kind: "system", what, cannotFail: true, change, run: () => change(state) };
 }
 

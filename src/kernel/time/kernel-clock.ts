@@ -124,6 +124,11 @@ export class KernelClock {
     return Math.floor(this.#monotonicMs - this.#startedAt);
   }
 
+  /** Like `processMs`, for a time between two steps. */
+  processMsAt({ monotonicMs }: TimeOfStep): number {
+    return Math.floor(monotonicMs - this.#startedAt);
+  }
+
   /** How far the wall clock is ahead of the value that node time goes by; 0 if the difference is tolerated. */
   get offMs(): number {
     const ms = Math.round(this.#lead - this.#agreedLead);

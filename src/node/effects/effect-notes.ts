@@ -1,14 +1,14 @@
 /**
  * Notes about effects that fail, one for each failed try. During an outage, such as a database that is down, and while
- * a provider throttles, effects are retried without limit, so those notes are rate-limited. Also notes about long backoffs and
- * abandoned effects.
+ * a provider throttles, effects are retried without limit, so those notes are rate-limited. Also notes about long backoffs,
+ * pitfalls and abandoned effects.
  */
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
 import { maxUnreadMs } from "./batch-sender.ts";
-import type { Abandonment, EffectPorts, FailedTry } from "./outside-effects.ts";
+import type { Abandonment, EffectPorts, FailedTry, Pitfall } from "./outside-effects.ts";
 
 export function effectNotes(onNote: (note: Note) => void): FailedTry {
   /** By effect and cause, so that a new cause is noted at once. */
@@ -51,6 +51,28 @@ export function longBackoffNotes(onNote: (note: Note) => void): NonNullable<Effe
           "If that is too long, catch the error in the effect, and throw one with a smaller `retryAfterMs` or without it.",
       },
     });
+  };
+}
+
+const pitfalls: Readonly<Record<Pitfall, { readonly what: string; readonly remedy: string }>> = {
+  ignoresSignal: {
+    what: "is still running after its try has timed out or was cancelled, so more calls may run at once than its `concurrency` allows",
+    remedy: "Pass `signal` to everything that the effect waits for.",
+  },
+  readsAfterThrottling: {
+    what: "finds `mayHaveRun` true only because it has thrown `Throttled`. If it gives up now, a call that the provider has refused is lost",
+    remedy: "If a throttled try does none of its work, throw new Throttled(ms, { certainlyDidNotRun: true }).",
+  },
+};
+
+/** Warns once for each effect and pitfall. */
+export function pitfallNotes(onNote: (note: Note) => void): NonNullable<EffectPorts["pitfall"]> {
+  const warned = new Set<string>();
+  return (effect, pitfall) => {
+    const { what, remedy } = pitfalls[pitfall];
+    const message = `effect ${effect} ${what}`;
+    if (!warned.has(message)) onNote({ level: "warn", message, fields: { effect, remedy } });
+    warned.add(message);
   };
 }
 

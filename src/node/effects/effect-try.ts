@@ -22,6 +22,8 @@ export class Try {
   #controller: AbortController | undefined;
   #ended: { readonly why: unknown } | undefined;
   #reject: ((why: unknown) => void) | undefined;
+  /** The promise of the effect's function. */
+  #work: Promise<unknown> | undefined;
 
   constructor(name: string, timeoutMs: number, timers: EffectTimers) {
     this.#name = name;
@@ -78,8 +80,17 @@ export class Try {
   untilEnded(call: () => unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
       this.#reject = reject;
-      Promise.resolve(call()).then(resolve, reject);
+      this.#work = Promise.resolve(call());
+      this.#work.then(resolve, reject);
     });
+  }
+
+  /** Calls `report` if the function is still running after this time. */
+  reportUnlessDone(ms: number, report: () => void): void {
+    if (this.#work === undefined) return;
+    const timer = this.#timers.after(ms, report);
+    const cancel = (): void => this.#timers.cancel(timer);
+    this.#work.then(cancel, cancel);
   }
 
   /** Whether the try was ended from outside. Its function may still be running. */

@@ -46,6 +46,8 @@ export interface EffectPorts {
   abandoned?(name: string, idempotencyKey: string, what: Abandonment): void;
   /** Called when an error's `retryAfterMs` is longer than the `maxRetryDelayMs` that the program has given. */
   longBackoff?(name: string, retryAfterMs: number, maxRetryDelayMs: number): void;
+  /** Called when a try does something that its author has probably not meant. */
+  pitfall?(name: string, what: Pitfall): void;
   /** The effects are the fakes of a test. Their values do not wait for time to pass, and they need not read `last`. */
   readonly runsFakes?: boolean;
   /** Those of the app. Default: those of an app without the setting. */
@@ -54,6 +56,12 @@ export interface EffectPorts {
 
 /** What has happened to an abandoned effect: its call or its loop has ended, or its loop has asked for nothing for long. */
 export type Abandonment = "call" | "loop" | "unread";
+
+/** A function has gone on without its slot, or has read a `mayHaveRun` that is true only because it was throttled. */
+export type Pitfall = "ignoresSignal" | "readsAfterThrottling";
+
+/** A function that heeds its signal ends within this time. */
+const abortGraceMs = 50;
 
 /** An effect that yields causes at most twenty turns a second, unless its batches are full. */
 const gatherMs = 50;
@@ -217,6 +225,7 @@ export class OutsideEffects {
     const startedMs = performance.now();
     const took = (how: "ok" | "failed"): void => this.times[how].of(run.name).add(performance.now() - startedMs);
     const threw = (error: unknown, hasEnded = false): void => {
+      if (run.current?.isOver === true) this.#watchAborted(run.name, run.current, policy);
       this.#endCall(run);
       if (this.#isStopped || run.isAbandoned) return;
       took("failed");
@@ -244,6 +253,14 @@ export class OutsideEffects {
     }
   }
 
+  /** An aborted try frees its slot at once, because programs rely on `timeoutMs` to get past a function that never returns. */
+  #watchAborted(name: string, aborted: Try, { isLimited, concurrency, perKey }: EffectPolicy): void {
+    const { pitfall } = this.#ports;
+    const isStrict = (isLimited && concurrency < Infinity) || (perKey?.concurrency ?? Infinity) < Infinity;
+    if (isStrict && pitfall !== undefined && !this.#isStopped)
+      aborted.reportUnlessDone(abortGraceMs, () => pitfall(name, "ignoresSignal"));
+  }
+
   /** `tries` includes this one. `hasEnded`: the function has returned, so its work is done, and another try would do it twice. */
   #failed(run: Run, tries: number, error: unknown, hasEnded: boolean): void {
     const policy = this.#policyOf(run.name);
@@ -251,10 +268,11 @@ export class OutsideEffects {
     const verdict = error instanceof Throttled ? undefined : policy.judge?.(error);
     const counts = verdict !== "outage" && !(error instanceof Throttled);
     this.#failedTry(run.name, counts ? tries : 0, error, stack);
+    const certainlyDidNotRun = error instanceof Throttled && error.certainlyDidNotRun === true;
     const retry = (cause: TryFailure["cause"], afterMs: number): void =>
-      this.#retry(run, { cause, afterMs, error: messageOf(error), stack });
+      this.#retry(run, { cause, afterMs, error: messageOf(error), stack, certainlyDidNotRun });
     if (error instanceof Throttled)
-      return retry(error.only === "key" ? "throttledKey" : "throttled", durationMsOf(error.afterMs));
+      return retry(error.only === "key" ? "throttledKey" : "throttled", durationMsOf(error.afterMs) || 1);
     if (verdict === "outage") return retry("outage", 0);
     const isFinal =
       hasEnded ||
@@ -309,12 +327,26 @@ export class OutsideEffects {
       ? current.contextOf(idempotencyKey, mayHaveRun)
       : { idempotencyKey, signal: this.#stopped.signal, effect: name, mayHaveRun };
     if (batches !== undefined) current.offerLast(context, batches.last);
+    if (request.wasOnlyThrottled) this.#watchMayHaveRun(name, context);
     const begin = (): unknown => effect(ownCopy(args), context);
     const run = batches === undefined ? begin : () => batches.takeFrom(begin(), current);
     const call = (): Promise<unknown> => current.untilEnded(watch === undefined ? run : () => watch.call(of, run));
     const traced = tracer === undefined ? call : () => tracer.effect(name, trace, call);
     of.tracked = this.#track(of, callers);
     return of.tracked === undefined ? traced() : runTracked(of.tracked, traced);
+  }
+
+  #watchMayHaveRun(name: string, context: object): void {
+    let mayHaveRun = true;
+    Object.defineProperty(context, "mayHaveRun", {
+      get: () => {
+        this.#ports.pitfall?.(name, "readsAfterThrottling");
+        return mayHaveRun;
+      },
+      set: (other: boolean) => {
+        mayHaveRun = other;
+      },
+    });
   }
 
   #track({ key, name }: Run, callers: readonly string[] | undefined): WaitingEffects | undefined {

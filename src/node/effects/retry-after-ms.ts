@@ -7,7 +7,8 @@ import { parseRetryAfterMs } from "../../codec/retry-after.ts";
  * @example
  * effect(async ({ signal }, card: string) => {
  *   const { status, headers } = await fetch(`https://pay.example/${card}`, { signal });
- *   if (status === 429) throw new Throttled(retryAfterMs(headers.get("retry-after")));
+ *   const afterMs = retryAfterMs(headers.get("retry-after"));
+ *   if (status === 429) throw new Throttled(afterMs, { certainlyDidNotRun: true });
  * });
  */
 export function retryAfterMs(header: string | null | undefined): number {

@@ -24,6 +24,7 @@ import { countKeyOf, isRowKey, rowInEntry, tableInKey } from "../rows/row-entrie
 import { groupOfRow, positionOfRow, splitPosition } from "../rows/row-format.ts";
 import { decodeSequence } from "../rows/sortable.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import { countUntaggedEffects, effectInEntry } from "../sorted/effect-entries.ts";
 import { IdempotencyShare } from "../sorted/idempotency-counts.ts";
 import { homeOfEntry, isExpiredEntry } from "../sorted/idempotency-format.ts";
 import { divideCounts } from "../sorted/shared-objects.ts";
@@ -183,6 +184,7 @@ export class EntryDivider {
   /** By table: how many parameters of their keys the positions of a global list have. 0 for the list of an owner. */
   readonly #paramCounts: ReadonlyMap<number, number>;
   readonly #tags = new PartCounts<string>();
+  readonly #effectsByName = new PartCounts<string>();
   readonly #rowsByTable = new PartCounts<number>();
   /** By new part: how many rows it has got of the group that is being read. */
   readonly #groupRows = new Map<number, number>();
@@ -208,7 +210,7 @@ export class EntryDivider {
       a: divideRequest,
       c: (key, value) => this.#divideCall(key, value, routes),
       d: followKey,
-      e: followKey,
+      e: (key, value) => this.#divideEffect(key, value),
       i: divideRequest,
       k: (key, value) => this.#divideSleeper(key, value, routes),
       // Part 0 asks the new parts for their rows (rows/global-rows.ts).
@@ -223,6 +225,13 @@ export class EntryDivider {
       assert(rule !== undefined, "each kind of entry has a rule for dividing");
       rule(key, value);
     }
+  }
+
+  #divideEffect(key: string, value: Uint8Array): void {
+    const [name, entry] = decodeTexts(value) as [string, string];
+    const part = this.#old.heirOf(name);
+    this.#effectsByName.add(part, effectInEntry(entry));
+    this.#files.add(part, key, value);
   }
 
   #divideCall(key: string, value: Uint8Array, routes: CallRoutes): void {
@@ -317,6 +326,7 @@ export class EntryDivider {
     // The next start works out again which sleeping keys an upgrade has to wake.
     const { pass: _, ...kept } = sleep;
     touch(state).sleep = { ...kept, ...divideCounts(sleep, this.#tagsWithLost(part, sleep.counts)) };
+    countUntaggedEffects(state, this.#effectsByName.of(part));
   }
 
   /**

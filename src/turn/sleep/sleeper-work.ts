@@ -6,10 +6,11 @@ import { SuspendedCall } from "../state/suspended-call.ts";
 import { promiseOfEvent, waitingCalls } from "../state/waiting-calls.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { isForwardedEvent } from "../work/open-answers.ts";
-import { effectTagOf } from "../sorted/effect-entries.ts";
+import { effectTagOf, forgottenEffectTag } from "../sorted/effect-entries.ts";
 
 // The kernel's queues read the entries of sleeping effects.
 export {
+  countSleepingEffects,
   findEffectOfSleeper,
   laneOfKey,
   laneOfOwner,
@@ -83,7 +84,7 @@ export function totalsOf(
     timers: state.timers.size + countTags(state, workTag.timer, workTag.awaitedTimer),
     calls: state.calls.size + countTags(state, workTag.continuation, workTag.awaitedReply),
     suspended: (state.suspended?.size ?? 0) + countTags(state, workTag.handler),
-    effects: state.effects.size + countTags(state, workTag.effect),
+    effects: state.effects.size + countTags(state, workTag.effect) - countTags(state, forgottenEffectTag),
   };
 }
 

@@ -5,8 +5,9 @@ import { findsExpired } from "./expired-entries.ts";
 import { requireRestorable } from "./waking.ts";
 import { RowCounts } from "../rows/row-counts.ts";
 import { isRowKey, tableInKey, tablesOf } from "../rows/row-entries.ts";
+import { countForgottenEffects } from "../sorted/effect-entries.ts";
 import { forgetExpired } from "../sorted/idempotency-counts.ts";
-import { sleeperKey } from "../sorted/sleeper-format.ts";
+import { decodeSleeper, sleeperKey } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { NodeState } from "../state/node-state.ts";
@@ -32,6 +33,8 @@ export function isUnreadable(state: NodeState, sleepers: Sleepers, name: string)
 export function forgetKey(state: NodeState, sleepers: Sleepers, name: string, entries: readonly string[]): boolean {
   if (!isUnreadable(state, sleepers, name)) return false;
   const { store } = sleepers;
+  const own = store.getUnlessDamaged(sleeperKey(name));
+  countForgottenEffects(state, store, own === undefined ? entries : decodeSleeper(name, own).entries);
   const tables = new Map(Array.from(tablesOf(state), (rows) => [rows.table, rows]));
   for (const key of entries) {
     if (store.getUnlessDamaged(key) === undefined) continue;

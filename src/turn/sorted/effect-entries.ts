@@ -2,7 +2,8 @@
  * The entries of the effects that sleep with their keys. The effect itself is in its key's image. Stored data depend on this format.
  *
  *   q EFFECT LANE PROCESS DUE CALL   its place in the queue: the NAME of its key and the time at which it was asked for.
- *                                    After a failed try, the entry ends in "+", and also has the tries, the error and its stack
+ *                                    After a failed try, the entry ends in "+", and also has the tries, the error and its stack,
+ *                                    and after a throttled one its `ThrottledStreak` as JSON
  *   e CALL                           NAME, the entry `q`, and the effect's own key
  *
  * EFFECT and LANE are written as JSON, so none is a prefix of another. DUE counts from the start of the process whose first turn was
@@ -93,8 +94,9 @@ export function packEffect(
   place: QueuePlace,
 ): void {
   const entry = queueEntryKey(effect, place);
-  const { tries, error, stack = "" } = place.lastTry ?? {};
+  const { tries, error, stack = "", throttled } = place.lastTry ?? {};
   const ofTry = error === undefined ? [] : [`${tries}`, error.slice(0, maxErrorLength), stack.slice(0, maxErrorLength)];
+  if (throttled !== undefined) ofTry.push(JSON.stringify(throttled));
   entries.set(entry, encodeTexts([name, `${effect.at ?? 0}`, ...ofTry]));
   entries.set(effectEntryKey(effect.call), encodeTexts([name, entry, effect.key]));
 }
@@ -107,8 +109,9 @@ function placeInEntry(entry: string, texts: readonly string[]): Omit<SleepingEff
   const laneStart = /^q"(?:[^"\\]|\\.)*"/s.exec(entry)![0].length;
   const effect = JSON.parse(entry.slice(1, laneStart)) as string;
   const lane = JSON.parse(entry.slice(laneStart, start)) as string;
-  const [, , tries = "0", error = "its last error cannot be read", stack] = texts;
-  const lastTry = hasTry ? { tries: Number(tries), error, stack: stack || undefined } : undefined;
+  const [, , tries = "0", error = "its last error cannot be read", stack, streak] = texts;
+  const throttled = streak === undefined ? {} : { throttled: JSON.parse(streak) as LastTry["throttled"] };
+  const lastTry = hasTry ? { tries: Number(tries), error, stack: stack || undefined, ...throttled } : undefined;
   return { effect, lane, process: numberAt(0), dueAt: numberAt(1), call: numberAt(2), lastTry };
 }
 
@@ -183,4 +186,48 @@ export function sleepingEffectGroups({ sleep }: Pick<NodeState, "sleep">): Sleep
     groups.push({ tag, count, name: name.join(" "), args, yields: yields === "1" });
   }
   return groups;
+}
+
+/** The tag that counts the effects of forgotten keys. With " NAME" behind it, it counts those of one name. */
+export const forgottenEffectTag = "-effect";
+
+/** How many effects of this name sleep. Reads no file. */
+export function countSleepingEffects(state: Pick<NodeState, "sleep">, name: string): number {
+  const tagged = sleepingEffectGroups(state).reduce((sum, group) => sum + (group.name === name ? group.count : 0), 0);
+  return tagged - (state.sleep?.counts.get(`${forgottenEffectTag} ${name}`) ?? 0);
+}
+
+/**
+ * In a system turn, before the entries of a lost key are deleted: counts its effects as forgotten. Their own tags stay, because only the
+ * lost header says which they are. Either entry of an effect is enough.
+ */
+export function countForgottenEffects({ sleep }: NodeState, store: SortedStore, entries: readonly string[]): void {
+  const places = new Set<string>();
+  for (const entry of entries) {
+    if (entry.startsWith("q")) places.add(entry);
+    const bytes = entry.startsWith("e") ? store.getUnlessDamaged(entry) : undefined;
+    if (bytes !== undefined) places.add(decodeTexts(bytes)[1]!);
+  }
+  for (const place of places) addForgotten(sleep!.counts, effectInEntry(place), 1);
+}
+
+/**
+ * A new part has no tags of lost keys, but it has the entries of their effects. This counts them, as a negative number of forgotten ones.
+ * `entryCounts` says by name how many effects have entries.
+ */
+export function countUntaggedEffects(state: NodeState, entryCounts: ReadonlyMap<string, number>): void {
+  for (const [name, count] of entryCounts) {
+    const untagged = count - countSleepingEffects(state, name);
+    if (untagged > 0) addForgotten(state.sleep!.counts, name, -untagged);
+  }
+}
+
+function addForgotten(counts: Map<string, number>, name: string, change: number): void {
+  for (const tag of [forgottenEffectTag, `${forgottenEffectTag} ${name}`])
+    counts.set(tag, (counts.get(tag) ?? 0) + change);
+}
+
+/** The name of the effect in the key of an entry `q`. */
+export function effectInEntry(entry: string): string {
+  return placeInEntry(entry, []).effect;
 }

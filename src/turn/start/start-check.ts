@@ -18,6 +18,7 @@ import {
 } from "../work/outdated-arguments.ts";
 import { applyFates } from "../work/outdated-frames.ts";
 import { ChangesOfStart } from "./key-changes.ts";
+import { missingEffectNotes } from "./missing-effects.ts";
 import { liveRoots } from "./live-roots.ts";
 import type { TurnClock } from "../contract/turn-ports.ts";
 import { countDueKeys } from "../sorted/code-tags.ts";
@@ -179,6 +180,7 @@ export class StartCheck {
       left: risks.left,
       checkHarm: () => {
         for (const note of this.#addWarnings(judgeHarm(state, risks.find(), work))) this.#note(note);
+        for (const note of missingEffectNotes(state, app)) this.#note(note);
         if (keepsOutline !== false) noteOutline(state, app);
       },
       bringUpToDate() {

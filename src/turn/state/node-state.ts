@@ -112,6 +112,11 @@ export class NodeState {
    * run without a mark. It is valid only if `process` names the process that ran last.
    */
   declare startMarks?: { process: string; readonly after: ReadonlyMap<string, number> };
+  /**
+   * The node time until which a provider has throttled an effect, by " EFFECT", or one of its lanes, by "HASH EFFECT"
+   * (kernel/effects/throttling.ts). Absent until there is a long pause. Releases up to 0.5.0 ignore it.
+   */
+  declare throttled?: Map<string, number>;
   /** The new fields that many objects got in the first turn of this run of the process. Absent if there were none. */
   declare grown?: readonly StoredGrowth[];
   /** What the constructors of the program made at the last start, by class. Absent in data of older releases. */
