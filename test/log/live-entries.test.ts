@@ -9,7 +9,7 @@ import { readWholeFile, withFile } from "#maceken/log/disk/disk.js";
 import { copyLiveEntries, filteredAtTurn, type SortedView } from "#maceken/log/reading/live-entries.js";
 import { checkSortedFile } from "#maceken/log/reading/sorted-damage.js";
 import { SortedFiles } from "#maceken/log/sorted/sorted-files.js";
-import { readSortedFile } from "#maceken/log/sorted/whole-file.js";
+import { readSortedFile } from "./sorted-reading.ts";
 import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { effort, generator, testSeed } from "./harness.ts";
 import { directory, entriesOf, everything, isDamage, keyOf, newDisk, pathOf, put, valueFor } from "./sorted-harness.ts";

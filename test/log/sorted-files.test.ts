@@ -8,14 +8,8 @@ import { NotCached, type KeyRange, type SortedEntry, type SortedFileId } from "#
 import { withFile, writeWholeFile } from "#maceken/log/disk/disk.js";
 import { blockChecksum, footerBytes } from "#maceken/log/sorted/file-format.js";
 import { SortedFiles } from "#maceken/log/sorted/sorted-files.js";
-import {
-  mergeSortedFiles,
-  peekSortedFile,
-  readSortedFile,
-  readSortedFileId,
-  requireSortedFiles,
-  verifySortedFile,
-} from "#maceken/log/sorted/whole-file.js";
+import { mergeSortedFiles, peekSortedFile, requireSortedFiles } from "#maceken/log/sorted/whole-file.js";
+import { readSortedFile, readSortedFileId, verifySortedFile } from "./sorted-reading.ts";
 import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { Random } from "../lib/random.ts";
 import {

@@ -12,7 +12,7 @@ import type { KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { writeWholeFile, type Disk } from "#maceken/log/disk/disk.js";
 import { listLogFiles } from "#maceken/log/disk/file-names.js";
 import { SortedFiles } from "#maceken/log/sorted/sorted-files.js";
-import { readSortedFile, verifySortedFile } from "#maceken/log/sorted/whole-file.js";
+import { readSortedFile, verifySortedFile } from "./sorted-reading.ts";
 import type { TurnLog } from "#maceken/log/writing/turn-log.js";
 import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { openTurnLog } from "../lib/open-log.ts";

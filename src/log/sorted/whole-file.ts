@@ -1,5 +1,5 @@
 /**
- * Writes, merges, reads and verifies whole sorted files, for tools. These functions block, and need little memory at any size
+ * Writes and merges whole sorted files for tools, and checks that files are there. These functions block, and need little memory at any size
  * of file. Errors: MK_LOG_DAMAGED, MK_DIRECTORY_FORMAT, and the errors of a disk as MK_LOG_… errors.
  */
 import type { SortedEntry, SortedFileId, SortedFileSize, SortedMerge } from "../../base/sorted-files.ts";
@@ -7,24 +7,16 @@ import { closeFile, DiskError, pathIn, type Disk, type DiskFile } from "../disk/
 import { listLogFiles, sortedName } from "../disk/file-names.ts";
 import { withLogErrors } from "../disk/log-error.ts";
 import { getU32 } from "../format/group-format.ts";
-import { entryCount } from "./block-format.ts";
-import { FileCursor, pointerAt } from "./file-cursor.ts";
 import {
   blockChecksum,
   checksumBytes,
-  damagedSortedFile,
   footerBytes,
   footerSaltAt,
   missingSortedFile,
-  pointerBytes,
-  readFooter,
   sortedHeader,
   type FilePointer,
 } from "./file-format.ts";
-import { KeyBytes } from "./key-bytes.ts";
 import { mergeSteps } from "./merge-files.ts";
-import { SequentialFile } from "./sequential-file.ts";
-import { SortedFile } from "./sorted-file.ts";
 import { SortedFileWriter, type WritingSteps } from "./sorted-writer.ts";
 
 /**
@@ -78,73 +70,6 @@ function removeIfPossible(disk: Disk, path: string): void {
     disk.unlink(path);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-  }
-}
-
-/** All entries of one file in order, with its tombstones. The caller may keep the values. */
-export function* readSortedFile(disk: Disk, directory: string, id: SortedFileId): Generator<SortedEntry, void> {
-  const source = new SequentialFile(disk, directory, id);
-  const cursor = new FileCursor(source);
-  try {
-    withLogErrors(() => cursor.seek(new KeyBytes()));
-    while (cursor.isValid) {
-      const { longValue } = cursor;
-      const key = cursor.key.decode();
-      if (longValue !== undefined) yield [key, withLogErrors(() => source.file.readValue(longValue))];
-      else yield [key, cursor.isTombstone ? null : cursor.inlineValue.slice()];
-      withLogErrors(() => cursor.step(1));
-    }
-  } finally {
-    source.file.close();
-  }
-}
-
-/** Checks every byte of the file, the order of its keys, and its counts. Throws at the first damage. */
-export function verifySortedFile(disk: Disk, directory: string, id: SortedFileId): SortedFileSize {
-  const source = new SequentialFile(disk, directory, id);
-  try {
-    return withLogErrors(() => verify(source));
-  } finally {
-    source.file.close();
-  }
-}
-
-function verify(source: SequentialFile): SortedFileSize {
-  const { file } = source;
-  const top = source.top();
-  file.read(sortedHeader);
-  for (let slot = 0; slot < entryCount(top); slot++) file.read(pointerAt(top, slot, pointerBytes));
-  const cursor = new FileCursor(source);
-  const previous = new KeyBytes();
-  let entries = 0;
-  let tombstones = 0;
-  for (cursor.seek(previous); cursor.isValid; cursor.step(1)) {
-    if (entries > 0 && previous.compare(cursor.key) >= 0)
-      throw damagedSortedFile(file.number, 0, "its keys are out of order");
-    previous.copyFrom(cursor.key);
-    entries++;
-    if (cursor.isTombstone) tombstones++;
-    const { longValue } = cursor;
-    if (longValue !== undefined) for (const _ of source.chunks(longValue));
-  }
-  const footer = readFooter(file.read(file.footer));
-  if (footer.entries !== entries || footer.tombstones !== tombstones)
-    throw damagedSortedFile(file.number, file.footer.position, "its footer does not count the entries that it has");
-  return { bytes: file.sizeBytes, entries, tombstones };
-}
-
-/** The identity that a file claims in its footer, for a tool that has no state which lists it. Nothing is checked yet. */
-export function readSortedFileId(disk: Disk, directory: string, number: number): SortedFileId {
-  const file = new SortedFile(disk, directory, { number, salt: 0 });
-  try {
-    return withLogErrors(() => {
-      const { position, length } = file.footer;
-      const bytes = new Uint8Array(length);
-      disk.read(file.open(), position, bytes);
-      return { number, salt: readFooter(bytes).salt };
-    });
-  } finally {
-    file.close();
   }
 }
 

@@ -7,7 +7,7 @@ import type { SortedEntry, SortedFileInfo } from "#maceken/base/sorted-files.js"
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { sortedManifestFormat } from "#maceken/log/disk/manifest.js";
-import { readSortedFile } from "#maceken/log/sorted/whole-file.js";
+import { readSortedFile } from "../../log/sorted-reading.ts";
 import { nameInSleeperKey } from "#maceken/turn/sorted/sleeper-format.js";
 import type { SimulatedNode } from "../../lib/kernel-world/simulated-node.ts";
 import { directory, sortedFileNumbers } from "../../lib/kernel-world/sorted-storage.ts";
