@@ -105,7 +105,8 @@ interface TableSearch {
 function resolveSearch(kinds: Kinds, { kind: name, owner, search = "" }: KeyTableQuery): TableSearch {
   const segments = pathOfName(search) ?? typedSegments(search.replace(/^\//, ""));
   const [first = "", second = "", third, fourth = ""] = segments;
-  const named = kinds.find(first);
+  // A single word is the beginning of a key, even if a kind has that name.
+  const named = segments.length > 1 || search.startsWith("/") ? kinds.find(first) : undefined;
   const below = third === undefined ? undefined : kinds.find(third);
   if (named !== undefined && below?.owner === named && second !== "")
     return { kind: below, owner: second, start: segments.length > 4 ? segments.slice(3).join("/") : fourth };

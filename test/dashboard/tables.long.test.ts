@@ -60,6 +60,8 @@ test("pages have each key once, and a search takes any beginning of a path", asy
   const counts: readonly (readonly [object, number])[] = [
     [{ kind: "orgs", search: "acme" }, 2],
     [{ kind: "orgs", search: "org10" }, 11],
+    [{ kind: "orgs", search: "tickets" }, orgs.filter((org) => org.startsWith("tickets")).length],
+    [{ kind: "tickets", owner: "acme", search: "orgs" }, 0],
     [{ kind: "orgs", search: "a/b" }, 1],
     [{ kind: "orgs", search: "orgs/acme/" }, 120],
     [{ kind: "orgs", search: "teams/acme/tickets/11" }, 11],
