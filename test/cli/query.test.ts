@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { evaluate } from "#maceken/cli/operate/query-expression.js";
-import { csvLine, rowsOf } from "#maceken/cli/operate/query-rows.js";
+import { csvCell, rowsOf } from "#maceken/cli/operate/query-rows.js";
 import { plainOf } from "#maceken/observe/format/plain-value.js";
 import { call, Folder } from "./harness.ts";
 
@@ -57,6 +57,7 @@ test("an expression that is wrong is told as such, and a service whose name is n
 });
 
 test("rows have every field of every item, and CSV neither loses a text nor lets a spreadsheet run it", () => {
+  const csvLine = (cells: readonly unknown[]): string => `${cells.map(csvCell).join(",")}\n`;
   const { columns, rows } = rowsOf([{ a: 1 }, { b: "x", a: 2 }, "text", null], false);
   assert.deepEqual(columns, ["a", "b", "value"]);
   assert.deepEqual(rows, [

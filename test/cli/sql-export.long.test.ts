@@ -244,6 +244,26 @@ test("query knows paths and kinds, and a kind hides no service and no global", a
   ]);
 });
 
+test("decimals and line ends reach a CSV file as they are, and a comparison without the class is pointed out", async () => {
+  folder.write("desk.ts", program.replace("9.90", "-9.90").replace('plan = "";', 'plan = ""; code = "-5";'));
+  await (await filled("--data", "refunds")).kill("SIGTERM");
+  folder.write("desk.ts", program);
+  await text("export", "refunds", "refunded", "--format", "csv");
+  assert.match(read("refunded/orgs.csv"), /^acme,pro,'-5,-9\.90,7$/m);
+  assert.equal(
+    await text("sql", "refunds", "SELECT code, price AS p FROM orgs LIMIT 1", "--csv"),
+    "code,p\n'-5,-9.90\n",
+  );
+  const rows = 'orgs.values().take(1).map(({ price }) => ({ price, all: [price], note: "a\\r\\nb" }))';
+  for (const more of [[], ["--app", "desk.ts"]])
+    assert.equal(
+      await text("query", "refunds", rows, "--csv", ...more),
+      'price,all,note\n-9.90,"[""-9.90""]","a\r\nb"\n',
+    );
+  const { stderr } = await folder.run("query", "refunds", "orgs.values().filter(({ price }) => price < 0)");
+  assert.match(stderr, /^the query converts an instance of Money .* --app FILE\n$/);
+});
+
 test("nothing of an owner shows while it is being erased, and --at shows it before", async () => {
   const node = await filled("--data", "erasing");
   const url = await node.url();

@@ -9,7 +9,7 @@ import { MaceKenError } from "#maceken/base/error.js";
 import { MemoryDatabase } from "#maceken/cli/tables/duckdb.js";
 import { answerOf } from "#maceken/cli/tables/sql.js";
 import { resultOf } from "#maceken/cli/tables/sql-result.js";
-import { columnsIn } from "#maceken/cli/tables/statement-needs.js";
+import { columnsIn, treeOf } from "#maceken/cli/tables/statement-needs.js";
 import { SpooledTable } from "#maceken/cli/tables/table.js";
 
 const services: Record<string, readonly object[]> = {
@@ -110,7 +110,7 @@ test("a statement that can reach a column without its name gets all columns", as
     "SELECT json_serialize_plan('FROM tickets')",
   ]) {
     await database.connection.extractStatements(statement);
-    assert.equal(await columnsIn(database, statement), undefined, statement);
+    assert.equal(columnsIn(statement, await treeOf(database, statement)), undefined, statement);
   }
 });
 

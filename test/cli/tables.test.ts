@@ -114,7 +114,7 @@ test("rows beyond the first batch come back in order", () => {
 test("in CSV no text is a formula, and numbers stay numbers", () => {
   const field = (value: unknown): string => {
     const { json, type } = cellOf(value, {}, "f");
-    return csvField(json, type);
+    return csvField(json, { type });
   };
   assert.deepEqual(["=1+1", "+4930", "-5", "@a", " =1", "\t=1", "a;=1", 'a,"b"', "007", "", "a"].map(field), [
     "'=1+1",

@@ -4,7 +4,9 @@
  */
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { visibleLine } from "../../base/visible-text.ts";
 import { stripTypes } from "../../compile/text/strip-types.ts";
+import { classOfInstance, StandInRecord } from "../../heap/classes/class-registry.ts";
 import { fieldsOf } from "../../observe/format/view.ts";
 
 /** Errors: MK_QUERY_FAILED. */
@@ -111,6 +113,27 @@ function withPrivates(expression: string): string {
       });
     readers.add(name);
     return `[${JSON.stringify(name)}]`;
+  });
+}
+
+/**
+ * Without the app, an object has no `valueOf` or `toString` of its class, so `balance > 10` is false for every decimal. JavaScript looks
+ * for `Symbol.toPrimitive` before each conversion, so a getter of that name notices them all, and changes none.
+ */
+export function warnOfConvertedStandIns(): void {
+  const warned = new Set<string>();
+  Object.defineProperty(Object.prototype, Symbol.toPrimitive, {
+    get(this: object): undefined {
+      const record = classOfInstance(this);
+      if (!(record instanceof StandInRecord) || warned.has(record.name)) return undefined;
+      warned.add(record.name);
+      const cause = `the query converts an instance of ${visibleLine(record.type.name)} to a number or a text without its class`;
+      process.stderr.write(`${cause}, so the result may be wrong; add --app FILE\n`);
+      return undefined;
+    },
+    set(this: object, value: unknown) {
+      Object.defineProperty(this, Symbol.toPrimitive, { value, configurable: true, enumerable: true, writable: true });
+    },
   });
 }
 

@@ -1,12 +1,13 @@
 /**
- * The result of a query as rows: one for each item, with a column for each field, private ones too. Also writes rows
+ * The result of a query as rows: one for each item, with a column for each field, private ones too. Also writes cells
  * as CSV. Reads, and changes nothing.
  */
 import { visibleLine } from "../../base/visible-text.ts";
 import { builtInOf } from "../../codec/built-in.ts";
 import { refAddress } from "../../codec/ref-value.ts";
-import { plainOf } from "../../observe/format/plain-value.ts";
+import { encodedScalarOf, plainOf } from "../../observe/format/plain-value.ts";
 import { fieldsOf } from "../../observe/format/view.ts";
+import { csvStyles, csvText } from "../command/csv.ts";
 
 export interface QueryRows {
   readonly columns: readonly string[];
@@ -59,21 +60,12 @@ export function shortCell(text: string): string {
   return line.length > cellWidth ? `${line.slice(0, cellWidth - 1)}…` : line;
 }
 
-/**
- * A spreadsheet takes a text that begins with one of these for a formula, and runs it. A signed number is not a
- * formula.
- */
-const formula = /^[=+\-@\t\r](?!\d*\.?\d+$)/;
-
-/** One line of CSV (RFC 4180). A text that a spreadsheet would run gets an apostrophe in front. */
-export function csvLine(cells: readonly unknown[]): string {
-  return `${cells.map(csvCell).join(",")}\n`;
-}
-
+/** A value with a codec is written as `maceken export` writes it. */
 export function csvCell(value: unknown): string {
   if (value === undefined || value === null) return "";
-  const plain = plainOf(value);
+  const plain = plainOf(value, true);
+  if (typeof plain === "number") return String(plain);
+  const isEncodedText = typeof value === "object" && typeof encodedScalarOf(value) === "string";
   const text = typeof plain === "object" ? JSON.stringify(plain) : String(plain);
-  const safe = typeof value !== "number" && formula.test(text) ? `'${text}` : text;
-  return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
+  return csvText(text, isEncodedText ? csvStyles.decimal : csvStyles.untyped);
 }

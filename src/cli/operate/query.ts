@@ -4,10 +4,11 @@
  */
 import { printView } from "../../observe/format/print-view.ts";
 import { plainOf } from "../../observe/format/plain-value.ts";
-import { csvCell, csvLine, itemsOf, rowOfItem, rowsOf, shortCell } from "./query-rows.ts";
+import { csvCell, itemsOf, rowOfItem, rowsOf, shortCell } from "./query-rows.ts";
 import { viewOf } from "../../observe/format/view.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { csvLine, csvStyles, printCsv } from "../command/csv.ts";
 import type { NodeLogs } from "../command/each-part.ts";
 import { withNode } from "../command/log-option.ts";
 import { exitCode } from "../command/exit-codes.ts";
@@ -19,7 +20,7 @@ import { usage } from "../command/parse.ts";
 import { batchesOf, KeyProgress, printJsonItems } from "./long-output.ts";
 import { kindsOfParts, servicesOfParts } from "./query-services.ts";
 import { Spool } from "./spool.ts";
-import { evaluate, evaluateItems } from "./query-expression.ts";
+import { evaluate, evaluateItems, warnOfConvertedStandIns } from "./query-expression.ts";
 
 export const command: CommandSpec = {
   name: "query",
@@ -68,10 +69,11 @@ async function run({ arguments: given, values, numbers, flags }: CommandInput, n
   const progress = new KeyProgress();
   const onProgress = (count: number, total: number): void =>
     count < total ? progress.show(count, total) : progress.end();
+  if (values["app"] === undefined) warnOfConvertedStandIns();
   const result = evaluate(given["EXPRESSION"]!, servicesOfParts(states, onProgress), kindsOfParts(states, onProgress));
   const found = itemsOf(result);
   if (found === undefined) {
-    if (flags["csv"] === true) await print(csvLine([result]));
+    if (flags["csv"] === true) await printCsv(`${csvCell(result)}\n`);
     else if (flags["json"] === true) await printJson(plainOf(result) ?? null);
     else await print(`${printView(viewOf(result))}\n`);
     return exitCode.ok;
@@ -81,7 +83,7 @@ async function run({ arguments: given, values, numbers, flags }: CommandInput, n
   const areEntries = result instanceof Map;
   if (flags["json"] === true)
     await printJsonItems(pageOf(all, skip, limit), (item) => JSON.stringify(plainOf(item)) ?? "null");
-  else if (flags["csv"] === true) await printCsv(pageOf(all, skip, limit), areEntries);
+  else if (flags["csv"] === true) await printItemsAsCsv(pageOf(all, skip, limit), areEntries);
   else await printTable(all, skip, limit ?? tableRows, areEntries);
   return exitCode.ok;
 }
@@ -97,14 +99,14 @@ function* pageOf(items: Iterable<unknown>, skip: number, limit = Infinity): Gene
 }
 
 /** The first line needs the columns of all items, so the rows wait in a spool. */
-async function printCsv(items: Iterable<unknown>, areEntries: boolean): Promise<void> {
+async function printItemsAsCsv(items: Iterable<unknown>, areEntries: boolean): Promise<void> {
   const columns = new Map<string, number>();
   const rows = new Spool<string[]>(undefined, csvRowsInMemory);
   for (const item of items) rows.add(Array.from(rowOfItem(item, areEntries, columns), csvCell));
-  await print(csvLine([...columns.keys()]));
+  await printCsv(csvLine([...columns.keys()], csvStyles.untyped));
   const lineOf = (cells: readonly string[]): string =>
     `${Array.from(columns.values(), (i) => cells[i] ?? "").join(",")}\n`;
-  for (const batch of batchesOf(rows.drain())) await print(batch.map(lineOf).join(""));
+  for (const batch of batchesOf(rows.drain())) await printCsv(batch.map(lineOf).join(""));
 }
 
 /** Counts all items, and keeps only those of the page. */

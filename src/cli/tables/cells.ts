@@ -4,11 +4,11 @@
  */
 import { DurablePromise, fulfilled, pending } from "../../async/durable-promise.ts";
 import { refAddress } from "../../codec/ref-value.ts";
-import { isContentName, shownAs } from "../../codec/value-codec.ts";
-import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { fieldText } from "../../observe/format/field-text.ts";
+import { encodedScalarOf } from "../../observe/format/plain-value.ts";
 import { fieldsOf, isArrayKey } from "../../observe/format/view.ts";
 import { DeferredState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
+import { csvQuoted, csvStyles, csvText, plainNumber } from "../command/csv.ts";
 
 /** As DuckDB names it. `NULL` is the type of a column in which no row has a value. */
 export type CellType =
@@ -22,7 +22,23 @@ export type CellType =
   | "JSON"
   | `${string}[]`;
 
-export interface JsonCell {
+/** What the type of a cell or a column does not say about its values. */
+export interface CellTraits {
+  /** Whether a decimal or a bigint is written as a string, at any depth. */
+  hasNumberText?: boolean;
+  /** The most digits behind the point, if the value is a decimal or a list of them. Infinite for one with an exponent. */
+  decimalPlaces?: number;
+  /** Whether the value is a Map, or a list of them. */
+  hasMap?: boolean;
+}
+
+export function addTraits(traits: CellTraits, { hasNumberText, decimalPlaces, hasMap }: CellTraits): void {
+  if (hasNumberText) traits.hasNumberText = true;
+  if (decimalPlaces !== undefined) traits.decimalPlaces = Math.max(traits.decimalPlaces ?? 0, decimalPlaces);
+  if (hasMap) traits.hasMap = true;
+}
+
+export interface JsonCell extends Readonly<CellTraits> {
   readonly json: string;
   readonly type: CellType;
 }
@@ -51,6 +67,8 @@ interface Container {
   /** Undefined for a list. */
   readonly names: readonly string[] | undefined;
   readonly values: readonly unknown[];
+  /** Whether it is an object or a Map, or lies within one. */
+  readonly isJson: boolean;
   readonly parent: Container | undefined;
   /** Its index among the values of its parent. */
   readonly position: number;
@@ -71,6 +89,7 @@ export function cellOf(value: unknown, service: object, field: string): JsonCell
   let json = "";
   let top: Container | undefined;
   let type: CellType = "NULL";
+  const traits: CellTraits = {};
   const add = (found: CellType): void => {
     if (top === undefined) type = found;
     else if (top.names === undefined) top.itemType = commonType(top.itemType, found);
@@ -84,17 +103,30 @@ export function cellOf(value: unknown, service: object, field: string): JsonCell
     if (cell !== undefined) {
       json += cell.json;
       add(cell.type);
+      if (cell.hasNumberText) addTraits(traits, top?.isJson ? { hasNumberText: true } : cell);
       return;
     }
     const [names, values] = contentOf(each as object);
     if (known !== undefined) repeatsLeft -= 1 + values.length;
-    top = { names, values, parent: top, position: (top?.next ?? 0) - 1, next: 0, itemType: "NULL", isOpen: true };
+    const isMap = each instanceof Map;
+    if (isMap && !top?.isJson) traits.hasMap = true;
+    const isJson = isMap || names !== undefined || top?.isJson === true;
+    top = {
+      names,
+      values,
+      isJson,
+      parent: top,
+      position: (top?.next ?? 0) - 1,
+      next: 0,
+      itemType: "NULL",
+      isOpen: true,
+    };
     seen.set(each, top);
     json += names === undefined ? "[" : "{";
   };
   write(value);
   while (top !== undefined) {
-    const { names, values, next, itemType }: Container = top;
+    const { names, values, next, itemType, isJson }: Container = top;
     if (next < values.length) {
       if (next > 0) json += ",";
       if (names !== undefined) json += `${textJson(names[next]!)}:`;
@@ -105,9 +137,9 @@ export function cellOf(value: unknown, service: object, field: string): JsonCell
     json += names === undefined ? "]" : "}";
     top.isOpen = false;
     top = top.parent;
-    add(names === undefined && !itemType.endsWith(deepestList) ? `${itemType}[]` : "JSON");
+    add(!isJson && !itemType.endsWith(deepestList) ? `${itemType}[]` : "JSON");
   }
-  return { json, type };
+  return { json, type, ...traits };
 }
 
 /** A path of a long chain names only its last steps. */
@@ -155,7 +187,11 @@ function scalarCell(value: unknown): JsonCell | undefined {
       return nullCell;
     case "bigint": {
       const text = String(value);
-      return { json: `"${text}"`, type: text.replace("-", "").length > maxBigintDigits ? "JSON" : bigintType };
+      return {
+        json: `"${text}"`,
+        type: text.replace("-", "").length > maxBigintDigits ? "JSON" : bigintType,
+        hasNumberText: true,
+      };
     }
     case "symbol":
       return textCell(String(value));
@@ -177,14 +213,14 @@ function scalarObjectCell(value: object): JsonCell | undefined {
     return value instanceof Date ? dateCell(value) : textCell(String(value));
   }
   // A decimal of a library, for example, is stored as a text.
-  const encoded = encodedOf(value);
-  return encoded === undefined || typeof encoded === "object" ? undefined : scalarCell(encoded);
+  const encoded = encodedScalarOf(value);
+  if (typeof encoded === "string" && plainNumber.test(encoded)) return decimalCell(encoded);
+  return encoded === undefined ? undefined : scalarCell(encoded);
 }
 
-/** What a value with a codec is stored as. Without the program, a stand-in has that as its only field. */
-function encodedOf(value: object): unknown {
-  const isStandIn = isContentName(classOfInstance(value)?.name ?? "");
-  return (isStandIn ? (value as { readonly encoded: unknown }) : shownAs(value))?.encoded;
+function decimalCell(text: string): JsonCell {
+  const decimalPlaces = /e/i.test(text) ? Infinity : (text.split(".")[1]?.length ?? 0);
+  return { json: `"${text}"`, type: "VARCHAR", hasNumberText: true, decimalPlaces };
 }
 
 function dateCell(date: Date): JsonCell {
@@ -254,25 +290,21 @@ export function withoutLoneSurrogates(json: string): string {
   return json.replace(/\\(?:\\|ud[89a-f])/g, (found) => (found === "\\\\" ? found : `\\${found}`));
 }
 
-/** A spreadsheet would run such a text, or take it for a signed number. */
-const formula = /^(?:[\t\r\n]|\s*[=+\-@＝＋－＠])/;
-
-/** A cell as a field of CSV (RFC 4180). `type` is that of its column. */
-export function csvField(json: string, type: string): string {
-  if (json === "null") return "";
-  if (!json.startsWith('"')) return /^[[{]/.test(json) ? `"${json.replaceAll('"', '""')}"` : json;
-  const text = json.includes("\\") ? (JSON.parse(json) as string) : json.slice(1, -1);
-  const isDigits = /INT|DECIMAL/.test(type) && /^-?[\d.]+$/.test(text);
-  return isDigits ? text : csvText(text);
+export interface CsvColumn extends Pick<CellTraits, "hasNumberText"> {
+  readonly type: string;
 }
 
-/**
- * A text that a spreadsheet would run gets an apostrophe in front. The empty text and one that looks like a number are quoted, which tells
- * them from NULL and from numbers.
- */
-export function csvText(text: string): string {
-  const safe = formula.test(text) ? `'${text}` : text;
-  return /[",;\t\r\n]|^[\d.eE]*$/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
+/** Rows of cells as lines of CSV. */
+export function csvRows(rows: readonly (readonly string[])[], columns: readonly CsvColumn[]): string {
+  return rows.map((row) => `${row.map((cell, i) => csvField(cell, columns[i]!)).join(",")}\n`).join("");
+}
+
+export function csvField(json: string, { type, hasNumberText }: CsvColumn): string {
+  if (json === "null") return "";
+  if (!json.startsWith('"')) return /^[[{]/.test(json) ? csvQuoted(json) : json;
+  const text = json.includes("\\") ? (JSON.parse(json) as string) : json.slice(1, -1);
+  const isDigits = /INT|DECIMAL/.test(type) && /^-?[\d.]+$/.test(text);
+  return isDigits ? text : csvText(text, hasNumberText ? csvStyles.decimal : csvStyles.text);
 }
 
 /** Returns a function that writes the cells of a row as a JSON object. */

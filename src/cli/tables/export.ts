@@ -4,13 +4,14 @@ import { join } from "node:path";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { DiskError } from "../../log/disk/disk.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { csvLine, csvStyles } from "../command/csv.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { withNode } from "../command/log-option.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { atOption, warnOfOutdated } from "../command/node-states.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
-import { csvField, csvText, jsonRowWriter } from "./cells.ts";
+import { csvRows, jsonRowWriter } from "./cells.ts";
 import { MemoryDatabase, quoteText } from "./duckdb.ts";
 import { ExportFolder } from "./export-folder.ts";
 import { readTables } from "./read-tables.ts";
@@ -98,12 +99,14 @@ function* jsonLinesOf(source: SpooledTable): Generator<string, void> {
 
 function* csvOf(source: SpooledTable): Generator<string, void> {
   const { columns } = source;
-  const header = columns.map(({ name }) => csvText(name)).join(",");
+  const header = csvLine(
+    columns.map(({ name }) => name),
+    csvStyles.text,
+  );
   // Without a byte order mark, Excel does not take the file for UTF-8.
   const isAscii = source.isAscii && !/[^\0-\x7f]/.test(header);
-  yield `${isAscii ? "" : "\ufeff"}${header}\n`;
-  for (const rows of source.batches({ forUtf8: true }))
-    yield rows.map((row) => `${row.map((cell, i) => csvField(cell, columns[i]!.type)).join(",")}\n`).join("");
+  yield `${isAscii ? "" : "\ufeff"}${header}`;
+  for (const rows of source.batches({ forUtf8: true })) yield csvRows(rows, columns);
 }
 
 const mebibyte = 1024 * 1024;

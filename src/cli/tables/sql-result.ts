@@ -1,11 +1,13 @@
 /** Prints the result of a statement as a table, as CSV or as JSON. A value is written as `maceken export` writes it. */
 import type * as DuckDb from "@duckdb/node-api";
-import { print, printStyled, TableLayout } from "../command/output.ts";
+import { csvLine, csvStyles, printCsv } from "../command/csv.ts";
+import { print, TableLayout } from "../command/output.ts";
 import { batchesOf, printJsonItems } from "../operate/long-output.ts";
 import { shortCell } from "../operate/query-rows.ts";
 import { Spool } from "../operate/spool.ts";
-import { bigintType, csvField, csvText, jsonRowWriter, numberJson } from "./cells.ts";
+import { bigintType, csvRows, jsonRowWriter, numberJson } from "./cells.ts";
 import type { DuckDbApi } from "./duckdb.ts";
+import type { Column } from "./table.ts";
 
 export interface SqlResult {
   readonly names: readonly string[];
@@ -73,12 +75,15 @@ export function printAsJson({ names, rows }: SqlResult): Promise<void> {
   return printJsonItems(rows, (row) => write(row as readonly string[]));
 }
 
-export async function printAsCsv({ names, types, rows }: SqlResult): Promise<void> {
-  // A file gets the texts as they are, and a terminal gets no control characters.
-  const write = process.stdout.isTTY ? print : printStyled;
-  await write(`${names.map(csvText).join(",")}\n`);
-  for (const batch of batchesOf(rows))
-    await write(batch.map((row) => `${row.map((cell, i) => csvField(cell, types[i]!)).join(",")}\n`).join(""));
+/** `sources` are the columns that the statement has read. A column of the result comes from those of its name, or else from any. */
+export async function printAsCsv({ names, types, rows }: SqlResult, sources: readonly Column[]): Promise<void> {
+  const hasText = ({ type, hasNumberText = false }: Column): boolean => hasNumberText && !type.startsWith(bigintType);
+  const columns = names.map((name, i) => {
+    const named = sources.filter((source) => source.name === name);
+    return { type: types[i]!, hasNumberText: (named.length > 0 ? named : sources).some(hasText) };
+  });
+  await printCsv(csvLine(names, csvStyles.text));
+  for (const batch of batchesOf(rows)) await printCsv(csvRows(batch, columns));
 }
 
 export async function printAsTable({ names, rows }: SqlResult): Promise<void> {

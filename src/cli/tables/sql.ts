@@ -2,19 +2,23 @@
 import { tmpdir, totalmem } from "node:os";
 import type * as DuckDb from "@duckdb/node-api";
 import { MaceKenError, messageOf } from "../../base/error.ts";
+import { visibleLine } from "../../base/visible-text.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
+import { csvLine, csvStyles, printCsv } from "../command/csv.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { withNode } from "../command/log-option.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { atOption, warnOfOutdated } from "../command/node-states.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
-import { csvText } from "./cells.ts";
+import { withAssumedColumns } from "./assumed-columns.ts";
+import { columnNotes } from "./column-notes.ts";
 import { type DuckDbApi, MemoryDatabase, quoteName, storedType } from "./duckdb.ts";
 import { type NodeTables, readTables, type TableRequest } from "./read-tables.ts";
+import { createRefParams } from "./ref-params.ts";
 import { formatRows, printAsCsv, printAsJson, printAsPlan, printAsTable, resultOf } from "./sql-result.ts";
-import { columnsIn, tablesIn } from "./statement-needs.ts";
-import type { SpooledTable } from "./table.ts";
+import { columnsIn, tablesIn, treeOf } from "./statement-needs.ts";
+import type { Column, SpooledTable } from "./table.ts";
 
 export const command: CommandSpec = {
   name: "sql",
@@ -22,6 +26,7 @@ export const command: CommandSpec = {
   description: [
     "Each kind is a table, with a column for each parameter of its path and for each field. A named service is a table with",
     "one row. Dates are timestamps in UTC, Sets and arrays are lists, and other objects and columns of mixed types are JSON.",
+    "A ref is its address, and `ref_params(ref)` is the list of its key's parameters, for joins.",
     "The command reads the last durable state from disk, with the sleeping keys and without those that are being erased. It",
     "changes nothing, and a statement can neither read nor write files. The SQL is that of DuckDB, which has to be installed:",
     "`npm install @duckdb/node-api`. For a node with parts, --at needs a time.",
@@ -47,6 +52,9 @@ type ReadNode = (request: Omit<TableRequest, "at">) => Promise<NodeTables>;
 interface SqlAnswer {
   readonly api: DuckDbApi;
   readonly answer: DuckDb.DuckDBMaterializedResult;
+  /** The columns that were read. */
+  readonly sources: readonly Column[];
+  readonly notes: readonly string[];
 }
 
 async function run(input: CommandInput): Promise<number> {
@@ -62,10 +70,11 @@ async function run(input: CommandInput): Promise<number> {
     await printTables(tables, input);
     return exitCode.ok;
   }
-  const { api, answer } = await answerOf(statement, read);
+  const { api, answer, sources, notes } = await answerOf(statement, read);
+  for (const note of notes) process.stderr.write(`${visibleLine(note)}\n`);
   const result = resultOf(api, answer);
   if (json) await printAsJson(result);
-  else if (csv) await printAsCsv(result);
+  else if (csv) await printAsCsv(result, sources);
   else if (answer.statementType === api.StatementType.EXPLAIN) await printAsPlan(result);
   else await printAsTable(result);
   return exitCode.ok;
@@ -78,25 +87,39 @@ async function run(input: CommandInput): Promise<number> {
 export async function answerOf(statement: string, read: ReadNode, isRetry = false): Promise<SqlAnswer> {
   const database = await MemoryDatabase.open("`maceken sql`");
   // A mistake of syntax is reported before a million keys are read.
-  const statements = await database.connection.extractStatements(statement).catch((error: unknown) => {
+  await database.connection.extractStatements(statement).catch((error: unknown) => {
     throw /Error: /.test(messageOf(error)) ? asSqlError(error) : usage(command, "the statement is empty");
   });
-  const columns = isRetry ? undefined : await columnsIn(database, statement);
+  const tree = await treeOf(database, statement);
+  const columns = isRetry ? undefined : columnsIn(statement, tree);
   const found = await read({ spoolDirectory: tmpdir(), choose: (names) => tablesIn(statement, names), columns });
   if (!isRetry) warnOfOutdated(found.outdatedCount);
-  const maxBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity) * memoryShare;
+  const sources = found.tables.flatMap((each) => each.columns);
+  const notes = columnNotes(statement, tree, sources);
   try {
-    const answer = await database.withMemoryLimit(maxBytes, tmpdir(), async () => {
-      for (const each of found.tables) await createTable(database, each);
-      await database.seal();
-      return runQuery(database, statements);
-    });
-    return { api: database.api, answer };
+    if (!found.tables.some(({ needsAllColumns }) => needsAllColumns)) {
+      const ran = await loadAndRun(database, found.tables, statement);
+      return { api: database.api, answer: ran.result, sources, notes: [...notes, ...ran.notes] };
+    }
   } catch (error) {
-    if (found.tables.every(({ isWhole }) => isWhole)) throw asSqlError(error, found);
+    if (found.tables.every(({ isWhole }) => isWhole)) throw asSqlError(error, found, notes);
   }
   database.close();
   return answerOf(statement, read, true);
+}
+
+function loadAndRun(
+  database: MemoryDatabase,
+  tables: readonly SpooledTable[],
+  statement: string,
+): Promise<{ readonly result: DuckDb.DuckDBMaterializedResult; readonly notes: readonly string[] }> {
+  const maxBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity) * memoryShare;
+  return database.withMemoryLimit(maxBytes, tmpdir(), async () => {
+    for (const each of tables) await createTable(database, each);
+    if (/ref_params/i.test(statement)) await database.connection.run(createRefParams);
+    await database.seal();
+    return withAssumedColumns(database, tables, statement, () => runQuery(database, statement));
+  });
 }
 
 /** A column without any value is an untyped NULL in a view, so that a report also runs on a day when no row has a date or a number there. */
@@ -112,10 +135,11 @@ async function createTable(database: MemoryDatabase, source: SpooledTable): Prom
 
 /** A change would only reach the copy, and would look as if it had worked. DuckDB turns a PIVOT into a CREATE and a query. */
 async function runQuery(
-  { api: { StatementType } }: MemoryDatabase,
-  statements: DuckDb.DuckDBExtractedStatements,
+  { api: { StatementType }, connection }: MemoryDatabase,
+  statement: string,
 ): Promise<DuckDb.DuckDBMaterializedResult> {
   const { SELECT, EXPLAIN, CALL, MULTI, CREATE } = StatementType;
+  const statements = await connection.extractStatements(statement);
   for (let index = 0; ; index++) {
     const prepared = await statements.prepare(index);
     const isLast = index === statements.count - 1;
@@ -128,7 +152,7 @@ async function runQuery(
   }
 }
 
-function asSqlError(error: unknown, found?: NodeTables): MaceKenError {
+function asSqlError(error: unknown, found?: NodeTables, notes: readonly string[] = []): MaceKenError {
   if (error instanceof MaceKenError) return error;
   // DuckDB would advise to install an extension, which this command never does.
   const message = messageOf(error)
@@ -138,7 +162,8 @@ function asSqlError(error: unknown, found?: NodeTables): MaceKenError {
   if (found !== undefined && message.includes("Table with name"))
     remedy.push(`The tables are: ${found.names.join(", ")}.`);
   for (const { name, rowCount } of found?.tables ?? [])
-    if (rowCount === 0) remedy.push(`${name} has no rows, so its fields are not known.`);
+    if (rowCount === 0) remedy.push(`${name} has no rows, so its fields are not known; a cast gives a field its type.`);
+  for (const note of notes) remedy.push(`${note}.`);
   return new MaceKenError("MK_QUERY_FAILED", message.trim(), { remedy: remedy.join(" "), cause: error });
 }
 
@@ -152,7 +177,7 @@ function printTables(tables: readonly SpooledTable[], { flags }: CommandInput): 
   if (flags["json"] === true) return printJson(listed);
   if (flags["csv"] === true) {
     const rows = listed.flatMap(({ name, columns }) => columns.map((column) => [name, column.name, column.type]));
-    return print([["table", "column", "type"], ...rows].map((row) => `${row.map(csvText).join(",")}\n`).join(""));
+    return printCsv([["table", "column", "type"], ...rows].map((row) => csvLine(row, csvStyles.text)).join(""));
   }
   const texts = listed.map(({ name, path, rows, columns }) => {
     const head = `${name}${path === null ? "" : ` (${path})`}: ${formatRows(rows)}`;

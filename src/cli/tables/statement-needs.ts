@@ -14,11 +14,23 @@ export function tablesIn(statement: string, names: readonly string[]): readonly 
 }
 
 /** An object in DuckDB's syntax tree, with the properties that matter here. Empty ones are absent. */
-interface SqlNode {
+export interface SqlNode {
   /** Only expressions have it. */
   readonly class?: string;
   readonly type?: unknown;
   readonly alias?: string;
+  readonly node?: SqlNode;
+  readonly select_list?: readonly SqlNode[];
+  readonly show_type?: string;
+  /** Whether a star is a `COLUMNS(…)`. */
+  readonly columns?: boolean;
+  readonly function_name?: string;
+  readonly child?: SqlNode;
+  /** Since DuckDB 2, a function has `arguments` instead of `children`, and a constant a `literal` instead of a `value`. */
+  readonly children?: readonly SqlNode[];
+  readonly arguments?: readonly { readonly expression: SqlNode }[];
+  readonly value?: { readonly value?: unknown };
+  readonly literal?: { readonly kind: string; readonly text?: string };
   readonly from_table?: SqlNode;
   readonly table_name?: string;
   readonly column_name_alias?: readonly string[];
@@ -42,9 +54,8 @@ const knownTableFunction = /^(?:unnest|range|generate_series|json_each|json_tree
 /** The first two tell a table from a view, which depends on all columns (sql.ts). The last one binds a statement in a string. */
 const revealingNames: readonly string[] = ["rowid", "stored", "json_serialize_plan"];
 
-/** Texts in lower case, among which are the names of all columns that the statement reads. Undefined if it may read any column. */
-export async function columnsIn({ connection }: MemoryDatabase, statement: string): Promise<Set<string> | undefined> {
-  if (readsCatalog.test(statement)) return undefined;
+/** Only a single SELECT has a syntax tree. */
+export async function treeOf({ connection }: MemoryDatabase, statement: string): Promise<SqlNode | undefined> {
   const parse = "SELECT json_serialize_sql($1::VARCHAR, skip_null := true, skip_empty := true)";
   let statements: readonly SqlNode[] | undefined;
   try {
@@ -53,15 +64,19 @@ export async function columnsIn({ connection }: MemoryDatabase, statement: strin
   } catch {
     return undefined; // A tree with the number 1e999, for example, is not valid JSON.
   }
-  // Only a SELECT has a tree.
-  if (statements?.length !== 1) return undefined;
-  const { nodes, texts } = flatten(statements[0]!);
+  return statements?.length === 1 ? statements[0] : undefined;
+}
+
+/** Texts in lower case, among which are the names of all columns that the statement reads. Undefined if it may read any column. */
+export function columnsIn(statement: string, tree: SqlNode | undefined): Set<string> | undefined {
+  if (tree === undefined || readsCatalog.test(statement)) return undefined;
+  const { nodes, texts } = flattenTree(tree);
   const orderings = new Set(nodes.flatMap(orderByAllOf));
   if (!nodes.every((node) => orderings.has(node) || isKnown(node)) || mayReadWholeRow(nodes)) return undefined;
   return revealingNames.some((name) => texts.has(name)) ? undefined : texts;
 }
 
-function flatten(tree: SqlNode): { readonly nodes: readonly SqlNode[]; readonly texts: Set<string> } {
+export function flattenTree(tree: SqlNode): { readonly nodes: readonly SqlNode[]; readonly texts: Set<string> } {
   const nodes = [tree];
   const texts = new Set<string>();
   // The loop also visits the nodes that it adds.

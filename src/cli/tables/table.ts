@@ -8,9 +8,17 @@ import type { Properties } from "../../heap/objects/own-properties.ts";
 import { sameKeys } from "../../heap/objects/shapes.ts";
 import { fieldNamesOf } from "../../observe/format/view.ts";
 import { Spool } from "../operate/spool.ts";
-import { type CellType, cellOf, commonType, textJson, withoutLoneSurrogates } from "./cells.ts";
+import {
+  addTraits,
+  type CellTraits,
+  type CellType,
+  cellOf,
+  commonType,
+  textJson,
+  withoutLoneSurrogates,
+} from "./cells.ts";
 
-export interface Column {
+export interface Column extends Readonly<CellTraits> {
   readonly name: string;
   readonly type: CellType;
 }
@@ -21,6 +29,9 @@ interface GrowingColumn {
   /** The position of its cell in a row; undefined if the column is not needed. */
   readonly index: number | undefined;
   type: CellType;
+  readonly traits: CellTraits;
+  /** Whether a cell may have a number such as 1e+21. */
+  hasExponent: boolean;
   /** For a field that has the name of a parameter: the index of that parameter. Otherwise -1. */
   readonly param: number;
   /** False as long as such a field has only repeated its parameter. */
@@ -123,6 +134,14 @@ export class SpooledTable {
     return this.#cellCount === this.#columns.length;
   }
 
+  /**
+   * Whether a column that was left out could change how the others are read. DuckDB respells 1e+21 within JSON as 1e21, unless the
+   * table has a column of bigints.
+   */
+  get needsAllColumns(): boolean {
+    return !this.isWhole && this.#columns.some(({ type, hasExponent }) => hasExponent && type.startsWith("JSON"));
+  }
+
   /** Whether all rows are. */
   get isAscii(): boolean {
     return this.#isAscii && Buffer.byteLength(this.#batch) === this.#batch.length;
@@ -153,7 +172,15 @@ export class SpooledTable {
   #addColumn(name: string, param: number): GrowingColumn {
     const index = this.#columns.length === 0 || this.#isNeeded(name, param) ? this.#cellCount : undefined;
     if (index !== undefined) this.#cellCount++;
-    const column: GrowingColumn = { name, index, type: "NULL", param, isShown: param < 0 };
+    const column: GrowingColumn = {
+      name,
+      index,
+      type: "NULL",
+      traits: {},
+      hasExponent: false,
+      param,
+      isShown: param < 0,
+    };
     this.#columns.push(column);
     return column;
   }
@@ -170,9 +197,9 @@ export class SpooledTable {
     const own = shown.map(({ name, param }) =>
       param < 0 && name === printable(name) ? names.tryTake(name) : undefined,
     );
-    return shown.flatMap(({ name, param, type, index }, at) => {
+    return shown.flatMap(({ name, param, type, traits, index }, at) => {
       const unique = own[at] ?? names.take(preferredName(name, param));
-      return index === undefined ? [] : [{ name: unique, type }];
+      return index === undefined ? [] : [{ name: unique, type, ...traits }];
     });
   }
 
@@ -190,7 +217,10 @@ export class SpooledTable {
 }
 
 function putCell(cells: string[], column: GrowingColumn, value: unknown, service: object): void {
-  const { json, type } = cellOf(value, service, column.name);
+  const cell = cellOf(value, service, column.name);
+  const { json, type } = cell;
+  addTraits(column.traits, cell);
+  column.hasExponent ||= type !== "VARCHAR" && type !== "BIGINT" && /\de\+\d+(?:[,\]}]|$)/.test(json);
   cells[column.index!] = json;
   column.type = commonType(column.type, type);
 }
