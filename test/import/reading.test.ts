@@ -26,7 +26,12 @@ function read(content: string | Buffer, { name = "rows.csv", required = [], enco
     const source = name.includes(".json") ? jsonSource(text, required) : csvSource(text, required, options);
     const rows = [...source.rows()];
     const copy = source.head + rows.map(({ json }) => source.format(json)).join("");
-    return { values: rows.map(({ json }) => JSON.parse(json)), lines: rows.map(({ line }) => line), copy };
+    return {
+      values: rows.map(({ json }) => JSON.parse(json)),
+      lines: rows.map(({ line }) => line),
+      copy,
+      warnings: source.warnings?.().join("\n"),
+    };
   } finally {
     text.close();
   }
@@ -107,6 +112,77 @@ test("odd tables keep their cells", () => {
     ["__proto__,b\n1,2\n", {}, [JSON.parse('{"__proto__":"1","b":"2"}')]],
   ];
   for (const [text, options, rows] of cases) assert.deepEqual(read(text, options).values, rows, text);
+});
+
+test("a refusal or a warning names the option with which the file is read as it was meant", () => {
+  const options: Readonly<Record<string, Reading>> = {
+    "--quote none": { quote: "none" },
+    "--quote double": { quote: "double" },
+    "--escapes": { hasEscapes: true },
+    "--strip-apostrophes": { stripsApostrophes: true },
+    "--skip-unnamed": { skipsUnnamed: true },
+    "--fill-rows": { fillsRows: true },
+  };
+  const cases: readonly (readonly [option: string, text: string, ...cells: (string | null)[]])[] = [
+    ["--quote none", 'a\tb\nx\t"p\ny\tq"\n', "x", '"p', "y", 'q"'],
+    ["--quote none", 'a|b\n"x|p\n\ny|q"\n', '"x', "p", "y", 'q"'],
+    ["--quote none", 'a\tb\n"x\tp"\n', '"x', 'p"'],
+    ["--quote none", 'a\tb\n"x" y\tp\n', '"x" y', "p"],
+    ["--quote none", 'a\tb\nx\t"p\n', "x", '"p'],
+    ["--quote double", 'a\tb\nx\t"p\ny\tq"\n', "x", "p\ny\tq"],
+    ["--escapes", 'a\tb\n"x"\t\\N\n\\\\N\t\\303\\xbc\n', '"x"', null, "\\N", "ü"],
+    ["--escapes", "a\tb\nx\\r\\ny\tp\\tq\n", "x\r\ny", "p\tq"],
+    ["--escapes", "a\tb\nx\\\ny\tp\\\tq\\\\\n\\.\n", "x\ny", "p\tq\\"],
+    ["--escapes", 'a,b\n"x,y",\\N\n', "x,y", null],
+    ["--strip-apostrophes", "a,b\n'+1555,'tis\n' =1,'@x\n", "+1555", "'tis", " =1", "@x"],
+    ["--skip-unnamed", "a,,b,\nx,1,p,2\n", "x", "p"],
+    ["--fill-rows", "Stock\na;b\nx;p\ny\n", "x", "p", "y", ""],
+    ["--fill-rows", "a;b\nx\ny\n", "x", "", "y", ""],
+    ["--fill-rows", "a,b\nx\ny\nz\n", "x", "", "y", "", "z", ""],
+  ];
+  for (const [option, text, ...cells] of cases) {
+    let said: string;
+    try {
+      said = read(text).warnings!;
+    } catch (error) {
+      said = (error as { remedy: string }).remedy;
+    }
+    assert.ok(said.includes(option), `${text}: ${said}`);
+    const { values, copy } = read(text, options[option]);
+    assert.deepEqual(values.flatMap(Object.values), cells, text);
+    assert.deepEqual(read(copy, { ...options[option], name: copy[0] === "{" ? "a.jsonl" : "a.csv" }).values, values);
+  }
+});
+
+test("the index of pandas and R is left out with a note", () => {
+  for (const text of [",a,b\n0,x,p\n", '"","a","b"\n"1","x","p"\n', ",a\n0,x\n", ";a\n0;x\n"])
+    for (const required of [[], ["a"]]) {
+      const { values, warnings } = read(text, { required });
+      assert.deepEqual(values, [text.includes("b") ? { a: "x", b: "p" } : { a: "x" }], text);
+      assert.match(warnings!, /^line 2 .* without a name/);
+    }
+});
+
+test("a byte order mark hides no second header, and stays only within a cell", () => {
+  for (const file of ["a,b\nx,p\n", '"a","b"\nx,p\n', "a\nx\n", `a,b\nx,${"p".repeat(70_000)}\n`])
+    for (const encoding of ["utf8", "utf16le"] as const)
+      assert.throws(() => read(Buffer.from(`\ufeff${file}`.repeat(2), encoding)), /line 3: the header is repeated/);
+  assert.deepEqual(read('a,b\n\ufeff"x,y","p\n\ufeffq"\n').values, [{ a: "x,y", b: "p\n\ufeffq" }]);
+});
+
+test("rows that may be totals or headers are sent with a warning", () => {
+  const warningsOf = (rows: string): string => read(`shop;cents\nx;1\n${rows}\n`).warnings!;
+  for (const rows of [
+    "Gesamtergebnis;1.247,00",
+    "Total général;4",
+    "Transactions Total;$4",
+    "Summe;4,00 EUR",
+    "x Total;1\ny;2",
+  ])
+    assert.match(warningsOf(rows), /^line 3 looks like totals/, rows);
+  assert.match(warningsOf("Cents;Shop"), /^line 3 looks like another header/);
+  for (const rows of ["Summer;4", "Total;none", "Total Recall;4\ny;2", "C:\\new;'a"])
+    assert.equal(warningsOf(rows), "");
 });
 
 test("rows and their lines are right across chunks", () => {

@@ -135,6 +135,25 @@ test("lost answers, 502 and 503 are tried again in order, until the timeout", as
   assert.deepEqual(await desk.notes("flaky"), ["a", "b", "c"]);
 });
 
+test("only the pause after a 429 is exempt from the timeout", async () => {
+  const file = writeRows("limited", "a");
+  desk.intercept = (_, response) => void response.writeHead(503, { "retry-after": "3600" }).end();
+  assertEnd(await desk.import(file, "--timeout", "300 ms"), 1, /taken no row/);
+  let date = "";
+  desk.intercept = (_, response) => {
+    date = new Date(Date.now() + 7_000).toUTCString();
+    desk.intercept = passAll;
+    response.writeHead(429, { "retry-after": date }).end();
+  };
+  assertEnd(await desk.import(file, "--timeout", "5 s"), 0, /1 row accepted/);
+  assert.ok(Date.now() >= Date.parse(date));
+});
+
+test("a dry run knows that the node refuses a number with too many digits", async () => {
+  desk.write("long.jsonl", '{"org":"long","note":"a","id":1234567890123456701}\n');
+  assertEnd(await desk.import("long.jsonl", "--dry-run"), 12, /line 1: id: 1234567890123456701 .*1 cannot be sent/s);
+});
+
 test("a wrong URL refuses no row, and a lost progress file or another address of the node doubles none", async () => {
   const file = writeRows("moved", "a", "b");
   const mistyped = await desk.start(["import", file, `${desk.nodeUrl}/orgs/{org}/ad`, "--header", "x-user: ann"]).ended;

@@ -1,6 +1,6 @@
 /** Reads and verifies whole sorted files, to judge what the log has written. */
 import type { SortedEntry, SortedFileId, SortedFileSize } from "#maceken/base/sorted-files.js";
-import { type Disk } from "#maceken/log/disk/disk.js";
+import type { Disk } from "#maceken/log/disk/disk.js";
 import { withLogErrors } from "#maceken/log/disk/log-error.js";
 import { entryCount } from "#maceken/log/sorted/block-format.js";
 import { FileCursor, pointerAt } from "#maceken/log/sorted/file-cursor.js";

@@ -3,19 +3,24 @@
  * under which most rows are as wide as the header wins. Where two readings are equally good, it throws and names the option that decides.
  */
 import { nearestName } from "../../base/near-names.ts";
-import { type CsvRecord, csvRecords, isFilled } from "./csv-records.ts";
+import { type CellOptions, decodeCell } from "./csv-cells.ts";
+import { type CsvDialect, type CsvRecord, csvRecords, isFilled, quoteRemedy } from "./csv-records.ts";
 import type { SourceText } from "./source-text.ts";
 
-export interface CsvOptions {
+export interface CsvOptions extends CsvDialect, CellOptions {
   readonly delimiter?: string | undefined;
   readonly headerLine?: number | undefined;
+  /** Whether a row may lack its last cells, which are then empty. */
+  readonly fillsRows?: boolean | undefined;
+  /** Whether any column without a name is left out, and not only the first. */
+  readonly skipsUnnamed?: boolean | undefined;
 }
 
 export interface CsvLayout {
   /** It ends with a space in a file that has one after each delimiter. */
   readonly delimiter: string;
   readonly header: CsvRecord;
-  /** By position. A column without a name must be empty. */
+  /** By position. A column without a name has the empty text. */
   readonly names: readonly string[];
   /** The number of cells in each row. */
   readonly width: number;
@@ -78,13 +83,15 @@ export function findCsvLayout(source: SourceText, required: readonly string[], o
 
 class Sample {
   readonly #source: SourceText;
+  readonly #options: CsvOptions;
   readonly #text: string;
   readonly #isWholeFile: boolean;
   readonly #firstLine: number;
   readonly #isHeaderGiven: boolean;
   readonly #delimiters: readonly string[];
 
-  constructor(source: SourceText, { delimiter, headerLine }: CsvOptions) {
+  constructor(source: SourceText, options: CsvOptions) {
+    const { delimiter, headerLine } = options;
     let text = "";
     let isWholeFile = true;
     for (const chunk of source.chunks()) {
@@ -95,6 +102,7 @@ class Sample {
     const declared = delimiterLine.exec(text)?.[1];
     const known = delimiter ?? declared;
     this.#source = source;
+    this.#options = options;
     this.#text = text;
     this.#isWholeFile = isWholeFile;
     this.#firstLine = headerLine ?? (declared === undefined ? 1 : 2);
@@ -109,7 +117,9 @@ class Sample {
     const [best, second] = readings;
     const single = this.#singleColumn(required);
     if (best === undefined) return single;
-    const hasRows = best.isConsistent && best.rows.length > 0;
+    // Short rows do not turn a header into one name if they are expected, or if that name would have a tab.
+    const isSplit = (this.#options.fillsRows || best.delimiter === "\t") && best.header.line === single?.header.line;
+    const hasRows = (best.isConsistent || isSplit) && best.rows.length > 0;
     if (single !== undefined && !hasRows && single.fitting > best.fitting) return single;
     if (second?.fitting !== best.fitting || second.header.line !== best.header.line) return best;
     const both = [best, second].map(({ delimiter }) => delimiterNames[delimiter[0]!]).join(" or by ");
@@ -119,13 +129,13 @@ class Sample {
 
   withoutHeader(): Error {
     const broken = this.#records(this.#delimiters[0]!, this.#firstLine).find(({ fault }) => fault !== undefined);
-    if (broken !== undefined) return this.#source.invalid(broken.line, broken.fault!, "Correct the line.");
+    if (broken !== undefined) return this.#source.invalid(broken.line, broken.fault!, quoteRemedy);
     return this.#source.invalid(this.#firstLine, "the file has no header", "Begin it with the names of the columns.");
   }
 
   #records(delimiter: string, firstLine: number): CsvRecord[] {
     const records: CsvRecord[] = [];
-    for (const record of csvRecords([this.#text], delimiter, firstLine)) {
+    for (const record of csvRecords([this.#text], delimiter, this.#options, firstLine)) {
       records.push(record);
       if (records.length === sampleRows) return records;
     }
@@ -149,11 +159,15 @@ class Sample {
     let candidate: Reading | undefined;
     for (let line = this.#firstLine; line <= lines.length; line++) {
       // A title is not CSV and may have any quotes, so each line is parsed alone.
-      const [record] = csvRecords([lines[line - 1]!], delimiter);
+      const [record] = csvRecords([lines[line - 1]!], delimiter, this.#options);
       if (record === undefined) continue;
-      const mayBeHeader = record.fault !== undefined || filledIn(record) > 1;
+      const mayBeHeader = record.fault !== undefined || filledIn(record) > 1 || record.cells.length === 2;
       const reading = mayBeHeader ? this.#readingFrom(line, delimiter, above.length > 0) : undefined;
-      if (reading !== undefined && filledIn(reading.header) > 1 && hasAll(reading, required)) {
+      if (
+        reading !== undefined &&
+        (filledIn(reading.header) > 1 || isIndexedColumn(reading)) &&
+        hasAll(reading, required)
+      ) {
         const isBelowTitles = above.every((title) => isTitle(title, reading, above, required.length > 0));
         if (isBelowTitles && (reading.isConsistent || required.length > 0)) return reading;
         if (isBelowTitles) candidate ??= reading;
@@ -183,13 +197,15 @@ class Sample {
   #readingFrom(line: number, delimiter: string, hasTitle: boolean): Reading | undefined {
     const [header, ...rows] = this.#records(delimiter, line);
     if (header === undefined || header.fault !== undefined) return undefined;
-    const names = header.cells.map((cell) => cell.trim());
+    const names = header.cells.map((cell) => (decodeCell(cell, this.#options) ?? cell).trim());
     const named = names.findLastIndex(isFilled) + 1;
     // Some programs end only the header, or only the rows, with a delimiter.
     const first = rows[0]?.cells.length ?? 0;
     const areAlike = rows.every(({ cells }) => cells.length === first && !cells.slice(named).some(isFilled));
     const width = first >= named && areAlike ? first : names.length;
-    const fitting = 1 + rows.filter(({ cells }) => cells.length === width).length;
+    // A row of one cell would fit under any delimiter.
+    const minWidth = this.#options.fillsRows ? Math.min(2, width) : width;
+    const fitting = 1 + rows.filter(({ cells }) => cells.length >= minWidth && cells.length <= width).length;
     const later = rows.flatMap(({ cells }) => cells.slice(1).filter(isFilled));
     const spaced = later.filter((cell) => cell.startsWith(" "));
     const hasSpaces = isProse(header) && spaced.length > 0 && 2 * spaced.length >= later.length;
@@ -204,6 +220,16 @@ export function lacksSpace({ cells }: CsvRecord, delimiter: string): boolean {
 
 function filledIn({ cells }: CsvRecord): number {
   return cells.filter(isFilled).length;
+}
+
+/** Whether one named column follows an index without a name. The line is no title, because the next one cannot be a header. */
+function isIndexedColumn({ names, rows: [first], isConsistent, hasTitle }: Reading): boolean {
+  if (names[0] !== "" || hasTitle || !isConsistent || first === undefined) return false;
+  return isFilled(first.cells[0]!) && first.cells.some(looksLikeValue);
+}
+
+function looksLikeValue(cell: string): boolean {
+  return /^[-+]?\d[\d\s.,:/TZ+-]*$/.test(cell);
 }
 
 function hasAll({ names }: CsvLayout, required: readonly string[]): boolean {
@@ -230,7 +256,7 @@ function isTitle(record: CsvRecord, { header }: Reading, above: readonly CsvReco
 
 /** Without a placeholder, nothing proves that a line is the header. Returns the reason if it may be a title or a row. */
 function doubtAboutHeader({ header, names, rows, delimiter, hasTitle, hasSpaces }: Reading): string | undefined {
-  const value = names.find((name) => /^[-+]?\d[\d\s.,:/TZ+-]*$/.test(name));
+  const value = names.find(looksLikeValue);
   if (value !== undefined) return `${JSON.stringify(value)} looks like a value`;
   const [first, second] = rows;
   if (first === undefined) return undefined;

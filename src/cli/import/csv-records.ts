@@ -1,56 +1,130 @@
-/** Feeds Papa Parse with whole lines, and gives each record the number of its first line. */
+/** Splits text into records, with Papa Parse if it has quotes, and gives each record the number of its first line. */
 import Papa from "papaparse";
 import { countNewlines, maxRowBytes } from "./source-text.ts";
 
 export interface CsvRecord {
   readonly line: number;
   readonly cells: readonly string[];
+  /** Whether a byte order mark stood before it, as where two files were joined. */
+  readonly hasMark?: boolean;
   /** Why the record cannot be read. No record follows such a one. */
   readonly fault?: string;
 }
 
+export interface CsvDialect {
+  readonly quote?: "double" | "none" | undefined;
+  readonly hasEscapes?: boolean | undefined;
+}
+
+/** The complete records of a text, and why the next one is not. More text may complete a record that `isOpen`. */
+interface ParsedText {
+  readonly records: readonly (readonly string[])[];
+  readonly fault?: string;
+  readonly isOpen?: boolean;
+}
+
+export const quoteRemedy =
+  'If quotes are ordinary characters in this file, add --quote none. Otherwise put the whole cell in quotes, and write each quote within it twice: "5"" disk".';
+
+const byteOrderMark = "\ufeff";
 const notClosed = "a quote opens a cell, and is not closed";
 const closedEarly = "a quoted cell has a quote that is not doubled, or its closing quote is missing";
 
+/** Files with commas or semicolons follow RFC 4180. With other delimiters, spreadsheets quote and databases do not. */
+export function isOftenUnquoted(delimiter: string): boolean {
+  return !/^[,;]/.test(delimiter);
+}
+
+export function usesQuotes(delimiter: string, { quote, hasEscapes }: CsvDialect): boolean {
+  return quote === undefined ? !(hasEscapes && isOftenUnquoted(delimiter)) : quote === "double";
+}
+
 /** Leaves out records whose cells are all blank. The lines of `chunks` end with `\n`. */
-export function* csvRecords(chunks: Iterable<string>, delimiter: string, firstLine = 1): Generator<CsvRecord, void> {
+export function* csvRecords(
+  chunks: Iterable<string>,
+  delimiter: string,
+  dialect: CsvDialect,
+  firstLine = 1,
+): Generator<CsvRecord, void> {
+  const parse = usesQuotes(delimiter, dialect) ? parseQuoted : dialect.hasEscapes ? parseEscaped : parsePlain;
   let line = 1;
   let rest = "";
   /** A record that spans many chunks is parsed again only when its text has doubled. */
   let minLength = 0;
-  for (const chunk of withEnd(chunks)) {
+  for (const chunk of piecesOf(chunks)) {
     const isEnd = chunk === undefined;
     rest += chunk ?? "\n";
-    if (!isEnd && rest.length < minLength) continue;
+    if (!isEnd && chunk !== "" && rest.length < minLength) continue;
     const skipped = offsetOfLine(rest, firstLine - line);
     line += countNewlines(rest.slice(0, skipped));
     rest = rest.slice(skipped);
     const text = rest.slice(0, rest.lastIndexOf("\n") + 1);
-    const { data, errors } = Papa.parse<string[]>(text, { delimiter, newline: "\n" });
-    const [error] = errors;
-    const hasQuotes = text.includes('"');
+    const hasMark = text.startsWith(byteOrderMark);
+    const { records, fault, isOpen } = parse(hasMark ? text.slice(1) : text, delimiter);
+    const maySpanLines = dialect.hasEscapes || text.includes('"');
     const lineOfText = line;
-    // The last record is either empty, because the text ends with a line end, or the one with the error.
-    for (const cells of data.slice(0, error?.row ?? -1)) {
-      if (cells.some(isFilled)) yield { line, cells };
+    for (const cells of records) {
+      const isEndOfCopy = dialect.hasEscapes && cells.length === 1 && cells[0] === "\\.";
+      if (cells.some(isFilled) && !isEndOfCopy) yield { line, cells, hasMark: hasMark && line === lineOfText };
       line++;
-      if (hasQuotes) for (const cell of cells) line += countNewlines(cell);
+      if (maySpanLines) for (const cell of cells) line += countNewlines(cell);
     }
-    rest = rest.slice(error === undefined ? text.length : offsetOfLine(text, line - lineOfText));
+    rest = rest.slice(fault === undefined ? text.length : offsetOfLine(text, line - lineOfText));
     minLength = Math.min(2 * rest.length, maxRowBytes);
     const isTooLong = rest.length > maxRowBytes;
-    if (error?.code === "InvalidQuotes") return yield { line, cells: [], fault: closedEarly };
-    if (error !== undefined && (isEnd || isTooLong)) return yield { line, cells: [], fault: notClosed };
+    if (fault !== undefined && (!isOpen || isEnd || isTooLong)) return yield { line, cells: [], fault };
     if (isTooLong) return yield { line, cells: [], fault: "the line is longer than 16 MiB" };
   }
+}
+
+function parseQuoted(text: string, delimiter: string): ParsedText {
+  const { data, errors } = Papa.parse<string[]>(text, { delimiter, newline: "\n" });
+  const [error] = errors;
+  // The last record is either empty, because the text ends with a line end, or the one with the error.
+  const records = data.slice(0, error?.row ?? -1);
+  if (error === undefined) return { records };
+  return error.code === "InvalidQuotes" ? { records, fault: closedEarly } : { records, fault: notClosed, isOpen: true };
+}
+
+function parsePlain(text: string, delimiter: string): ParsedText {
+  const lines = text.split("\n").slice(0, -1);
+  return { records: lines.map((line) => line.split(delimiter)) };
+}
+
+/** A delimiter or a line end behind a backslash belongs to the cell. The cells keep their backslashes. */
+function parseEscaped(text: string, delimiter: string): ParsedText {
+  const lines = splitUnescaped(text, "\n");
+  const records = lines.slice(0, -1).map((line) => splitUnescaped(line, delimiter));
+  return lines.at(-1) === "" ? { records } : { records, fault: "the row ends with a backslash", isOpen: true };
+}
+
+function splitUnescaped(text: string, separator: string): string[] {
+  const pieces: string[] = [];
+  let start = 0;
+  for (let at = 0; at < text.length; at++) {
+    if (text[at] === "\\") at++;
+    else if (text.startsWith(separator, at)) {
+      pieces.push(text.slice(start, at));
+      start = at + separator.length;
+    }
+  }
+  return [...pieces, text.slice(start)];
 }
 
 export function isFilled(cell: string): boolean {
   return cell.trim() !== "";
 }
 
-function* withEnd(chunks: Iterable<string>): Generator<string | undefined, void> {
-  yield* chunks;
+/**
+ * Yields the text, and then undefined. An empty piece asks for the text so far to be parsed. It comes before each line with a byte order
+ * mark, so the mark begins the next text, unless it is within a quoted cell.
+ */
+function* piecesOf(chunks: Iterable<string>): Generator<string | undefined, void> {
+  for (const chunk of chunks)
+    for (const piece of chunk.includes(byteOrderMark) ? chunk.split(/(?<=\n)(?=\ufeff)/) : [chunk]) {
+      if (piece.startsWith(byteOrderMark)) yield "";
+      yield piece;
+    }
   yield undefined;
 }
 

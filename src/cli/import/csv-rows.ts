@@ -1,95 +1,128 @@
-/** The rows of a CSV file. Each is an object with the text of each column; no cell is converted or trimmed. */
+/** The rows of a CSV file. Each is an object with the text of each column; without an option, no cell is converted or trimmed. */
 import { extname } from "node:path";
-import Papa from "papaparse";
-import { type CsvOptions, delimiterNames, findCsvLayout, lacksSpace } from "./csv-layout.ts";
-import { type CsvRecord, csvRecords, isFilled } from "./csv-records.ts";
-import type { ImportSource, SourceRow } from "./row-source.ts";
+import { csvLine, csvStyles } from "../command/csv.ts";
+import { decodeCell } from "./csv-cells.ts";
+import { type CsvLayout, type CsvOptions, delimiterNames, findCsvLayout, lacksSpace } from "./csv-layout.ts";
+import { type CsvRecord, csvRecords, isFilled, isOftenUnquoted, quoteRemedy, usesQuotes } from "./csv-records.ts";
+import { CsvWarnings, isCertainlyTotals } from "./csv-warnings.ts";
+import { jsonLinesCopy } from "./json-rows.ts";
+import type { CopyFormat, ImportSource, SourceRow } from "./row-source.ts";
 import type { SourceText } from "./source-text.ts";
-
-const totalLabel = /^(?:(?:grand |sub-?)?totals?|sum|summe|gesamt):?$/i;
-
-/** Whether a row has only a word such as "Total", and numbers. */
-function isTotals({ cells }: CsvRecord): boolean {
-  const [label = "", ...others] = cells.filter(isFilled);
-  return totalLabel.test(label.trim()) && others.length > 0 && others.every((cell) => /^\P{L}*\d\P{L}*$/u.test(cell));
-}
 
 /** `required` are the columns that the URL names. Errors: MK_IMPORT_INVALID. */
 export function csvSource(source: SourceText, required: readonly string[], options: CsvOptions): ImportSource {
-  const { delimiter, header, names, width, hasTitle, hasSpaces } = findCsvLayout(source, required, options);
-  const columns = names.filter(isFilled);
+  const layout = findCsvLayout(source, required, options);
+  const { delimiter, header, names, width, hasTitle, hasSpaces } = layout;
+  const hasQuotes = usesQuotes(delimiter, options);
+  const areQuotesInDoubt = hasQuotes && options.quote === undefined && isOftenUnquoted(delimiter);
+  const hasOneColumn = names.filter(isFilled).length === 1;
   const positions = required.map((name) => names.indexOf(name));
   // The JSON is written directly, which is faster than through an object, and right for a column called `__proto__`.
   const labels = Array.from({ length: width }, (_, i) => (names[i] ? `${JSON.stringify(names[i])}:` : undefined));
+  let warningTexts: readonly string[] | undefined;
 
   function withoutSpaces({ line, cells }: CsvRecord): string[] {
-    if (cells.some((cell, i) => i > 0 && cell.startsWith(' "')))
+    if (hasQuotes && cells.some((cell, i) => i > 0 && cell.startsWith(' "')))
       throw source.invalid(line, "a space stands before the quote that opens a cell", "Remove the space.");
     return cells.map((cell, i) => (i > 0 && cell.startsWith(" ") ? cell.slice(1) : cell));
   }
 
-  function rowOf(record: CsvRecord): SourceRow {
-    const { line, fault } = record;
-    const cells = hasSpaces ? withoutSpaces(record) : record.cells;
-    if (fault !== undefined)
-      throw source.invalid(
-        line,
-        fault,
-        'Put the whole cell in quotes, and write each quote within it twice: "5"" disk".',
-      );
-    if (delimiter.length > 1 && lacksSpace(record, delimiter[0]!))
+  /** Whether a quoted cell has delimiters, and the record's lines would be rows if quotes were ordinary characters. */
+  function fitsWithoutQuotes(cells: readonly string[]): boolean {
+    if (!cells.some((cell) => cell.includes(delimiter))) return false;
+    const lines = cells.join(delimiter).split(/\n+/);
+    const widths = lines.map((text) => text.split(delimiter).length);
+    return widths.every((each) => each === width || (options.fillsRows && each < width));
+  }
+
+  function validateRecord(record: CsvRecord): void {
+    const { line, fault, cells, hasMark } = record;
+    if (fault !== undefined) throw source.invalid(line, fault, hasQuotes ? quoteRemedy : "Correct the line.");
+    if (hasQuotes && delimiter.length > 1 && lacksSpace(record, delimiter[0]!))
       throw source.invalid(
         line,
         "only some delimiters have a space behind them",
         "Save the file without these spaces.",
       );
-    if (cells.length !== width)
+    if (areQuotesInDoubt && fitsWithoutQuotes(cells))
+      throw source.invalid(
+        line,
+        "two quotes may enclose one cell, or may be ordinary characters in different cells",
+        "Add --quote none if they are ordinary characters, and otherwise --quote double.",
+      );
+    if (cells.length > width || (cells.length < width && !options.fillsRows))
       throw source.invalid(
         line,
         `the row has ${cells.length} ${cells.length === 1 ? "cell" : "cells"}, but the header in line ${header.line} has ${names.length}`,
-        cells.length > width
-          ? "Put a cell in quotes if it contains the delimiter. If the header is in another line, add --header-line N."
-          : "Complete the row, or remove it if it is no data. A cell with a line break needs quotes.",
+        widthRemedy(cells),
       );
-    let fields = "";
-    let isHeader = columns.length > 1;
-    for (const [i, cell] of cells.entries()) {
-      const label = labels[i];
-      if (label !== undefined) fields += `${fields === "" ? "" : ","}${label}${JSON.stringify(cell)}`;
-      else if (isFilled(cell))
-        throw source.invalid(line, `column ${i + 1} has a value, but no name in the header`, "Name the column.");
-      isHeader &&= record.cells[i] === (header.cells[i] ?? "");
-    }
-    if (isHeader) throw source.invalid(line, "the header is repeated", "Remove this line.");
-    return { line, json: `{${fields}}`, placeholders: positions.map((position) => cells[position]) };
+    // pandas and R write the numbers of the rows in a first column without a name.
+    const unnamed = cells.findIndex((cell, i) => i > 0 && labels[i] === undefined && isFilled(cell));
+    if (unnamed >= 0 && !options.skipsUnnamed)
+      throw source.invalid(
+        line,
+        `column ${unnamed + 1} has a value, but no name in the header`,
+        "Name the column, or leave it out with --skip-unnamed.",
+      );
+    if ((hasMark || !hasOneColumn) && labels.every((_, i) => (cells[i] ?? "") === (header.cells[i] ?? "")))
+      throw source.invalid(line, "the header is repeated", "Remove this line.");
   }
 
-  /** Other delimiters are quoted too, so that the copy is not ambiguous. */
-  const lineOf = (cells: readonly string[]): string =>
-    `${Papa.unparse([cells], { delimiter: delimiter[0]!, quotes: (cell: string) => /[,;\t|]/.test(cell) })}\n`;
+  function widthRemedy(cells: readonly string[]): string {
+    if (!options.hasEscapes && isOftenUnquoted(delimiter) && cells.some((cell) => cell.endsWith("\\")))
+      return "If a backslash escapes the delimiter or the line end behind it, add --escapes. Otherwise correct the row.";
+    return cells.length > width
+      ? "Put a cell in quotes if it contains the delimiter. If the header is in another line, add --header-line N."
+      : "If the file leaves out empty last cells, add --fill-rows. Otherwise complete or remove the row. A cell with a line break needs quotes.";
+  }
+
+  function rowOf({ line, cells }: CsvRecord): SourceRow {
+    const values = labels.map((_, i) => decodeCell(cells[i] ?? "", options));
+    let fields = "";
+    for (const [i, label] of labels.entries())
+      if (label !== undefined) fields += `${fields === "" ? "" : ","}${label}${JSON.stringify(values[i])}`;
+    return { line, json: `{${fields}}`, placeholders: positions.map((position) => values[position]) };
+  }
+
   const separators = delimiterNames[delimiter[0]!] ?? JSON.stringify(delimiter[0]);
-  const extension = extname(source.path);
+  const isPlain = hasQuotes && !options.hasEscapes && !options.stripsApostrophes;
   return {
     description: `CSV with ${separators}, header in line ${header.line}`,
     note: hasTitle ? `the header is in line ${header.line}, and the text above it is left out` : undefined,
-    extension: /^\.(?:tsv|txt)$/i.test(extension) ? extension : ".csv",
-    head: (source.needsMark ? "\ufeff" : "") + lineOf(columns),
+    // A copy in JSON Lines gives the same rows whether or not the user repeats the options.
+    ...(isPlain ? csvCopy(source, layout) : jsonLinesCopy),
+    warnings: () => warningTexts ?? [],
     *rows() {
+      const warnings = warningTexts === undefined ? new CsvWarnings(layout, options) : undefined;
       let last = header;
       let count = 0;
-      for (const record of csvRecords(source.chunks(), delimiter, header.line)) {
+      for (const record of csvRecords(source.chunks(), delimiter, options, header.line)) {
         if (record.line === header.line) continue;
-        last = record;
+        if (count > 0) warnings?.check(last, false);
+        last = hasSpaces ? { ...record, cells: withoutSpaces(record) } : record;
         count++;
-        yield rowOf(record);
+        validateRecord(record);
+        yield rowOf(last);
       }
-      if (count > 1 && isTotals(last))
+      if (count > 1 && isCertainlyTotals(last))
         throw source.invalid(
           last.line,
           "the last row looks like totals",
           "Remove it. If it is data, move it up a row.",
         );
+      if (count > 0) warnings?.check(last, true);
+      warningTexts ??= warnings?.texts();
     },
+  };
+}
+
+function csvCopy({ path, needsMark }: SourceText, { delimiter, names }: CsvLayout): CopyFormat {
+  const columns = names.filter(isFilled);
+  const lineOf = (cells: readonly string[]): string => csvLine(cells, csvStyles.exact, delimiter[0]);
+  const extension = extname(path);
+  return {
+    extension: /^\.(?:tsv|txt)$/i.test(extension) ? extension : ".csv",
+    head: (needsMark ? "\ufeff" : "") + lineOf(columns),
     format(json) {
       const row = JSON.parse(json) as Readonly<Record<string, string>>;
       return lineOf(columns.map((name) => row[name]!));

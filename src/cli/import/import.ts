@@ -7,13 +7,16 @@ import { performance } from "node:perf_hooks";
 import { TextDecoder } from "node:util";
 import { type Duration, millisecondsOf, unitRemedy } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
+import { span } from "../../base/span.ts";
 import { clearInterval, setInterval, wallMs } from "../../base/timers-node.ts";
 import { visibleLine } from "../../base/visible-text.ts";
+import { findChangedNumber } from "../../node/http/json-arguments.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { progressLine } from "../command/progress-line.ts";
+import type { CsvOptions } from "./csv-layout.ts";
 import { csvSource } from "./csv-rows.ts";
 import { firstCharacter, jsonSource } from "./json-rows.ts";
 import { defaultProgressPath, type ImportPlan, planImport, type ImportOptions } from "./plan.ts";
@@ -64,7 +67,7 @@ export const command: CommandSpec = {
       type: "number",
       unit: "s",
       value: "TIME",
-      help: 'stop if the node takes no row for this long; default "30 s"',
+      help: 'stop if the node takes no row for this long, besides the pause that a 429 asks for; default "30 s"',
     },
     format: {
       type: "string",
@@ -83,6 +86,19 @@ export const command: CommandSpec = {
       help: "the delimiter of a CSV file, or `tab`, if it is not recognised",
     },
     "header-line": { type: "number", value: "N", help: "the line of a CSV file's header, if it is not recognised" },
+    quote: {
+      type: "string",
+      value: "STYLE",
+      choices: ["double", "none"],
+      help: "whether quotes enclose cells, or are ordinary characters; default double",
+    },
+    escapes: {
+      type: "boolean",
+      help: "decode `\\N` as null, and other backslash escapes, as PostgreSQL's COPY writes them",
+    },
+    "strip-apostrophes": { type: "boolean", help: "remove the apostrophe that a CSV export puts before +, -, = and @" },
+    "skip-unnamed": { type: "boolean", help: "leave out all columns without a name, and not only the first" },
+    "fill-rows": { type: "boolean", help: "fill rows that are too short with empty cells" },
     json: { type: "boolean", help: "print JSON: `rows`, `accepted`, `refused`, `refusedFile` and `wasFinished`" },
   },
   example: "maceken import tickets.csv 'http://localhost:8080/orgs/{org}/add'",
@@ -90,20 +106,21 @@ export const command: CommandSpec = {
 };
 
 const shownCalls = 5;
+const minNotedPauseMs = 5_000;
 const barWidth = 20;
 
 async function run(input: CommandInput): Promise<number> {
-  const { values, flags, numbers } = input;
+  const { values, flags } = input;
   const file = input.arguments["FILE"]!;
   const url = new UrlTemplate(input.arguments["URL"]!);
   const headers = importHeaders(input.lists["header"]!, url.origin);
-  const delimiter = delimiterIn(values["delimiter"]);
+  const csvOptions = csvOptionsIn(input);
   const keepMs = keepMsIn(values["keep-answers"]);
   const text = new SourceText(file, encodingIn(values["encoding"]));
   try {
     const source = isJson(text, values["format"])
       ? jsonSource(text, url.columns)
-      : csvSource(text, url.columns, { delimiter, headerLine: numbers["header-line"] });
+      : csvSource(text, url.columns, csvOptions);
     const options = {
       text,
       source,
@@ -128,6 +145,18 @@ function keepMsIn(given: string | undefined): number | undefined {
   if (ms > 0 && Number.isSafeInteger(ms)) return ms;
   const message = `--keep-answers is a time such as "7 d", not ${JSON.stringify(given)}`;
   throw new MaceKenError("MK_USAGE", message, { remedy: unitRemedy });
+}
+
+function csvOptionsIn({ values, flags, numbers }: CommandInput): CsvOptions {
+  return {
+    delimiter: delimiterIn(values["delimiter"]),
+    headerLine: numbers["header-line"],
+    quote: values["quote"] as CsvOptions["quote"],
+    hasEscapes: flags["escapes"],
+    stripsApostrophes: flags["strip-apostrophes"],
+    skipsUnnamed: flags["skip-unnamed"],
+    fillsRows: flags["fill-rows"],
+  };
 }
 
 function delimiterIn(given: string | undefined): string | undefined {
@@ -180,8 +209,8 @@ class Bar {
 }
 
 interface CheckedFile extends ImportPlan {
-  /** About rows that can be sent, but probably not to the key that was meant. */
-  readonly warning: string | undefined;
+  /** About rows that can be sent, but may not arrive as they were meant. */
+  readonly warnings: readonly string[];
 }
 
 function checkFile(options: Options, visit: (row: SourceRow) => void = () => {}): CheckedFile {
@@ -205,10 +234,12 @@ function checkFile(options: Options, visit: (row: SourceRow) => void = () => {})
         bar.show(shownAt / text.bytes, "checking the file");
       },
     });
-    const warning =
-      firstPadded &&
-      `${firstPadded} begins or ends with a space, which becomes part of the key (${formatRows(paddedCount)} in all)`;
-    return { ...plan, warning };
+    const warnings = [...(options.source.warnings?.() ?? [])];
+    if (firstPadded !== undefined)
+      warnings.push(
+        `${firstPadded} begins or ends with a space, which becomes part of the key (${formatRows(paddedCount)} in all)`,
+      );
+    return { ...plan, warnings };
   } finally {
     bar.clear();
   }
@@ -226,12 +257,20 @@ function formatRows(count: number): string {
   return `${count} ${count === 1 ? "row" : "rows"}`;
 }
 
+/** Besides the rows that cannot be sent, every node refuses a number that it would have to round. */
+function expectedRefusal(row: SourceRow, url: UrlTemplate): string | undefined {
+  const refusal = refusalOfRow(row, url);
+  const changed = findChangedNumber(row.json);
+  if (refusal !== undefined || changed === undefined) return refusal;
+  return `${changed.path.join(".")}: ${changed.text.slice(0, 50)} has too many digits for a number; write it as a string`;
+}
+
 async function dryRun(input: CommandInput, options: Options): Promise<number> {
   const { text, source, url } = options;
   const calls: { readonly line: number; readonly url: string; readonly argument: unknown }[] = [];
   let refused = 0;
-  const { rows, isFinished, note, warning } = checkFile(options, (row) => {
-    if (refusalOfRow(row, url) !== undefined) refused++;
+  const { rows, isFinished, note, warnings } = checkFile(options, (row) => {
+    if (expectedRefusal(row, url) !== undefined) refused++;
     else if (calls.length < shownCalls)
       calls.push({
         line: row.line,
@@ -240,10 +279,10 @@ async function dryRun(input: CommandInput, options: Options): Promise<number> {
       });
   });
   for (const row of refused === 0 ? [] : source.rows()) {
-    const reason = refusalOfRow(row, url);
+    const reason = expectedRefusal(row, url);
     if (reason !== undefined) await printRefusal(text.path, { line: row.line, reason });
   }
-  if (warning !== undefined) await printNote(`${text.path}: ${warning}`);
+  for (const warning of warnings) await printNote(`${text.path}: ${warning}`);
   const lines = [
     `${text.path} is ${source.description}, in ${text.encoding.toUpperCase()}`,
     ...calls.map((call) => `line ${call.line}: POST ${call.url} ${JSON.stringify([call.argument]).slice(0, 500)}`),
@@ -256,7 +295,7 @@ async function dryRun(input: CommandInput, options: Options): Promise<number> {
   return refused > 0 ? exitCode.rowsRefused : exitCode.ok;
 }
 
-async function importRows(input: CommandInput, options: Options, headers: string): Promise<number> {
+async function importRows(input: CommandInput, options: Options, headers: readonly string[]): Promise<number> {
   const { text, source } = options;
   // An import must not end because nobody reads its messages any more.
   process.stderr.on("error", () => {});
@@ -265,7 +304,7 @@ async function importRows(input: CommandInput, options: Options, headers: string
   const { facts, counts } = progress;
   const refused = new RefusedRows(progress);
   if (!isFinished) {
-    for (const note of [source.note, plan.note, plan.warning])
+    for (const note of [source.note, plan.note, ...plan.warnings])
       if (note !== undefined) await printNote(`${text.path}: ${note}`);
     await sendRows(input, options, headers, plan, refused);
   }
@@ -287,7 +326,7 @@ async function importRows(input: CommandInput, options: Options, headers: string
 async function sendRows(
   { numbers }: CommandInput,
   { text, source, url, skipsUncertain }: Options,
-  headers: string,
+  headers: readonly string[],
   { progress, rows }: ImportPlan,
   refused: RefusedRows,
 ): Promise<void> {
@@ -298,14 +337,19 @@ async function sendRows(
     await printNote(`the ${formatRows(counts.refused)} that were refused earlier are no longer listed`);
   const concurrency = numbers["concurrency"] ?? 64;
   const timeoutMs = 1_000 * (numbers["timeout"] ?? 30);
-  const settings = { url, headers, concurrency, timeoutMs, skipsUncertain };
+  const bar = new Bar();
+  const onRateLimit = (pauseMs: number): void => {
+    if (pauseMs < minNotedPauseMs) return;
+    bar.clear();
+    void printNote(`${url.origin.origin} has answered 429, and asks to wait ${span(pauseMs)}`);
+  };
+  const settings = { url, headers, concurrency, timeoutMs, skipsUncertain, onRateLimit };
   const sender = new RowSender({ ...settings, rows: source.rows(), progress, refused });
   const interrupt = (): void =>
     sender.stop(
       new MaceKenError("MK_IMPORT_STOPPED", "the import was interrupted", { remedy: `To go on, ${continueRemedy}` }),
     );
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, interrupt);
-  const bar = new Bar();
   const showProgress = (): void => {
     const settled = Math.max(progress.done, counts.accepted + counts.refused);
     bar.show(settled / Math.max(1, rows), `${settled} of ${formatRows(rows)}, ${counts.refused} refused`);

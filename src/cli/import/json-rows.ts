@@ -4,12 +4,19 @@
  */
 import { messageOf } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
-import type { ImportSource, SourceRow } from "./row-source.ts";
+import type { CopyFormat, ImportSource, SourceRow } from "./row-source.ts";
 import { maxRowBytes, type SourceText } from "./source-text.ts";
 
 type JsonRow = Readonly<Record<string, unknown>>;
 
 const shapeRemedy = "Write an array of objects, or one object in each line.";
+
+export const jsonLinesCopy: CopyFormat = {
+  extension: ".jsonl",
+  head: "",
+  // A line break in JSON is never within a string.
+  format: (json) => `${json.replace(/\n\s*/g, " ")}\n`,
+};
 
 /** `required` are the fields that the URL names. Errors: MK_IMPORT_INVALID. */
 export function jsonSource(source: SourceText, required: readonly string[]): ImportSource {
@@ -34,8 +41,7 @@ export function jsonSource(source: SourceText, required: readonly string[]): Imp
 
   return {
     description: isArray ? "a JSON array" : "JSON Lines",
-    extension: ".jsonl",
-    head: "",
+    ...jsonLinesCopy,
     *rows(): Generator<SourceRow, void> {
       const unseen = new Set(required);
       let first: readonly [JsonRow, number] | undefined;
@@ -50,8 +56,6 @@ export function jsonSource(source: SourceText, required: readonly string[]): Imp
       if (first !== undefined) validateRows(...first, count, unseen);
       else if (!isArray && !isLines) throw source.invalid(1, "the file is empty", shapeRemedy);
     },
-    // A line break in JSON is never within a string.
-    format: (json) => `${json.replace(/\n\s*/g, " ")}\n`,
   };
 }
 

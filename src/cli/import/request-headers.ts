@@ -4,11 +4,11 @@ import { MaceKenError, messageOf } from "../../base/error.ts";
 
 const reserved = /^(?:accept|connection|content-\w+|expect|idempotency-key|maceken-session|transfer-encoding)$/;
 
-/** Returns the headers that all requests have, each with its line end. Errors: MK_USAGE, MK_FILE_NOT_FOUND. */
-export function importHeaders(given: readonly string[], { host }: URL): string {
+/** Returns the names and values of the headers that all requests have, in turn. Errors: MK_USAGE, MK_FILE_NOT_FOUND. */
+export function importHeaders(given: readonly string[], { host }: URL): string[] {
   const headers = given.flatMap((text) => (text.startsWith("@") ? linesIn(text.slice(1)) : text)).map(parseHeader);
-  const own = headers.some((header) => header.startsWith("host:")) ? [] : [`host: ${host}`];
-  return [...own, "content-type: application/json", ...headers, ""].join("\r\n");
+  const own = headers.some(([name]) => name === "host") ? [] : ["host", host];
+  return [...own, "content-type", "application/json", ...headers.flat()];
 }
 
 function linesIn(path: string): string[] {
@@ -23,7 +23,7 @@ function linesIn(path: string): string[] {
   }
 }
 
-function parseHeader(text: string): string {
+function parseHeader(text: string): [name: string, value: string] {
   const [, given, value] = /^([\w!#$%&'*+.^`|~-]+)[ \t]*:([\t -~]+)$/.exec(text.trim()) ?? [];
   if (given === undefined)
     throw new MaceKenError("MK_USAGE", "a --header needs a name, a colon, and a value of printable ASCII characters", {
@@ -34,5 +34,5 @@ function parseHeader(text: string): string {
     throw new MaceKenError("MK_USAGE", `--header cannot set ${name}, because the import depends on it`, {
       remedy: "Leave this header out.",
     });
-  return `${name}: ${value!.trim()}`;
+  return [name, value!.trim()];
 }

@@ -9,16 +9,22 @@ export interface SourceRow {
   readonly placeholders: readonly unknown[];
 }
 
-export interface ImportSource {
+/** How a copy with some of the rows is written. */
+export interface CopyFormat {
+  readonly extension: string;
+  /** The text before the rows. */
+  readonly head: string;
+  /** A row with its line end. */
+  format(json: string): string;
+}
+
+export interface ImportSource extends CopyFormat {
   /** How the file is read, for people: `CSV with semicolons, header in line 3`. */
   readonly description: string;
   /** What was left out above the header, if anything. */
   readonly note?: string | undefined;
-  /** The extension of a copy with some of the rows, and the text before its rows. */
-  readonly extension: string;
-  readonly head: string;
   /** Each call reads from the beginning. Errors: MK_IMPORT_INVALID. */
   rows(): Generator<SourceRow, void>;
-  /** A row as it stands in such a copy, with its line end. */
-  format(json: string): string;
+  /** About rows that may not arrive as they were meant. They are known once all rows have been read. */
+  warnings?(): readonly string[];
 }

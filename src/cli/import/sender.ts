@@ -6,8 +6,8 @@ import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
 import { Queue } from "../../base/queue.ts";
 import { span } from "../../base/span.ts";
-import { clearInterval, LongTimer, setImmediate, setInterval, setTimeout, wallMs } from "../../base/timers-node.ts";
-import { type HttpReply, ImportConnection, type NoReply } from "./connection.ts";
+import { clearInterval, LongTimer, setImmediate, setInterval, wallMs } from "../../base/timers-node.ts";
+import { type HttpReply, ImportClient, type NoReply, type PostedRequest } from "./http-client.ts";
 import { digestWith, type ImportProgress } from "./progress-file.ts";
 import type { RefusedRows } from "./refused-rows.ts";
 import type { SourceRow } from "./row-source.ts";
@@ -18,15 +18,17 @@ import { type RowVerdict, judgeReply } from "./verdict.ts";
 export interface SenderOptions {
   readonly rows: Iterator<SourceRow, void>;
   readonly url: UrlTemplate;
-  /** The headers that all requests have, each with its line end. */
-  readonly headers: string;
+  /** The names and values of the headers that all requests have, in turn. */
+  readonly headers: readonly string[];
   readonly progress: ImportProgress;
   readonly refused: RefusedRows;
   readonly concurrency: number;
-  /** The import stops if no row is settled for this long. */
+  /** The import stops if no row is settled for this long. The pause that a 429 asks for does not count. */
   readonly timeoutMs: number;
   /** Refuses the uncertain rows whose answers may have expired, where the import would otherwise stop. */
   readonly skipsUncertain: boolean;
+  /** Called when a 429 begins a pause. */
+  onRateLimit(pauseMs: number): void;
 }
 
 interface Call {
@@ -43,6 +45,7 @@ interface Call {
   follower: Call | undefined;
 }
 
+type Retry = Extract<RowVerdict, { kind: "retry" }>;
 type Denial = readonly [Call, Extract<RowVerdict, { kind: "denied" }>];
 
 /** The file is read no further than this behind the first open row. */
@@ -55,6 +58,8 @@ const maxDenials = 200;
 const firstConnectionMs = 5_000;
 /** How long a stop waits for the answers to requests in flight. */
 const drainMs = 3_000;
+/** A rate limit is asked again after this long, whatever it has said. */
+const maxPauseMs = 24 * 3_600_000;
 const backoffMs = { min: 50, max: 1_000 };
 
 export const continueRemedy = "repeat the command, which continues where it has stopped.";
@@ -72,19 +77,21 @@ export class RowSender {
   readonly #lanes = new Map<string, Call>();
   /** The first rows of the lanes that can send. */
   readonly #ready = new Queue<Call>();
-  /** The rows that are in flight, with their connections, or that wait for another try. */
-  readonly #active = new Map<Call, ImportConnection | undefined>();
-  readonly #idle: ImportConnection[] = [];
+  /** The rows that are in flight, with their requests, or that wait for another try. */
+  readonly #active = new Map<Call, PostedRequest | undefined>();
+  readonly #client: ImportClient;
   /** Their lanes wait until it is known whether the login works. */
   #denials: Denial[] = [];
-  #probe: ImportConnection | undefined;
+  #isProbing = false;
   #rowsRead = 0;
   #digest = 0;
   #windowLength = 0;
   #isAllRead = false;
   #isRoundDue = false;
   #hasConnected = false;
+  /** The timeout counts from here. Pauses after a 429 move it on, even into the future. */
   #advancedAtMs = performance.now();
+  #pausedUntilMs = 0;
   #lastFailure: string | undefined;
   #stop: { readonly error: unknown; readonly untilMs: number } | undefined;
   #end: (() => void) | undefined;
@@ -92,6 +99,7 @@ export class RowSender {
   constructor(options: SenderOptions) {
     this.#options = options;
     this.#progress = options.progress;
+    this.#client = new ImportClient(options.url.origin);
   }
 
   /** Resolves when all rows are settled. The caller saves the progress. Errors: MK_IMPORT_STOPPED, MK_IMPORT_UNSAFE. */
@@ -102,7 +110,7 @@ export class RowSender {
       this.#scheduleRound();
     });
     clearInterval(watch);
-    for (const connection of [...this.#idle, ...this.#active.values(), this.#probe]) connection?.close();
+    this.#client.close();
     if (this.#stop === undefined) return;
     // A row whose tries have certainly not run can be sent at any later time.
     for (const call of [...this.#active.keys(), ...this.#ready, ...this.#denials.map(([denied]) => denied)])
@@ -120,10 +128,26 @@ export class RowSender {
     this.stop(new MaceKenError("MK_IMPORT_STOPPED", message, { remedy: `${remedy} ${continueRemedy}` }), waitMs);
   }
 
+  #restartTimeout(): void {
+    this.#advancedAtMs = Math.max(performance.now(), this.#pausedUntilMs);
+  }
+
+  /** Returns how long the server wants to be left alone. After a 429, it also takes that time out of the timeout. */
+  #beginPause({ status, afterMs }: Retry): number {
+    if (status !== 429) return Math.min(afterMs, this.#options.timeoutMs + backoffMs.max);
+    const pauseMs = Math.min(afterMs, maxPauseMs);
+    const nowMs = performance.now();
+    if (nowMs >= this.#pausedUntilMs) this.#options.onRateLimit(pauseMs);
+    const fromMs = Math.max(nowMs, this.#pausedUntilMs);
+    this.#pausedUntilMs = Math.max(fromMs, nowMs + pauseMs);
+    this.#advancedAtMs += this.#pausedUntilMs - fromMs;
+    return pauseMs;
+  }
+
   #checkTime(): void {
     const { timeoutMs, url } = this.#options;
     if (this.#stop !== undefined) return this.#scheduleRound();
-    this.#hasConnected ||= [...this.#active.values()].some((connection) => connection?.isConnected === true);
+    this.#hasConnected ||= [...this.#active.values()].some((request) => request?.isConnected === true);
     const limitMs = this.#hasConnected ? timeoutMs : Math.min(timeoutMs, firstConnectionMs);
     if (performance.now() - this.#advancedAtMs < limitMs) return;
     const cause = this.#lastFailure === undefined ? "" : `: ${this.#lastFailure}`;
@@ -148,7 +172,7 @@ export class RowSender {
 
   #round(): void {
     if (this.#stop !== undefined) {
-      const isInFlight = [...this.#active.values()].some((connection) => connection !== undefined);
+      const isInFlight = [...this.#active.values()].some((request) => request !== undefined);
       if (!isInFlight || performance.now() >= this.#stop.untilMs) this.#finish();
       return;
     }
@@ -206,7 +230,7 @@ export class RowSender {
     const row = this.#rowsRead++;
     const digest = digestWith(this.#digest, row, json);
     this.#digest = digest;
-    if (this.#lanes.size === 0) this.#advancedAtMs = performance.now();
+    if (this.#lanes.size === 0) this.#restartTimeout();
     if (this.#progress.isSettled(row)) return;
     const reason = refusalOfRow(source, url);
     if (reason !== undefined) {
@@ -243,25 +267,17 @@ export class RowSender {
     return true;
   }
 
-  #request(path: string, headers: string, body: string): string {
-    const length = Buffer.byteLength(body);
-    return `POST ${path} HTTP/1.1\r\n${this.#options.headers}${headers}content-length: ${length}\r\n\r\n${body}`;
-  }
-
   #send(call: Call): void {
-    let connection = this.#idle.pop();
-    while (connection?.isOpen === false) connection = this.#idle.pop();
-    const used = connection ?? new ImportConnection(this.#options.url.origin);
-    this.#active.set(call, used);
     // Keys have the form of those of web pages, which the node refuses if another user has sent them before.
     const key = `${this.#progress.facts.id}-${String(call.row).padStart(2, "0")}`;
-    used.send(this.#request(call.path, `idempotency-key: ${key}\r\n`, `[${call.json}]`), (reply) => {
-      this.#hasConnected ||= used.isConnected;
-      if (used.isOpen) this.#idle.push(used);
+    const headers = [...this.#options.headers, "idempotency-key", key];
+    const request = this.#client.post(call.path, headers, `[${call.json}]`, (reply) => {
+      this.#hasConnected ||= request.isConnected;
       this.#active.delete(call);
       this.#take(call, judgeReply(reply));
       this.#scheduleRound();
     });
+    this.#active.set(call, request);
   }
 
   #take(call: Call, verdict: RowVerdict): void {
@@ -279,7 +295,7 @@ export class RowSender {
       case "retry":
         call.mayHaveRun ||= verdict.mayHaveRun;
         this.#lastFailure = `line ${call.line}: ${verdict.reason}`;
-        return this.#retry(call, verdict.afterMs);
+        return this.#retry(call, this.#beginPause(verdict));
       case "denied":
         this.#denials.push([call, verdict]);
         return;
@@ -302,7 +318,7 @@ export class RowSender {
       this.#ready.push(call);
       this.#scheduleRound();
     };
-    new LongTimer(again, Math.min(delayMs, this.#options.timeoutMs + backoffMs.max)).unref();
+    new LongTimer(again, delayMs).unref();
   }
 
   #refuse(call: Call, cause: string, mayHaveRun: boolean): void {
@@ -315,7 +331,7 @@ export class RowSender {
 
   #advance({ json, path, follower }: Call): void {
     this.#windowLength -= json.length;
-    this.#advancedAtMs = performance.now();
+    this.#restartTimeout();
     this.#lastFailure = undefined;
     if (follower === undefined) this.#lanes.delete(path);
     else this.#ready.push(follower);
@@ -327,30 +343,26 @@ export class RowSender {
    */
   #judgeDenials(): void {
     const { allowedPath } = this.#progress.facts;
-    if (this.#probe !== undefined) return;
+    if (this.#isProbing) return;
     if (allowedPath === undefined) {
       if (this.#active.size === 0 && !this.#isRoundDue) this.#stopAtDenial();
       return;
     }
     const count = this.#denials.length;
-    const probe = new ImportConnection(this.#options.url.origin);
-    this.#probe = probe;
-    probe.send(this.#request(allowedPath, "", "null"), (reply) => {
-      probe.close();
-      this.#takeProbe(reply, count);
-    });
+    this.#isProbing = true;
+    this.#client.post(allowedPath, this.#options.headers, "null", (reply) => this.#takeProbe(reply, count));
   }
 
   /** The probe says nothing about denials that have arrived after it was sent. */
   #takeProbe(reply: HttpReply | NoReply, count: number): void {
     const verdict = judgeReply(reply);
     const resume = (): void => {
-      this.#probe = undefined;
+      this.#isProbing = false;
       this.#scheduleRound();
     };
     if (verdict.kind === "retry") {
       this.#lastFailure = verdict.reason;
-      setTimeout(resume, backoffMs.max).unref();
+      new LongTimer(resume, Math.max(this.#beginPause(verdict), backoffMs.max)).unref();
     } else if (reply.status === 400) {
       for (const [call, { reason }] of this.#denials.splice(0, count)) this.#refuse(call, reason, call.mayHaveRun);
       resume();

@@ -1,13 +1,21 @@
 /** Decides what the reply to a row means. The reply may come from the app, from the node's edge, from `authenticate`, or from a proxy. */
+import { wallMs } from "../../base/timers-node.ts";
+import { parseRetryAfterMs } from "../../codec/retry-after.ts";
 import { didNotRunHeader, turnHeader } from "../../node/http/http-protocol.ts";
-import { headerIn, type HttpReply, type NoReply } from "./connection.ts";
+import type { HttpReply, NoReply } from "./http-client.ts";
 
 export type RowVerdict =
   | { readonly kind: "accepted" }
   /** `isFromTurn`: the node has looked the idempotency key up, so the answer is also that of earlier tries. */
   | { readonly kind: "refused"; readonly reason: string; readonly mayHaveRun: boolean; readonly isFromTurn: boolean }
   /** The same request may succeed later. */
-  | { readonly kind: "retry"; readonly reason: string; readonly mayHaveRun: boolean; readonly afterMs: number }
+  | {
+      readonly kind: "retry";
+      readonly reason: string;
+      readonly mayHaveRun: boolean;
+      readonly afterMs: number;
+      readonly status?: number;
+    }
   /** The cause may be this row, or the login or the URL of the whole import. This try has not run. */
   | { readonly kind: "denied"; readonly reason: string; readonly status: number }
   /** The idempotency key is known, for another request or another user. */
@@ -22,15 +30,15 @@ const maxReasonLength = 500;
 export function judgeReply(reply: HttpReply | NoReply): RowVerdict {
   if (reply.status === undefined)
     return { kind: "retry", reason: reply.reason, mayHaveRun: reply.mayHaveArrived, afterMs: 0 };
-  const { status, head } = reply;
+  const { status, headers } = reply;
   if (status < 300)
-    return headerIn(head, "content-type")?.startsWith("text/html") === true
+    return headers["content-type"]?.toLowerCase().startsWith("text/html") === true
       ? { kind: "denied", reason: "the answer is a web page, and not from a node", status }
       : accepted;
   const { code, message } = errorIn(reply.body);
   const reason = `${[status, code].join(" ").trim()}: ${message.slice(0, maxReasonLength) || "no reason is given"}`;
-  const didNotRun = headerIn(head, didNotRunHeader);
-  const isFromTurn = headerIn(head, turnHeader) !== undefined;
+  const didNotRun = headers[didNotRunHeader];
+  const isFromTurn = headers[turnHeader] !== undefined;
   const mayHaveRun = isFromTurn && didNotRun === "false";
   // An app may give a Rejection any status. It is kept with the idempotency key, so a repetition cannot help.
   const isRejection = isFromTurn && didNotRun === undefined;
@@ -40,8 +48,14 @@ export function judgeReply(reply: HttpReply | NoReply): RowVerdict {
   if (code === "MK_HTTP_NOT_ACCEPTABLE" && didNotRun !== "true") return accepted;
   const isForeign = code?.startsWith("MK_") !== true;
   if (status === 503 || status === 408 || status === 429 || (status >= 500 && isForeign)) {
-    const afterMs = 1_000 * (Number(headerIn(head, "retry-after")) || 0);
-    return { kind: "retry", reason, mayHaveRun: mayHaveRun || (status >= 500 && didNotRun === undefined), afterMs };
+    const afterMs = parseRetryAfterMs(headers["retry-after"], wallMs());
+    return {
+      kind: "retry",
+      reason,
+      mayHaveRun: mayHaveRun || (status >= 500 && didNotRun === undefined),
+      afterMs,
+      status,
+    };
   }
   const isOfRow = isFromTurn || code === "MK_NO_SUCH_KEY" || statusesOfBadRow.includes(status);
   if (!isOfRow || codesOfWrongUrl.includes(code ?? "")) return { kind: "denied", reason, status };
