@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname, join } from "node:path";
@@ -30,6 +30,7 @@ const types: Readonly<Record<string, string>> = {
 const server = createServer(({ url = "" }, response) => {
   const file = fileAt(url);
   if (!url.startsWith(base) || !existsSync(file)) response.writeHead(404).end();
+  else if (statSync(file).isDirectory()) response.writeHead(301, { location: `${url}/` }).end();
   else response.writeHead(200, { "content-type": types[extname(file)] ?? "image/webp" }).end(readFileSync(file));
 });
 
