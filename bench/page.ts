@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- page`: docs/benchmarks/results.md, the plots of other systems, and the figures in other pages (passages.ts), from the
- * JSON files that are committed in docs/benchmarks. Measures nothing.
+ * `npm run bench -- page`: bench/published/results.md, the plots of other systems, and the figures in other pages (passages.ts), from the
+ * JSON files that are committed in bench/published. Measures nothing.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -15,7 +15,7 @@ import { medianOf } from "./peers/results.ts";
 campaignOptions({
   command: "npm run bench -- page",
   about:
-    "Writes docs/benchmarks/results.md, its plots, and the figures in README.md and other pages, from the committed results. Measures nothing.",
+    "Writes bench/published/results.md, its plots, and the figures in README.md and other pages, from the committed results. Measures nothing.",
   options: {},
   again: "New results come from `npm run bench -- publish`.",
 });

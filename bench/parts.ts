@@ -38,7 +38,7 @@ const options = campaignOptions({
       value: "N",
     },
     data: { default: ".maceken-bench", help: "a directory on the disk to measure", value: "DIR" },
-    save: { default: "docs/benchmarks/parts.json", help: "where the results go", value: "FILE" },
+    save: { default: "bench/published/parts.json", help: "where the results go", value: "FILE" },
   },
   again: "Figures of a busy machine are too low, and more so with more parts.",
 });

@@ -4,6 +4,7 @@
  */
 import { type AgainstResults, comparisonOf } from "./against.ts";
 import type { Figure } from "./lib/figure.ts";
+import { peerTable, transactionRate } from "./lib/peer-table.ts";
 import { publishedRuns, type RunName } from "./lib/published.ts";
 import { cellsOf, type SavedReadings } from "./lib/readings.ts";
 import { roughly, round } from "./lib/report.ts";
@@ -21,7 +22,7 @@ export interface Passage {
   readonly text: string;
 }
 
-const overview = "docs/benchmarks/README.md";
+const overview = "bench/published/README.md";
 
 /** The sections of the overview that have a table, and the runs whose figures it has. */
 const tables: Readonly<Record<string, readonly RunName[]>> = {
@@ -42,7 +43,8 @@ export function passagesOf(committed: Committed): Passage[] {
   return [
     { path: "README.md", heading: "## How fast", text: headline(committed) },
     { path: "docs/guide/when-to-use.md", heading: "## Speed", text: workflows },
-    { path: overview, heading: "# How fast it is", text: summary(committed) },
+    { path: "docs/benchmarks/README.md", heading: "# How fast it is", text: peerTable(committed) },
+    { path: overview, heading: "# Measurements and targets", text: summary(committed) },
     ...Object.entries(tables).map(([heading, runs]) => ({ path: overview, heading, text: tableOf(runs) })),
     { path: overview, heading: "## Against the last release", text: againstLastRelease() },
   ];
@@ -78,13 +80,14 @@ function figureOf({ suite }: Committed, name: string): Figure {
   return figure;
 }
 
-function headline(committed: Committed): string {
-  const { workflows } = committed;
+function headline({ workflows }: Committed): string {
   const rateOf = (system: string): string => roughly(medianOf(workflows, system, workflows.workloads[0]!));
+  const transactionsOf = (system: string): string => roughly(transactionRate(system));
   return [
     `On two shared cores, MaceKen finishes ${rateOf("maceken")} workflows of three steps each second, with every step synced to disk.`,
     `In the same run, Restate finished ${rateOf("restate")}, DBOS ${rateOf("dbos")}, and Temporal's tuned development server on SQLite ${rateOf("temporal")}.`,
-    `Two MaceKen processes exchange ${round(figureOf(committed, "bounce-100.turns").median)} durable messages a second, with a hundred in flight.`,
+    `It runs ${transactionsOf("awake")} transactions derived from TPC-C a second with all keys in memory, and ${transactionsOf("asleep")} with most of them asleep on disk.`,
+    `Stored procedures in PostgreSQL run ${transactionsOf("procedures")}.`,
     "All these figures are medians.",
   ].join(" ");
 }
@@ -98,11 +101,11 @@ const summarised = [
   ["a restart, from the moment Node is up to the first answer", "restart.from-up", "ms"],
   ["a restart with `--spare`, from `kill -9` to the first answer", "restart.spare", "ms"],
   [
-    "1,000 pages that listen to one question, at 1,000 writes a second",
+    "1,000 pages that listen to one query, at 1,000 writes a second",
     "live-same.updates",
     "updates a second for each page",
   ],
-  ["the same with a different question for each page", "live-different.updates", "updates a second for each page"],
+  ["the same with a different query for each page", "live-different.updates", "updates a second for each page"],
 ] as const;
 
 function summary(committed: Committed): string {

@@ -9,7 +9,8 @@ const command = "npm run bench -- publish";
 const allNames = Object.keys(publishedRuns);
 const { words } = campaignOptions({
   command,
-  about: "Measures the published figures again, and writes them into docs/. All of them take about four hours.",
+  about:
+    "Measures the published figures again, and writes the pages that quote them. All of them take about four hours.",
   options: {},
   words: `the runs to repeat, of ${allNames.join(", ")}; without a word, all of them`,
   again: "Nothing else should run on the machine meanwhile.",
@@ -29,7 +30,7 @@ function bench(args: readonly string[]): boolean {
 function repeat(name: RunName): boolean {
   const { args, savesItself }: PublishedRun = publishedRuns[name];
   if (savesItself) return bench(args.split(" "));
-  const file = `docs/benchmarks/${name}.json`;
+  const file = `bench/published/${name}.json`;
   const beganAt = Date.now();
   bench([...args.split(" "), "--save", file]);
   return (statSync(new URL(file, repository), { throwIfNoEntry: false })?.mtimeMs ?? 0) >= beganAt;

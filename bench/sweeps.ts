@@ -152,7 +152,7 @@ const options = campaignOptions({
     only: { default: [], help: `one of ${names}; may be repeated`, value: "NAME" },
     ms: { default: 2000, help: "how long each point is measured" },
     data: { default: ".maceken-bench", help: "a directory on the disk to measure", value: "DIR" },
-    out: { default: "docs/benchmarks", help: "where the plots and their data go", value: "DIR" },
+    out: { default: "bench/published", help: "where the plots and their data go", value: "DIR" },
   },
   again: "`npm run bench -- page` then writes the page that shows them.",
 });

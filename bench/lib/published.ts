@@ -3,7 +3,7 @@
 export interface PublishedRun {
   /** The arguments of `npm run bench`, without `--save`. */
   readonly args: string;
-  /** True if the benchmark puts its results into docs/ by itself. The others get `--save docs/benchmarks/NAME.json`. */
+  /** True if the benchmark saves its results by itself. The others get `--save bench/published/NAME.json`. */
   readonly savesItself?: true;
 }
 

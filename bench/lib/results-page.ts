@@ -1,4 +1,4 @@
-/** docs/benchmarks/results.md as text, from the results that are committed beside it. Draws and measures nothing. */
+/** bench/published/results.md as text, from the results that are committed beside it. Draws and measures nothing. */
 import { readFileSync } from "node:fs";
 import { flushesOf, leadsOf, ordersOf, ratesOf, workflowCostsOf, type PeerResults } from "../peers/results.ts";
 import { isKept } from "./figure.ts";
@@ -7,7 +7,7 @@ import { mostCost, type PartsResults, partsTable } from "./parts-table.ts";
 import { publishedRuns } from "./published.ts";
 import { describeRun, mustOf, round, type Results } from "./report.ts";
 
-export const benchmarks = new URL("../../docs/benchmarks/", import.meta.url);
+export const benchmarks = new URL("../published/", import.meta.url);
 /** Of each workload, the load that shows most. */
 export const compared = { counter: "64 clients", messages: "100 in flight" } as const;
 
@@ -55,11 +55,11 @@ export function resultsPage({ suite, peers, orders, workflows, sweeps, parts }: 
   );
   return `${[
     "# Benchmark results",
-    "`npm run bench -- page` writes this page from the JSON files in this folder. [What the figures mean](README.md) and [how each is measured](../../bench/README.md#how-it-is-measured) are on pages of their own.",
+    "`npm run bench -- page` writes this page from the JSON files in this folder. [What the figures mean](README.md) and [how each is measured](../README.md#how-it-is-measured) are on pages of their own.",
     "## Compared with other systems",
-    "[What is compared, and what is not equal](../../bench/peers/README.md).",
+    "[What is compared, and what is not equal](../peers/README.md).",
     "### Workflows of three steps",
-    "[When to use it](../guide/when-to-use.md#speed) has the rates and the method. This table shows what one workflow costs in the same run, with 100 under way. Processor time is that of all the system's processes, without the client. More than three steps mean that the system has repeated some. Data: [peers-workflows.json](peers-workflows.json)",
+    "[When to use it](../../docs/guide/when-to-use.md#speed) has the rates and the method. This table shows what one workflow costs in the same run, with 100 under way. Processor time is that of all the system's processes, without the client. More than three steps mean that the system has repeated some. Data: [peers-workflows.json](peers-workflows.json)",
     markdown(workflowCostsOf(workflows)),
     ...failuresOf(workflows),
     "### Counters and messages",

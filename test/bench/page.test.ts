@@ -14,7 +14,7 @@ import { readDocument } from "../lib/markdown.ts";
 const committed = readCommitted();
 
 test("the page of results is what `npm run bench -- page` writes", () => {
-  assert.equal(readDocument("docs/benchmarks/results.md"), resultsPage(committed));
+  assert.equal(readDocument("bench/published/results.md"), resultsPage(committed));
 });
 
 for (const passage of passagesOf(committed))
