@@ -14,7 +14,7 @@ const program = `import { appendFileSync } from "node:fs";
 import { app, effect, list, ref, Service, type Deferred, type Messages } from "maceken";
 const effects = { mail: effect(async (_, text: string) => appendFileSync("mails", text)) };
 export class Doc extends Service<typeof effects> {
-  static readonly messages: Messages<Doc> = { write: { creates: true }, read: { readOnly: true }, send: true, remove: true, ask: true };
+  static readonly messages: Messages<Doc> = { write: { creates: true }, read: { readOnly: true }, send: true, remove: true, ask: true, die: true };
   static readonly lists = { all: list((doc: Doc) => ({ order: doc.id, row: doc.id }), { global: true }) };
   text = "";
   roles: Record<string, boolean> = {};
@@ -24,6 +24,7 @@ export class Doc extends Service<typeof effects> {
   read() { return this.roles["role of " + this.id] ? this.text : "the role is lost"; }
   send() { void this.turn.outside("mail", this.id); }
   remove() { this.turn.erase(); }
+  die() { process.kill(process.pid, "SIGKILL"); }
   ask() { void this.wait(); }
   private async wait() { await ref<Index>("shop/index").hold(); }
 }
@@ -71,6 +72,21 @@ class Docs extends Folder {
     return JSON.parse(stdout);
   }
 
+  /** Returns the places in which copies may remain. */
+  async purge(): Promise<string[]> {
+    return (await this.json("purge", "data")).copies.map(({ where }: { where: string }) => where);
+  }
+
+  /** Flips a bit in the sleeping key, and leaves the node stopped. */
+  async damage(id: string): Promise<void> {
+    await this.json("compact", "data");
+    await this.node.kill("SIGTERM");
+    const path = this.filesWith(`text of ${id}`).find((each) => each.includes("sorted-"))!;
+    const bytes = readFileSync(path);
+    bytes[bytes.indexOf(`text of ${id}`)]! ^= 1;
+    writeFileSync(path, bytes);
+  }
+
   filesWith(text: string): string[] {
     const paths = readdirSync(join(this.path, "data"), { recursive: true, encoding: "utf8" });
     try {
@@ -88,12 +104,7 @@ class Docs extends Folder {
 test("damage is reported unasked, costs one key in a backup, a restore and a merge, and that key can be created again", async () => {
   const docs = await new Docs().up("data");
   await docs.fill();
-  await docs.json("compact", "data");
-  await docs.node.kill("SIGTERM");
-  const path = docs.filesWith("text of person3").find((each) => each.includes("sorted-"))!;
-  const bytes = readFileSync(path);
-  bytes[bytes.indexOf("text of person3")]! ^= 1;
-  writeFileSync(path, bytes);
+  await docs.damage("person3");
   const lost = [{ what: "the key docs/person3", key: "docs/person3" }];
   assert.deepEqual((await docs.json("restore", "data", "restored", "--skip-damaged")).lost, lost);
 
@@ -131,6 +142,42 @@ test("damage is reported unasked, costs one key in a backup, a restore and a mer
   }
 });
 
+test("a purge lists lost data and rebuilds until they are over", async () => {
+  const docs = await new Docs().up("data");
+  await docs.fill();
+  await docs.damage("person3");
+  await docs.up("data");
+  await docs.json("compact", "data", "--skip-damaged");
+  for (const id of ["person2", "person4"]) await call(docs.url, `/docs/${id}/remove`);
+  assert.ok((await docs.purge()).includes("lost"));
+  await docs.json("forget", "data", "--all");
+  await docs.node.kill("SIGTERM");
+  await docs.json("list", "data", "docs.all", "--rebuild");
+  assert.ok((await docs.purge()).includes("scans"));
+  await docs.up("data");
+  await until("the list is rebuilt", async () => !(await docs.purge()).includes("scans"));
+  assert.ok(!(await docs.purge()).includes("lost"));
+  for (const id of ["person2", "person3", "person4"]) assert.deepEqual(docs.filesWith(id), [], id);
+});
+
+test("a purge lists the notes about crashes until a clean stop", async () => {
+  const docs = await new Docs().up("data");
+  await call(docs.url, "/docs/person1/write", "");
+  // Only a process that follows a crash writes down its inputs.
+  await docs.node.kill("SIGKILL");
+  await docs.up("data");
+  await assert.rejects(call(docs.url, "/docs/person1/die"));
+  await docs.node.ended;
+  assert.ok((await docs.purge()).includes("crashes"));
+  await docs.up("data");
+  await call(docs.url, "/docs/person1/remove");
+  assert.ok((await docs.purge()).includes("crashes"));
+  assert.notDeepEqual(docs.filesWith("person1"), []);
+  await docs.node.kill("SIGTERM");
+  assert.ok(!(await docs.purge()).includes("crashes"));
+  assert.deepEqual(docs.filesWith("person1"), []);
+});
+
 for (const [what, isRunning, ...more] of [
   ["a running node with an archive", true, "--archive", "archive"],
   ["a running node in parts", true, "--parts", "2"],
@@ -149,12 +196,11 @@ for (const [what, isRunning, ...more] of [
       erased.flatMap((id) => docs.filesWith(id)),
       [],
     );
-    const { copies } = await docs.json("purge", "data");
+    const places = await docs.purge();
     assert.deepEqual(
       erased.flatMap((id) => docs.filesWith(id)),
       [],
     );
-    const places = copies.map(({ where }: { where: string }) => where);
     assert.equal(places.includes("archive"), !isRunning || more[0] === "--archive");
     if (isRunning) await docs.node.kill("SIGTERM");
     await docs.json("verify", "data");
