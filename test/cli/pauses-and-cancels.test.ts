@@ -3,7 +3,9 @@
  * whose keys sleep whenever they are idle.
  */
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { test } from "node:test";
+import { callControl } from "#maceken/node/operators/control-socket.js";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "./harness.ts";
 
@@ -68,6 +70,9 @@ test("an operator", async (t) => {
     }
     assert.match(await text("timers", "ls", "data"), /^Not listed: 1 timer of sleeps/);
     assert.doesNotMatch(node.stderr, /MK_CANCELLED/);
+    // The count scans all timers in the heap, so the many pages of sleeping keys must not repeat it.
+    const laterPage = await callControl(join(folder.path, "data"), { command: "timers ls", afterKey: "" });
+    assert.deepEqual(laterPage, { timers: [], more: false });
   });
 
   await t.test("cancels the call with its timer, and the warning names it", async () => {

@@ -65,7 +65,7 @@ export interface ListingSpec<Field extends string, C, Entry, Report, Extra> {
   /** Returns undefined if the entry has ended since the scan saw it. */
   report(entry: Entry, node: NodeReader, args: CheckedArgs<C>): Report | undefined;
   readonly sleeping?: SleeperListing<Report>;
-  /** More fields for each page. `count` is the number of entries above `after`, if that is known exactly. */
+  /** More fields for each page, except the further pages of sleeping keys. `count` is the number of entries above `after`, if that is known exactly. */
   extra?(node: NodeReader, count: number | undefined): Extra;
 }
 
@@ -111,11 +111,12 @@ export function listing<
     else for (const entry of entries) addReport(entry);
     const more = lowest.count > maxEntries || leftCount > 0;
     const sleepers = more ? undefined : sleeping && (await addSleepers(node, sleeping, afterKey, reports));
+    const count = yieldsToTurns || sleeping !== undefined ? undefined : lowest.count;
     return {
       [field]: reports,
       more,
       ...(sleepers && { sleepers }),
-      ...spec.extra?.(node, yieldsToTurns || sleeping !== undefined ? undefined : lowest.count),
+      ...(afterKey === undefined && spec.extra?.(node, count)),
     } as Answer;
   }
 
