@@ -28,7 +28,9 @@ export class DurablePromise {
   declare isWatched?: true;
   /** The program has passed this promise to `this.turn.cancel`, so its end with MK_CANCELLED is no failure. */
   declare isCancelled?: true;
-  /** In an app with keys, for the promise of a reply or timer: the keyed service that waits, or null for a named one (turn/keys/promise-owners.ts). */
+  /** Only in a promise that `closePromise` has settled: the source that it had. */
+  declare closedSource?: object;
+  /** In an app with keys, for the promise of a reply or timer: the keyed service that waits, or null for a named one (turn/work/key-of-work.ts). */
   declare owner?: object | null;
 
   /** Called by the runtime. `new Promise(…)` in durable code ends up here as well, with a function. */
@@ -36,6 +38,11 @@ export class DurablePromise {
     if (typeof source === "function")
       throw new MaceKenError("MK_AWAIT_CALLBACK", "`new Promise(…)` was called in durable code");
     this.source = source;
+  }
+
+  /** Lets a promise that was closed wait for its source again. */
+  waitAgain(source: object): void {
+    resolveWith(this, source instanceof DurablePromise ? source : (source as Combination).combineAgain());
   }
 
   // biome-ignore lint: `then` is what a native await looks for; it must say what to write instead.
@@ -56,6 +63,31 @@ export class DurablePromise {
 
 registerClass(DurablePromise, "maceken#DurablePromise");
 describeAs(DurablePromise, "a promise");
+
+/** The source of a race or a join. */
+export interface Combination {
+  /** Returns a new promise over the same operands. */
+  combineAgain(): DurablePromise;
+}
+
+/** Settles a promise that no code seems to have any more, without calling its waiters. */
+export function closePromise(promise: DurablePromise): void {
+  const written = touch(promise);
+  if (written.source !== null) written.closedSource = written.source;
+  written.waiters = null;
+  settle(promise, true, undefined);
+}
+
+/** Call it for each promise that comes from the program, which may have kept a closed one in a closure or in a variable of a module. */
+export function reopenIfClosed(promise: DurablePromise): DurablePromise {
+  if (promise.state === pending || promise.closedSource === undefined) return promise;
+  const source = promise.closedSource;
+  const written = touch(promise);
+  delete written.closedSource;
+  written.state = pending;
+  promise.waitAgain(source);
+  return promise;
+}
 
 /**
  * A native `await` passes a function of the engine, which has no name. A function that a program has bound is called
@@ -83,7 +115,7 @@ export interface Awaitable {
 /** The promise that a value is or stands for; undefined for a plain value. Errors: MK_AWAIT_FOREIGN. */
 export function promiseOf(value: unknown): DurablePromise | undefined {
   if ((typeof value !== "object" && typeof value !== "function") || value === null) return undefined;
-  if (value instanceof DurablePromise) return value;
+  if (value instanceof DurablePromise) return reopenIfClosed(value);
   const make = (value as Partial<Awaitable>)[awaited];
   if (make !== undefined) return make.call(value as Awaitable);
   if (typeof (value as { then?: unknown }).then !== "function") return undefined;

@@ -6,13 +6,13 @@
 import { touch, touchKey } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import { abortCount, throwIfAbortedSince } from "./aborted-turn.ts";
-import { DurablePromise, Forward, promiseOf, settle, subscribe } from "./durable-promise.ts";
+import { type Combination, DurablePromise, Forward, promiseOf, settle, subscribe } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
 
 type JoinKind = "all" | "allSettled" | "any";
 
 /** The state of one `Promise.all`, `allSettled` or `any`. */
-class Join {
+class Join implements Combination {
   readonly kind: JoinKind;
   readonly result: DurablePromise;
   readonly values: unknown[] = [];
@@ -32,6 +32,14 @@ class Join {
     if (this.left > 0) return;
     if (this.kind === "any") settle(this.result, false, new AggregateError(this.values, "All promises were rejected"));
     else settle(this.result, true, this.values);
+  }
+
+  combineAgain(): DurablePromise {
+    const { kind, parts, values } = this;
+    const plainValue = (entry: unknown): unknown =>
+      kind === "allSettled" ? (entry as PromiseFulfilledResult<unknown>).value : entry;
+    const operands = parts.map((part, index) => part ?? plainValue(values[index]));
+    return join(kind, operands);
   }
 }
 
@@ -133,9 +141,13 @@ export class PromiseInDurableCode extends DurablePromise {
   }
 }
 
-class Race {
+class Race implements Combination {
   readonly parts: (DurablePromise | null)[] = [];
   readonly result = new DurablePromise(this);
+
+  combineAgain(): DurablePromise {
+    return PromiseInDurableCode.race(this.parts);
+  }
 }
 
 registerClass(Race, "maceken#Race");

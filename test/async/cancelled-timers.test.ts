@@ -8,6 +8,17 @@ import { app, type Deferred, type Messages, Service } from "#maceken/index.js";
 import { TestWorld } from "../lib/test-world.ts";
 
 const napMs = 5_000;
+let inModule: PromiseLike<unknown>;
+
+const outcomeOf = {
+  sleep: undefined,
+  race: undefined,
+  all: [7, undefined],
+  allSettled: [7, undefined].map((value) => ({ status: "fulfilled", value })),
+  limit: "MK_TIMED_OUT",
+  limitedSleep: undefined,
+};
+type Form = keyof typeof outcomeOf;
 
 class Worker extends Service {
   static readonly messages = {
@@ -15,6 +26,9 @@ class Worker extends Service {
     stop: true,
     grow: true,
     useNap: true,
+    useHidden: true,
+    returnHidden: true,
+    outcomes: true,
     fail: true,
     read: true,
   } as Messages<Worker>;
@@ -23,9 +37,10 @@ class Worker extends Service {
   event: Deferred<void> | undefined;
   ballast: number[] = [];
   wakes = 0;
+  results: unknown[] = [];
 
-  start(job: "sleeps"): void {
-    this.job = this[job]();
+  start(job: "hides", form: Form): void {
+    this.job = this[job](form);
   }
   stop(): void {
     this.turn.cancel(this.job as Promise<void>);
@@ -123,6 +138,36 @@ class Worker extends Service {
     }
   }
 
+  async hides(form: Form) {
+    if (form === "limit") inModule = this.turn.within(napMs, this.newEvent());
+    else inModule = this.turn.sleep(napMs);
+    if (form === "race") inModule = Promise.race([inModule, this.newEvent()]);
+    if (form === "all") inModule = Promise.all([7, inModule]);
+    if (form === "allSettled") inModule = Promise.allSettled([7, inModule]);
+    if (form === "limitedSleep") inModule = this.turn.within(2 * napMs, inModule as Promise<void>);
+    await inModule;
+  }
+  useHidden(): void {
+    this.job = this.noteOutcome(inModule);
+  }
+  returnHidden(): void {
+    void this.noteOutcome(this.turn.send(this.hidden));
+  }
+  hidden() {
+    return inModule;
+  }
+  outcomes(): unknown[] {
+    return this.results;
+  }
+  private async noteOutcome(promise: unknown) {
+    try {
+      const value = await promise;
+      this.results.push(value);
+    } catch (error) {
+      this.results.push((error as { code?: string }).code ?? (error as Error).message);
+    }
+  }
+
   async withFollower() {
     await this.turn.sleep(0);
     void this.wake(this.job!);
@@ -140,7 +185,7 @@ for (const name of ["named", "key"])
       const node = new TestWorld().node("a", shop);
       node.test.pass(50);
       if (isLarge) node.value(`${name}.grow`);
-      node.value(`${name}.start`, job);
+      node.value(`${name}.start`, job, "sleep");
       node.restart();
       node.value(`${name}.stop`);
       const failures = (): string[] =>
@@ -185,6 +230,33 @@ for (const name of ["named", "key"])
           assert.equal(node.value(`${name}.read`), 1);
         }
       });
+
+    function hidden(form: string, ...messages: string[]) {
+      const node = new TestWorld().node("a", shop);
+      node.test.pass(50);
+      node.value(`${name}.start`, "hides", form);
+      node.value(`${name}.stop`);
+      node.test.pass(napMs / 2);
+      for (const message of messages) node.value(`${name}.${message}`);
+      return node;
+    }
+
+    for (const [form, outcome] of Object.entries(outcomeOf))
+      it(`a promise in a variable of the module settles on time: ${form}`, () => {
+        for (const message of ["useHidden", "returnHidden"]) {
+          const node = hidden(form, "useHidden", "stop", message);
+          node.restart();
+          assert.deepEqual(node.value(`${name}.outcomes`), ["MK_CANCELLED"]);
+          node.test.pass(napMs * 0.6);
+          assert.deepEqual(node.value(`${name}.outcomes`), ["MK_CANCELLED", outcome]);
+          assert.equal(node.kernel.keys.totals().timers, 0);
+        }
+      });
+
+    it("a promise in a variable of the module gets the outcome that came while nobody awaited it", () => {
+      for (const form of ["race", "limit"])
+        assert.deepEqual(hidden(form, "fail", "useHidden").value(`${name}.outcomes`), ["late"]);
+    });
 
     it("another call that the cancellation ends is named in its warning", () => {
       assert.deepEqual(cancelled("withFollower").failures(), [

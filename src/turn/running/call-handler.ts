@@ -3,7 +3,7 @@
  * any other error is passed on. An async handler that waits returns its durable promise; a native promise is refused,
  * because it could not be stored.
  */
-import { DurablePromise } from "../../async/durable-promise.ts";
+import { DurablePromise, reopenIfClosed } from "../../async/durable-promise.ts";
 import { withoutCompilerNames } from "../../async/frame-paths.ts";
 import { abandon } from "../../base/abandon.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -25,7 +25,7 @@ export function callHandler(
   turn.hasCalledHandler = true;
   try {
     const value: unknown = handler.apply(service, args as unknown[]);
-    return { value: value instanceof DurablePromise ? turn.work.begun(value) : value };
+    return { value: value instanceof DurablePromise ? turn.work.begun(reopenIfClosed(value)) : value };
   } catch (error) {
     if (error instanceof Rejection) return { rejection: error };
     throw withTrueCause(withoutCompilerNames(error));

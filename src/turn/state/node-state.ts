@@ -560,6 +560,7 @@ export interface StateTurn {
   readonly work: { ended(call: SuspendedCall, ok: boolean, value: unknown): void };
   readonly outputs: { dropEffect(effect: EffectState): void };
   effects: readonly PendingEffect[];
+  startTimer(service: object, method: string, args: readonly unknown[], dueAt: number, periodMs: number): TimerState;
   cancelTimer(timer: TimerState): void;
   awaitReply(reply: ReplyState): DurablePromise;
   settleDeferred(deferred: DeferredState, outcome: Outcome<unknown>): void;

@@ -2,13 +2,14 @@
  * Promises that a durable timer settles: `this.turn.sleep` and `this.turn.within`. The timer calls their `due` as it
  * calls the method of a service.
  */
-import { DurablePromise, pending, settle, subscribe } from "../../async/durable-promise.ts";
+import { DurablePromise, pending, reopenIfClosed, settle, subscribe } from "../../async/durable-promise.ts";
 import { leave } from "../../async/left-promises.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { touch } from "../../heap/changes/barrier.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
-import type { TimerState } from "./node-state.ts";
+import { type TimerState, turnOf } from "./node-state.ts";
 
 /** A promise that a timer may have in place of a service. */
 export abstract class TimedPromise extends DurablePromise {
@@ -17,6 +18,10 @@ export abstract class TimedPromise extends DurablePromise {
   /** What `due` settles it with; undefined if no function waits for that. */
   get outcome(): Outcome<unknown> | undefined {
     return undefined;
+  }
+
+  protected setAgain({ method, dueAt }: TimerState): TimerState {
+    return turnOf("a timer").startTimer(this, method, [], dueAt, 0);
   }
 }
 
@@ -27,6 +32,10 @@ export class Sleep extends TimedPromise {
 
   due(): void {
     settle(this, true, undefined);
+  }
+
+  override waitAgain(timer: TimerState): void {
+    touch(this).source = this.setAgain(timer);
   }
 
   override get outcome(): Outcome<unknown> {
@@ -51,6 +60,11 @@ export class Deadline extends TimedPromise implements Waiter {
   begin(timer: TimerState): void {
     this.timer = timer;
     subscribe(this.source as DurablePromise, this);
+  }
+
+  override waitAgain(inner: DurablePromise): void {
+    touch(this).source = reopenIfClosed(inner);
+    this.begin(this.setAgain(this.timer!));
   }
 
   settled(ok: boolean, value: unknown): void {

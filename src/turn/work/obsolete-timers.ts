@@ -1,12 +1,12 @@
 /**
  * Removes the timers of `sleep` and `within` that cancelled calls have left. A program may have stored such a promise, and await it
  * later. So a timer goes only if its promise has settled, was never in the program's hands, or is not reachable from its service.
- * The search for it is bounded. In case of doubt the timer stays until it is due.
+ * The search for it is bounded. In case of doubt the timer stays until it is due. No search sees closures or the variables of modules,
+ * so the promise is only *closed*: if the program uses it after all, its timer is set again.
  */
-import { DurablePromise, pending, settle, waitersOf } from "../../async/durable-promise.ts";
+import { closePromise, DurablePromise, pending, waitersOf } from "../../async/durable-promise.ts";
 import { type CancelledWait, takeCancelledWaits } from "../../async/left-promises.ts";
 import { isFrame } from "../../async/suspended-calls.ts";
-import { touch } from "../../heap/changes/barrier.ts";
 import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { shapeIn } from "../../heap/objects/mark.ts";
@@ -57,8 +57,7 @@ function removeTimer({ timers }: NodeState, timer: TimerState): void {
   for (const promise of promises) {
     if (promise.state !== pending) continue;
     for (const { passesTo } of waitersOf(promise)) promises.add(passesTo!);
-    touch(promise).waiters = null;
-    settle(promise, true, undefined);
+    closePromise(promise);
   }
 }
 
