@@ -16,7 +16,7 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { locationWords } from "../command/log-option.ts";
-import { type EffectPause, formatPause, resumeCommand } from "../../observe/format/pauses.ts";
+import { type OperatorPause, formatPause, resumeCommand } from "../../observe/format/pauses.ts";
 
 export const command: CommandSpec = {
   name: "effects",
@@ -164,7 +164,7 @@ function pauseLines({ names, owner }: PauseChoice, changed: readonly string[]): 
 function resumeLines(
   { names, owner }: PauseChoice,
   changed: readonly string[],
-  stillPaused: readonly EffectPause[],
+  stillPaused: readonly OperatorPause[],
 ): string[] {
   return [...new Set([...names, ...changed])].flatMap((name) => {
     const what = formatPause({ owner, effect: name || null });

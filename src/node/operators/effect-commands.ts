@@ -16,7 +16,7 @@ import { canRetry } from "../../turn/work/letter-view.ts";
 import { formatName, topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { UnreadEffect } from "../../turn/view/key-view.ts";
-import type { EffectPause } from "../../observe/format/pauses.ts";
+import type { OperatorPause } from "../../observe/format/pauses.ts";
 
 export interface EffectChoice {
   readonly ids: readonly number[];
@@ -34,7 +34,7 @@ export interface PauseAnswer {
   /** The names of the effects that this request has paused or resumed. An empty name stands for all effects of the owner. */
   readonly changed: readonly string[];
   /** After a resumption: the other pauses that hold back some of the chosen effects. Absent if there are none. */
-  readonly stillPaused?: readonly EffectPause[];
+  readonly stillPaused?: readonly OperatorPause[];
 }
 
 export interface EffectAnswer {
@@ -154,7 +154,7 @@ export async function pauseEffects(
   const stillPaused = [undefined, ...others].flatMap((owner) =>
     [...pausedFor(owner)]
       .filter((name) => name === anyEffectName || names.length === 0 || names.includes(name))
-      .map((name): EffectPause => ({ owner: owner && (typed ?? formatName(owner)), effect: name || null })),
+      .map((name): OperatorPause => ({ owner: owner && (typed ?? formatName(owner)), effect: name || null })),
   );
   return stillPaused.length === 0 ? { changed } : { changed, stillPaused };
 }
