@@ -27,6 +27,8 @@ class Actor extends Service<typeof effects> {
     ask: true,
     later: true,
     loop: true,
+    getName: { readOnly: true },
+    askName: true,
   };
   readonly name: string;
   constructor(name: string) {
@@ -49,6 +51,12 @@ class Actor extends Service<typeof effects> {
   /** Calls the first service, which calls the next one. */
   async ask([first, ...rest]: string[]): Promise<string> {
     return first === undefined ? "done" : await actor(first).ask(rest);
+  }
+  getName() {
+    return this.name;
+  }
+  async askName(of: string): Promise<string> {
+    return await actor(of).getName();
   }
   later(sends: readonly Send[]) {
     for (const send of sends) this.turn.schedule(this.send, 1_000, [send]);
@@ -138,6 +146,12 @@ test("in a shortage, the messages in the way run unless they add waiting work", 
   assert.deepEqual([seen.length, node.call(`${org("other")}.ask`, [["audit"]])], [105, "done"]);
   node.setMemory({ shortage: undefined, isPaused: false });
   assert.equal(shown(answer()), "done");
+});
+
+test("in a shortage, another owner can still read from the heavy one", () => {
+  const node = withHeavyOwner();
+  node.setMemory(shortage);
+  for (const _ of range(10)) assert.equal(node.call(`${small}.askName`, [big]), "big");
 });
 
 test("a loop through a shared service is slowed down, and stops in a shortage", () => {
@@ -242,6 +256,12 @@ describe("the channel from a peer", () => {
     assert.equal(seen.length, 100);
     connected({ pinnedBytes: backlogBytes }).call("send", toBig("note"));
     assert.ok(seen.length <= 10, `${seen.length} messages have run`);
+  });
+
+  test("brings a read to the heavy owner in a shortage", () => {
+    const { world, node, call } = connected();
+    world.lackMemory(node, shortage.shortage);
+    assert.equal(call("askName", big), "big");
   });
 
   test("adds no more than one allowance of work in a shortage", () => {

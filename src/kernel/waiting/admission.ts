@@ -3,7 +3,7 @@
  * waiting work. When it is used up, the sources of those turns wait: the owner's timers, or the messages for one method.
  *
  * Messages keep their order, so one that waits may delay other owners. It is then *urgent*, and runs beyond the allowance (priority
- * inheritance). A whole shortage of memory has only one allowance, which is reserved for urgent messages and limits them too.
+ * inheritance). A whole shortage of memory has only one allowance, which is reserved for reads and urgent messages, and limits them too.
  */
 import { topOfName } from "../../base/service-key.ts";
 import { requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
@@ -78,7 +78,8 @@ export class Admission {
     const { backlog, memory } = this.#ports;
     if (!backlog.holdsMessagesTo(receiver)) return true;
     const isAllowed = !this.#isUsedUp(topOfName(receiver), method);
-    return this.#isShort ? isAllowed && isUrgent && !memory.verdict.isPaused : isAllowed || isUrgent;
+    if (!this.#isShort) return isAllowed || isUrgent;
+    return isAllowed && !memory.verdict.isPaused && (isUrgent || this.#ports.onlyReads(receiver, method));
   }
 
   /**
