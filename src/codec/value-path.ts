@@ -114,7 +114,7 @@ export function* childrenOfValue(object: object): Iterable<[label: string, value
   }
 }
 
-function shortLabel(key: unknown): string {
+export function shortLabel(key: unknown): string {
   if (typeof key === "string") return JSON.stringify(key.length > 40 ? `${key.slice(0, 40)}…` : key);
   if (typeof key === "object" && key !== null) return "…";
   if (typeof key === "bigint") return bigintText(key);

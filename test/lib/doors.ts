@@ -302,6 +302,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   ],
   observe: [
     "backlog",
+    "compare-graphs",
     "deferred",
     "describe-patch",
     "describe-payload",

@@ -4,77 +4,76 @@
  */
 import { formatName } from "../../base/service-key.ts";
 import { DurablePromise } from "../../async/durable-promise.ts";
-import { propertyLabel } from "../../codec/value-path.ts";
-import { refAddress } from "../../codec/ref-value.ts";
-import { childrenOfObject } from "../../heap/heap.ts";
-import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
+import { propertyLabel, shortLabel } from "../../codec/value-path.ts";
+import {
+  type ChildMatch,
+  type ChildValue,
+  compareGraphs,
+  type ObjectPair,
+  type PairingRules,
+} from "../../observe/log/compare-graphs.ts";
 import { printView } from "../../observe/format/print-view.ts";
 import { rhythmOf } from "../../observe/state/timers.ts";
 import { defaultBounds, viewOf } from "../../observe/format/view.ts";
 import { serviceName } from "../../turn/contract/turn-input.ts";
 import { DeferredState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
 import { whoWaitsFor } from "../../turn/contract/who-waits.ts";
-import { canonicalForm } from "./canonical-form.ts";
 import { formatTarget } from "../../sim/world/format-values.ts";
 
 /** The maximum number of lines for one turn. Further changes are only counted. */
 const maxLines = 40;
 const shownWidth = 80;
-/** The items of longer arrays are compared only by index. */
-const maxCompared = 100;
+
+const rules: PairingRules = {
+  tracksIdentity: false,
+  isOpaque: (object) =>
+    ownText(object) !== undefined ||
+    ArrayBuffer.isView(object) ||
+    [Date, RegExp, ArrayBuffer].some((type) => object instanceof type),
+  textOf: (value) => printView(viewOf(value, { ...defaultBounds, total: 200, formatObject: ownText })),
+};
 
 export function stateDifference(before: NodeState, after: NodeState): string[] {
   const lines: string[] = [];
-  const seen = new Map<object, Set<object>>();
-  for (const [name, service] of after.services) compare(name, before.services.get(name), service, lines, seen);
-  for (const name of new Set([...(before.keyed?.keys() ?? []), ...(after.keyed?.keys() ?? [])]))
-    compare(formatName(name), before.keyed?.get(name), after.keyed?.get(name), lines, seen);
+  const printed = new Set<ObjectPair>();
+
+  function print(path: string, { before, after, pair }: ChildMatch): void {
+    if (pair === undefined || rules.isOpaque(pair.later)) {
+      if (Object.is(before?.value, after?.value)) return;
+      const [was, is] = [leafText(before?.value), leafText(after?.value)];
+      if (was !== is) lines.push(`${path}: ${was} -> ${is}`);
+    } else if (!printed.has(pair)) {
+      printed.add(pair);
+      printChildren(path, pair.children);
+    }
+  }
+
+  function printChildren(path: string, children: readonly ChildMatch[]): void {
+    const haveMoved = children.some(
+      ({ before, after }) => before?.step.kind === "index" && after && before.step.key !== after.step.key,
+    );
+    for (const child of children) {
+      if (child.after === undefined) continue;
+      if (child.before !== undefined) print(path + labelOf(child.after), child);
+      else
+        lines.push(`${path}${labelOf(child.after)}: ${leafText(child.after.value)}, ${haveMoved ? "inserted" : "new"}`);
+    }
+    for (const child of children.filter((each) => each.after === undefined)) {
+      const text = leafText(child.before!.value);
+      lines.push(`${path}${labelOf(child.before!)}: ${haveMoved ? `${text}, removed` : `gone, was ${text}`}`);
+    }
+  }
+
+  const servicesOf = ({ services, keyed }: NodeState): object => new Map([...services, ...(keyed ?? [])]);
+  const [root] = compareGraphs("", servicesOf(before), servicesOf(after), rules);
+  for (const child of root!.children) print(formatName((child.after ?? child.before)!.step.key as string), child);
   compareLists(pendingOf(before), pendingOf(after), lines);
   return lines.length <= maxLines ? lines : [...lines.slice(0, maxLines), `and ${lines.length - maxLines} more`];
 }
 
-function compare(path: string, before: unknown, after: unknown, lines: string[], seen: Map<object, Set<object>>): void {
-  if (Object.is(before, after)) return;
-  if (!isContainer(before) || !isContainer(after) || Object.getPrototypeOf(before) !== Object.getPrototypeOf(after)) {
-    if (leafText(before) !== leafText(after)) lines.push(`${path}: ${leafText(before)} -> ${leafText(after)}`);
-    return;
-  }
-  let compared = seen.get(before);
-  if (compared === undefined) {
-    compared = new Set();
-    seen.set(before, compared);
-  }
-  if (compared.has(after)) return;
-  compared.add(after);
-  if (Array.isArray(before) && Array.isArray(after) && compareLengths(path, before, after, lines)) return;
-  const was = childrenByLabel(before);
-  const is = childrenByLabel(after);
-  for (const [label, value] of is) {
-    const old = was.get(label);
-    if (old === undefined && !was.has(label)) lines.push(`${path}${label}: ${leafText(value)}, new`);
-    else compare(`${path}${label}`, old, value, lines, seen);
-  }
-  for (const [label, value] of was) if (!is.has(label)) lines.push(`${path}${label}: gone, was ${leafText(value)}`);
-}
-
-/** If items were only inserted into an array or only removed from it, reports that and returns true. */
-function compareLengths(path: string, before: unknown[], after: unknown[], lines: string[]): boolean {
-  const [short, long] = before.length < after.length ? [before, after] : [after, before];
-  const more = long.length - short.length;
-  if (more === 0 || long.length > maxCompared) return false;
-  let at = 0;
-  while (at < short.length && isSame(short[at], long[at])) at++;
-  if (at === short.length) return false;
-  for (let rest = at; rest < short.length; rest++) if (!isSame(short[rest], long[rest + more])) return false;
-  const what = long === before ? "removed" : "inserted";
-  for (let i = at; i < at + more; i++) lines.push(`${path}[${i}]: ${leafText(long[i])}, ${what}`);
-  return true;
-}
-
-function isSame(before: unknown, after: unknown): boolean {
-  return isContainer(before) && isContainer(after)
-    ? canonicalForm(before).text === canonicalForm(after).text
-    : leafText(before) === leafText(after);
+function labelOf({ step: { kind, key } }: ChildValue): string {
+  if (kind === "key" || kind === "item") return `.${kind === "key" ? "get" : "has"}(${shortLabel(key)})`;
+  return /^#[\w$]+$/.test(key as string) ? `.${key}` : propertyLabel(key as string);
 }
 
 /**
@@ -90,28 +89,6 @@ function ownText(value: unknown): string | undefined {
   if (value instanceof TimerState) return `the timer for ${value.method}`;
   if (value instanceof ReplyState) return `the reply of ${formatTarget(value.what)}`;
   return value instanceof DurablePromise ? "a promise" : undefined;
-}
-
-function isContainer(value: unknown): value is object {
-  return (
-    ownText(value) === undefined &&
-    typeof value === "object" &&
-    value !== null &&
-    refAddress(value) === undefined &&
-    !(value instanceof Date) &&
-    !(value instanceof RegExp) &&
-    !ArrayBuffer.isView(value) &&
-    !(value instanceof ArrayBuffer)
-  );
-}
-
-function childrenByLabel(object: object): Map<string, unknown> {
-  const children = new Map<string, unknown>();
-  for (const [label, value] of childrenOfObject(object)) {
-    if (label.startsWith(".keys(") || isTrackingMethod(value) || label === propertyLabel("length")) continue;
-    children.set(label, value);
-  }
-  return children;
 }
 
 function leafText(value: unknown): string {

@@ -118,7 +118,7 @@ export function growthAfter(model: AppModel, from: Int32Array, leadsOn: (state: 
   const late = steps.at(-1)!.state;
   const isMore = (line: string): boolean => {
     const [, before, after] = /: (-?[\d.]+) -> (-?[\d.]+)$/.exec(line) ?? [];
-    return before === undefined ? line.endsWith(", new") : Number(after) > Number(before) + 1;
+    return before === undefined ? /, (?:new|inserted)$/.test(line) : Number(after) > Number(before) + 1;
   };
   const grows = model.nodes.flatMap(({ name, number, states }) => {
     const lines = stateDifference(states.copy(early[number]!), states.copy(late[number]!)).filter(isMore);

@@ -1,4 +1,7 @@
 /** Finds what a turn has changed in the sleeping keys that it has visited. Their objects are not in its patch. It reads no sorted file. */
+import { DurablePromise } from "../../async/durable-promise.ts";
+import { refAddress } from "../../codec/ref-value.ts";
+import { operation } from "../../heap/changes/keyed-changes.ts";
 import { Reader } from "../../codec/reader.ts";
 import { type HeapView, heapToMeasure } from "../../heap/heap.ts";
 import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.ts";
@@ -7,8 +10,9 @@ import { decodeEntry, keyInRequestEntry } from "../../turn/sorted/idempotency-fo
 import { decodeSleeper, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
 import { bytesOfText } from "../../turn/sorted/write-buffer.ts";
 import { DeadLetter, KeyState, type NodeState } from "../../turn/state/node-state.ts";
-import { changesBetween } from "./describe-copies.ts";
-import type { Change } from "../state/describe-patch.ts";
+import { type ChildMatch, compareGraphs, type ObjectPair, type PairingRules } from "./compare-graphs.ts";
+import { formatValue } from "../format/print-view.ts";
+import { type Change, contentOf, describeChanges, type EntryChange } from "../state/describe-patch.ts";
 import { workTablesOf } from "../../turn/sleep/sleeper-work.ts";
 import { waitingOriginOf } from "../../turn/work/open-answers.ts";
 
@@ -76,4 +80,44 @@ function* entriesOfWork(
   const times = roots.filter((root) => root instanceof DeadLetter).map(({ at }) => at);
   if (times.length === 0) return;
   for (const [id, { key, at }] of state.dead) if (key === name && times.includes(at)) yield [state.dead, id];
+}
+
+/** As in a key that is awake, promises and the frames behind them are not described. */
+const rules: PairingRules = {
+  tracksIdentity: true,
+  isOpaque: (object) => object instanceof DurablePromise,
+  textOf: formatValue,
+};
+
+/** How two copies of a key differ, in the words of describe-patch.ts. */
+export function changesBetween(name: string, earlier: object, later: object): Change[] {
+  return compareGraphs(name, earlier, later, rules)
+    .filter((pair) => !rules.isOpaque(pair.later))
+    .flatMap((pair) =>
+      describeChanges(name, pair.path, pair.later, contentBefore(pair), pair.children.flatMap(entryChange)),
+    );
+}
+
+/** `describeChanges` compares by identity, so an earlier object is replaced by the later one that stands for it. */
+function valueBefore({ before, after, pair }: ChildMatch): unknown {
+  const address = refAddress(Object(before?.value));
+  if (address !== undefined && address === refAddress(Object(after?.value))) return after!.value;
+  return pair?.later ?? before?.value;
+}
+
+function contentBefore({ earlier, children }: ObjectPair): unknown {
+  const values = new Map(
+    children.filter(({ before }) => before).map((child) => [child.before!.step.key, valueBefore(child)]),
+  );
+  if (Array.isArray(earlier)) return contentOf(Object.assign(new Array(earlier.length), Object.fromEntries(values)));
+  const content = contentOf(earlier);
+  return content instanceof Map && !ArrayBuffer.isView(earlier) ? values : content;
+}
+
+function entryChange(child: ChildMatch): EntryChange[] {
+  const { before, after } = child;
+  const { kind, key } = (after ?? before)!.step;
+  const isSame = before && after && Object.is(valueBefore(child), after.value);
+  if (isSame || (kind !== "key" && kind !== "item")) return [];
+  return [{ kind: after ? operation.set : operation.delete, key, had: before !== undefined, before: before?.value }];
 }

@@ -8,9 +8,9 @@ import { fieldText } from "../format/field-text.ts";
 import { classNameOf, fieldsOf, isArrayKey, keyText } from "../format/view.ts";
 
 /** A link from a container to a child: a field, a key or index, or an item of a Set. */
-type Step =
-  | { readonly kind: "field" | "item"; readonly key: string }
-  | { readonly kind: "key" | "keyOf" | "index"; readonly key: unknown };
+export type Step =
+  | { readonly kind: "field"; readonly key: string }
+  | { readonly kind: "key" | "keyOf" | "index" | "item"; readonly key: unknown };
 
 interface Visit {
   readonly container: object;
