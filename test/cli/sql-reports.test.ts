@@ -105,6 +105,22 @@ test("a report runs while a kind has no rows, or a field no values", async () =>
   await assert.rejects(run("SELECT cents, orgs.plann FROM bills, orgs", kinds), /column named "plann"/);
 });
 
+test("a kind without rows hides no misspelt column of another table", async () => {
+  const kinds = { orgs: [{ plan: "pro" }], bills: [] };
+  const from = "FROM orgs o LEFT JOIN bills b ON org = o.id";
+  for (const statement of [
+    `SELECT sum(cents), plann ${from} GROUP BY ALL`,
+    `SELECT o.id ${from} WHERE Plann = 'pro'`,
+    `SELECT plann AS plann ${from}`,
+    `SELECT * EXCLUDE (plann) ${from}`,
+    "SELECT (SELECT count(*) FROM bills WHERE tariff = plann) FROM orgs",
+  ])
+    await assert.rejects(run(statement, kinds), /plann/i, statement);
+  await assert.rejects(run(`SELECT x.plan ${from}`, kinds), /"x" not found/);
+  assert.equal((await run(`SELECT plan, cents, b.plans ${from}`, kinds)).rows, '"pro",null,null');
+  assert.equal((await run("SELECT plan FROM orgs UNION SELECT plan FROM bills", kinds)).rows, '"pro"');
+});
+
 test("a large number within JSON is spelled the same whichever columns are read", async () => {
   for (const other of [1n, 1]) {
     const kinds = { t: [{ size: { atoms: 1e21 }, other }] };

@@ -3,6 +3,7 @@
  * taken from the statement: a depth-first search adds what DuckDB's errors ask for. An assumed column is always NULL.
  */
 import { messageOf } from "../../base/error.ts";
+import { nearestName } from "../../base/near-names.ts";
 import { type MemoryDatabase, quoteName } from "./duckdb.ts";
 import type { SpooledTable } from "./table.ts";
 
@@ -49,6 +50,7 @@ export async function withAssumedColumns<T>(
     if ("result" in outcome) return outcome;
     const message = messageOf(outcome.error).replace(/\s*Candidate bindings.*/, "");
     if (message === before) return undefined;
+    if (mayBeMisspelt(message, tables, statement)) return outcome;
     for (const next of candidatesFor(message, tables, assumed)) {
       if (attempts >= maxAttempts) break;
       if (!statement.toLowerCase().includes(next.column.toLowerCase())) continue;
@@ -77,8 +79,32 @@ function typesIn(table: SpooledTable, assumed: readonly Assumption[]): Map<strin
   return types;
 }
 
+/**
+ * Whether an unknown name without a table may be meant for a table that has rows: it resembles one of its columns, or stands before
+ * one, like a wrong alias. Only whole tables can show that it is not, and sql.ts reads them after the error.
+ */
+function mayBeMisspelt(message: string, tables: readonly SpooledTable[], statement: string): boolean {
+  if (!/^Binder Error: (?:Referenced|Column)/im.test(message)) return false;
+  const name = missingNameIn(message)?.toLowerCase();
+  if (name === undefined) return false;
+  const filled = tables.filter(({ rowCount }) => rowCount > 0);
+  if (!filled.every(({ isWhole }) => isWhole)) return true;
+  const columns = filled.flatMap((table) => table.columns.map((column) => column.name.toLowerCase()));
+  if (columns.includes(name)) return false;
+  const words = statement
+    .toLowerCase()
+    .replaceAll('"', "")
+    .split(/[^\p{L}\w.]+/u);
+  return nearestName(name, columns) !== undefined || columns.some((column) => words.includes(`${name}.${column}`));
+}
+
+function missingNameIn(message: string): string | undefined {
+  const [, quoted, bare] = missingColumn.exec(message) ?? [];
+  return quoted ?? bare;
+}
+
 function candidatesFor(message: string, tables: readonly SpooledTable[], assumed: readonly Assumption[]): Assumption[] {
-  const [, quoted, column = quoted] = missingColumn.exec(message) ?? [];
+  const column = missingNameIn(message);
   if (column !== undefined) {
     const isNew = (table: SpooledTable): boolean =>
       !typesIn(table, assumed).has(column) && table.columns.every(({ name }) => name !== column);

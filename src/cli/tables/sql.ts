@@ -162,7 +162,10 @@ function asSqlError(error: unknown, found?: NodeTables, notes: readonly string[]
   if (found !== undefined && message.includes("Table with name"))
     remedy.push(`The tables are: ${found.names.join(", ")}.`);
   for (const { name, rowCount } of found?.tables ?? [])
-    if (rowCount === 0) remedy.push(`${name} has no rows, so its fields are not known; a cast gives a field its type.`);
+    if (rowCount === 0)
+      remedy.push(
+        `${name} has no rows, so its fields are not known; write its name or alias before a field, and give the type with a cast.`,
+      );
   for (const note of notes) remedy.push(`${note}.`);
   return new MaceKenError("MK_QUERY_FAILED", message.trim(), { remedy: remedy.join(" "), cause: error });
 }
