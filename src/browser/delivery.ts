@@ -3,6 +3,7 @@
  * later try names the user's *tag*, an identifier that the node sends with its answers, and the node runs it for nobody
  * else. Without a tag, a later try has the headers of the first, and is not sent after the login has changed.
  */
+import { fitsDeadline } from "../codec/retry-after.ts";
 import type { KeptCall } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
 import { visibleCookies, type Login } from "./login.ts";
@@ -57,10 +58,10 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
   const firstHeaders = asking && (await asking);
   if (after && (await after)) throw unanswered("MK_CLIENT_UNREACHABLE", "kept calls have no answer yet");
 
-  /** A long `Retry-After` ends a second before the deadline, so that the call gets a last try. After that try it ends with the deadline. */
+  /** A `Retry-After` that would use up the call's time is left out, because the node may be back sooner. */
   const pause = (tries: number): Promise<void> => {
-    const leftMs = untilMs - Date.now();
-    return requests.pause(backoffMs(tries, failure, leftMs > 1_000 ? leftMs - 1_000 : leftMs));
+    const askedMs = backoffMs(tries, failure);
+    return requests.pause(fitsDeadline(askedMs, untilMs - Date.now()) ? askedMs : backoffMs(tries));
   };
 
   for (let tries = 0; Math.abs(Date.now() - at) < maxAgeMs; await pause(tries++)) {

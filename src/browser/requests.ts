@@ -134,10 +134,9 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
 const refusalOfNode = /^(40[0145]MK_(UNAUTH|HTTP)|41[35]MK_|422MK_KEY)/;
 const refusalOfProxy = /^4(0[01345]|1[345]|29|31)/;
 
-/** Exponential backoff, with jitter that keeps pages from retrying together. `Retry-After` is added, up to a minute and up to `maxAddedMs`. */
-export const backoffMs = (tries: number, error?: unknown, maxAddedMs = 60_000): number =>
-  Math.min(3_000, 100 * 1.5 ** tries) * (0.5 + Math.random()) +
-  Math.min(60_000, maxAddedMs, retryAfterMs.get(error!) ?? 0);
+/** Exponential backoff, with jitter that keeps pages from retrying together. `Retry-After` is added, up to a minute. */
+export const backoffMs = (tries: number, error?: unknown): number =>
+  Math.min(3_000, 100 * 1.5 ** tries) * (0.5 + Math.random()) + Math.min(60_000, retryAfterMs.get(error!) ?? 0);
 
 /** Whether the same request would fail again. Only the node's own errors have a remedy, and an app may give a Rejection any status. */
 export const isFinal = (error: unknown): error is CallError =>

@@ -7,12 +7,20 @@ export function parseRetryAfterMs(header: string | null | undefined, nowMs: numb
   return ms > 0 ? ms : 0;
 }
 
+/** Seconds are exact. A date also depends on the clocks of both machines, so no client gives up because of one. */
+export function isRetryAfterExact(header: string | undefined): boolean {
+  return Number(header) > 0;
+}
+
+/** Whether a pause leaves time for another try. */
+export function fitsDeadline(pauseMs: number, leftMs: number): boolean {
+  return pauseMs < 0.9 * leftMs;
+}
+
 /**
- * Shortens a pause that would outlast a call's deadline, so that the call gets one last try: a proxy's maintenance page may
- * ask for an hour although the node is back in seconds. After that try, it returns the time that is left.
+ * Replaces a pause that would use up a call's time with one of at most a second: a proxy's maintenance page may ask for an hour
+ * although the node is back in seconds.
  */
-export function pauseWithinDeadlineMs(askedMs: number, leftMs: number, deadlineMs: number): number {
-  if (askedMs < leftMs) return askedMs;
-  const lastTryMs = Math.min(1_000, deadlineMs / 2);
-  return leftMs > lastTryMs ? leftMs - lastTryMs : leftMs;
+export function pauseWithinDeadlineMs(askedMs: number, leftMs: number): number {
+  return fitsDeadline(askedMs, leftMs) ? askedMs : Math.min(1_000, leftMs / 2);
 }

@@ -154,6 +154,14 @@ test("a refusal or a warning names the option with which the file is read as it 
   }
 });
 
+test("a quoted cell whose lines look like rows gets only a tab file refused", () => {
+  const text = 'a|b\nx|"p\ny|q"\n';
+  const { values, warnings } = read(text);
+  assert.deepEqual(values, [{ a: "x", b: "p\ny|q" }]);
+  assert.match(warnings!, /^line 2 .*--quote none/);
+  assert.throws(() => read(text.replaceAll("|", "\t")), /line 2: two quotes/);
+});
+
 test("the index of pandas and R is left out with a note", () => {
   for (const text of [",a,b\n0,x,p\n", '"","a","b"\n"1","x","p"\n', ",a\n0,x\n", ";a\n0;x\n"])
     for (const required of [[], ["a"]]) {

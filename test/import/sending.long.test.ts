@@ -149,9 +149,21 @@ test("only the pause after a 429 is exempt from the timeout", async () => {
   assert.ok(Date.now() >= Date.parse(date));
 });
 
-test("a dry run knows that the node refuses a number with too many digits", async () => {
+test("a 503 with a date beyond the timeout does not stop an import", async () => {
+  desk.intercept = (_, response) => {
+    desk.intercept = passAll;
+    response.writeHead(503, { "retry-after": new Date(Date.now() + 3_600_000).toUTCString() }).end();
+  };
+  assertEnd(await desk.import(writeRows("maintained", "a")), 0, /1 row accepted/);
+});
+
+test("a dry run warns that the node refuses a number with too many digits", async () => {
   desk.write("long.jsonl", '{"org":"long","note":"a","id":1234567890123456701}\n');
-  assertEnd(await desk.import("long.jsonl", "--dry-run"), 12, /line 1: id: 1234567890123456701 .*1 cannot be sent/s);
+  assertEnd(
+    await desk.import("long.jsonl", "--dry-run"),
+    0,
+    /1234567890123456701 in line 1 .*will refuse.*0 cannot be sent/s,
+  );
 });
 
 test("a wrong URL refuses no row, and a lost progress file or another address of the node doubles none", async () => {

@@ -57,16 +57,21 @@ test("clients wait for the date after a proxy's 429 or 503", async (t) => {
   await Promise.all(calls);
 });
 
-test("a 503 that asks for more than the deadline neither ends a call at once nor prolongs it", async (t) => {
-  const calls = clients.map(async (open) => {
-    const { url } = await proxy(t, 503, "3600");
-    const beganMs = Date.now();
-    // On a busy machine, the last try may miss the deadline.
-    await open(url, 2_000)
-      .count()
-      .catch(({ code }: { code: string }) => assert.equal(code, "MK_CLIENT_UNREACHABLE"));
-    assert.ok(Date.now() - beganMs >= 900 && Date.now() - beganMs < 50_000, `${open}`);
-  });
+test("a 503 or a date that asks for more than the deadline leaves a call most of its time", async (t) => {
+  const date = new Date(Date.now() + 3_600_000).toUTCString();
+  const refusals = [
+    [503, "3600"],
+    [503, "59"],
+    [503, date],
+    [429, date],
+  ] as const;
+  const calls = clients.flatMap((open) =>
+    refusals.map(async ([status, header]) => {
+      const { url, times } = await proxy(t, status, header);
+      assert.equal(await open(url, 60_000).count(), null);
+      assert.ok(times[1]! - times[0]! < 30_000, `${status} ${header}: ${open}`);
+    }),
+  );
   await Promise.all(calls);
 });
 

@@ -4,7 +4,7 @@ import { csvLine, csvStyles } from "../command/csv.ts";
 import { decodeCell } from "./csv-cells.ts";
 import { type CsvLayout, type CsvOptions, delimiterNames, findCsvLayout, lacksSpace } from "./csv-layout.ts";
 import { type CsvRecord, csvRecords, isFilled, isOftenUnquoted, quoteRemedy, usesQuotes } from "./csv-records.ts";
-import { CsvWarnings, isCertainlyTotals } from "./csv-warnings.ts";
+import { areQuotesAmbiguous, CsvWarnings, isCertainlyTotals } from "./csv-warnings.ts";
 import { jsonLinesCopy } from "./json-rows.ts";
 import type { CopyFormat, ImportSource, SourceRow } from "./row-source.ts";
 import type { SourceText } from "./source-text.ts";
@@ -14,7 +14,6 @@ export function csvSource(source: SourceText, required: readonly string[], optio
   const layout = findCsvLayout(source, required, options);
   const { delimiter, header, names, width, hasTitle, hasSpaces } = layout;
   const hasQuotes = usesQuotes(delimiter, options);
-  const areQuotesInDoubt = hasQuotes && options.quote === undefined && isOftenUnquoted(delimiter);
   const hasOneColumn = names.filter(isFilled).length === 1;
   const positions = required.map((name) => names.indexOf(name));
   // The JSON is written directly, which is faster than through an object, and right for a column called `__proto__`.
@@ -27,14 +26,6 @@ export function csvSource(source: SourceText, required: readonly string[], optio
     return cells.map((cell, i) => (i > 0 && cell.startsWith(" ") ? cell.slice(1) : cell));
   }
 
-  /** Whether a quoted cell has delimiters, and the record's lines would be rows if quotes were ordinary characters. */
-  function fitsWithoutQuotes(cells: readonly string[]): boolean {
-    if (!cells.some((cell) => cell.includes(delimiter))) return false;
-    const lines = cells.join(delimiter).split(/\n+/);
-    const widths = lines.map((text) => text.split(delimiter).length);
-    return widths.every((each) => each === width || (options.fillsRows && each < width));
-  }
-
   function validateRecord(record: CsvRecord): void {
     const { line, fault, cells, hasMark } = record;
     if (fault !== undefined) throw source.invalid(line, fault, hasQuotes ? quoteRemedy : "Correct the line.");
@@ -44,7 +35,8 @@ export function csvSource(source: SourceText, required: readonly string[], optio
         "only some delimiters have a space behind them",
         "Save the file without these spaces.",
       );
-    if (areQuotesInDoubt && fitsWithoutQuotes(cells))
+    // With other delimiters than tabs, a record that fits the header only gets a warning.
+    if ((delimiter[0] === "\t" || cells.length !== width) && areQuotesAmbiguous(record, layout, options))
       throw source.invalid(
         line,
         "two quotes may enclose one cell, or may be ordinary characters in different cells",

@@ -1,13 +1,15 @@
 /** Notices the rows of a CSV file that can be sent, but may not arrive as their writer meant them. It changes no row. */
 import { hasFormulaGuard } from "../command/csv.ts";
-import { type CellOptions, escapedNull, looksEscaped } from "./csv-cells.ts";
-import type { CsvLayout } from "./csv-layout.ts";
-import { type CsvRecord, isFilled } from "./csv-records.ts";
+import { escapedNull, looksEscaped } from "./csv-cells.ts";
+import type { CsvLayout, CsvOptions } from "./csv-layout.ts";
+import { type CsvRecord, isFilled, isOftenUnquoted } from "./csv-records.ts";
 
 const warnings = {
   apostrophe:
     "has an apostrophe before a character such as + or =, as exports for spreadsheets add it; it is kept unless you add --strip-apostrophes",
   escape: "has a backslash escape such as \\N or \\n, as databases write it; it stays text unless you add --escapes",
+  quotes:
+    "has a quoted cell whose lines look like rows, and is sent as one row; if quotes are ordinary characters, add --quote none",
   unnamed: "has a value in a column without a name, which is left out",
   oneColumn:
     "is read as the name of one column; if it has several, and rows leave out empty last cells, add --fill-rows",
@@ -41,17 +43,30 @@ function mayBeTotals(cells: readonly string[], label: RegExp): boolean {
   return /\d/.test(amounts) && !/\p{L}/u.test(amounts.replace(currency, ""));
 }
 
+/** Whether a quoted cell has delimiters, the record's lines would be rows if quotes were ordinary characters, and no option decides. */
+export function areQuotesAmbiguous(
+  { cells }: CsvRecord,
+  { delimiter, width }: CsvLayout,
+  options: CsvOptions,
+): boolean {
+  if (options.quote !== undefined || options.hasEscapes || !isOftenUnquoted(delimiter)) return false;
+  if (!cells.some((cell) => cell.includes(delimiter))) return false;
+  const lines = cells.join(delimiter).split(/\n+/);
+  const widths = lines.map((text) => text.split(delimiter).length);
+  return widths.every((each) => each === width || (options.fillsRows && each < width));
+}
+
 function folded(name: string): string {
   return name.trim().toLowerCase();
 }
 
 export class CsvWarnings {
   readonly #layout: CsvLayout;
-  readonly #options: CellOptions;
+  readonly #options: CsvOptions;
   readonly #names: ReadonlySet<string>;
   readonly #found = new Map<keyof typeof warnings, { readonly line: number; count: number }>();
 
-  constructor(layout: CsvLayout, options: CellOptions) {
+  constructor(layout: CsvLayout, options: CsvOptions) {
     this.#layout = layout;
     this.#options = options;
     this.#names = new Set(layout.header.cells.map(folded));
@@ -62,6 +77,7 @@ export class CsvWarnings {
   check(record: CsvRecord, isLast: boolean): void {
     const { line, cells } = record;
     this.#checkCells(record);
+    if (areQuotesAmbiguous(record, this.#layout, this.#options)) this.#add("quotes", line);
     if (cells.some((cell, i) => !this.#layout.names[i] && isFilled(cell))) this.#add("unnamed", line);
     if (cells.every((cell) => this.#names.has(folded(cell))) && new Set(cells).size === this.#names.size)
       this.#add("header", line);

@@ -257,20 +257,19 @@ function formatRows(count: number): string {
   return `${count} ${count === 1 ? "row" : "rows"}`;
 }
 
-/** Besides the rows that cannot be sent, every node refuses a number that it would have to round. */
-function expectedRefusal(row: SourceRow, url: UrlTemplate): string | undefined {
-  const refusal = refusalOfRow(row, url);
-  const changed = findChangedNumber(row.json);
-  if (refusal !== undefined || changed === undefined) return refusal;
-  return `${changed.path.join(".")}: ${changed.text.slice(0, 50)} has too many digits for a number; write it as a string`;
-}
-
 async function dryRun(input: CommandInput, options: Options): Promise<number> {
   const { text, source, url } = options;
   const calls: { readonly line: number; readonly url: string; readonly argument: unknown }[] = [];
   let refused = 0;
+  let firstRounded: string | undefined;
+  let roundedCount = 0;
   const { rows, isFinished, note, warnings } = checkFile(options, (row) => {
-    if (expectedRefusal(row, url) !== undefined) refused++;
+    const rounded = findChangedNumber(row.json);
+    if (rounded !== undefined) {
+      firstRounded ??= `${rounded.text.slice(0, 50)} in line ${row.line} (${rounded.path.join(".")})`;
+      roundedCount++;
+    }
+    if (refusalOfRow(row, url) !== undefined) refused++;
     else if (calls.length < shownCalls)
       calls.push({
         line: row.line,
@@ -279,10 +278,14 @@ async function dryRun(input: CommandInput, options: Options): Promise<number> {
       });
   });
   for (const row of refused === 0 ? [] : source.rows()) {
-    const reason = expectedRefusal(row, url);
+    const reason = refusalOfRow(row, url);
     if (reason !== undefined) await printRefusal(text.path, { line: row.line, reason });
   }
   for (const warning of warnings) await printNote(`${text.path}: ${warning}`);
+  if (firstRounded !== undefined)
+    await printNote(
+      `${text.path}: ${firstRounded} has too many digits for a number, so the node will refuse the row; write it as a string (${formatRows(roundedCount)} in all)`,
+    );
   const lines = [
     `${text.path} is ${source.description}, in ${text.encoding.toUpperCase()}`,
     ...calls.map((call) => `line ${call.line}: POST ${call.url} ${JSON.stringify([call.argument]).slice(0, 500)}`),

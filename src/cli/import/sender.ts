@@ -7,6 +7,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { Queue } from "../../base/queue.ts";
 import { span } from "../../base/span.ts";
 import { clearInterval, LongTimer, setImmediate, setInterval, wallMs } from "../../base/timers-node.ts";
+import { pauseWithinDeadlineMs } from "../../codec/retry-after.ts";
 import { type HttpReply, ImportClient, type NoReply, type PostedRequest } from "./http-client.ts";
 import { digestWith, type ImportProgress } from "./progress-file.ts";
 import type { RefusedRows } from "./refused-rows.ts";
@@ -133,10 +134,12 @@ export class RowSender {
   }
 
   /** Returns how long the server wants to be left alone. After a 429, it also takes that time out of the timeout. */
-  #beginPause({ status, afterMs }: Retry): number {
-    if (status !== 429) return Math.min(afterMs, this.#options.timeoutMs + backoffMs.max);
-    const pauseMs = Math.min(afterMs, maxPauseMs);
+  #beginPause({ status, afterMs, isBinding }: Retry): number {
+    const { timeoutMs } = this.#options;
     const nowMs = performance.now();
+    if (status !== 429 && isBinding) return Math.min(afterMs, timeoutMs + backoffMs.max);
+    if (status !== 429) return pauseWithinDeadlineMs(afterMs, this.#advancedAtMs + timeoutMs - nowMs);
+    const pauseMs = Math.min(afterMs, maxPauseMs);
     if (nowMs >= this.#pausedUntilMs) this.#options.onRateLimit(pauseMs);
     const fromMs = Math.max(nowMs, this.#pausedUntilMs);
     this.#pausedUntilMs = Math.max(fromMs, nowMs + pauseMs);
@@ -362,7 +365,8 @@ export class RowSender {
     };
     if (verdict.kind === "retry") {
       this.#lastFailure = verdict.reason;
-      new LongTimer(resume, Math.max(this.#beginPause(verdict), backoffMs.max)).unref();
+      const pauseMs = this.#beginPause({ ...verdict, isBinding: false });
+      new LongTimer(resume, Math.max(pauseMs, backoffMs.max)).unref();
     } else if (reply.status === 400) {
       for (const [call, { reason }] of this.#denials.splice(0, count)) this.#refuse(call, reason, call.mayHaveRun);
       resume();

@@ -1,6 +1,6 @@
 /** Decides what the reply to a row means. The reply may come from the app, from the node's edge, from `authenticate`, or from a proxy. */
 import { wallMs } from "../../base/timers-node.ts";
-import { parseRetryAfterMs } from "../../codec/retry-after.ts";
+import { isRetryAfterExact, parseRetryAfterMs } from "../../codec/retry-after.ts";
 import { didNotRunHeader, turnHeader } from "../../node/http/http-protocol.ts";
 import type { HttpReply, NoReply } from "./http-client.ts";
 
@@ -14,6 +14,8 @@ export type RowVerdict =
       readonly reason: string;
       readonly mayHaveRun: boolean;
       readonly afterMs: number;
+      /** Whether the row waits for `afterMs` even if the import then times out. */
+      readonly isBinding?: boolean;
       readonly status?: number;
     }
   /** The cause may be this row, or the login or the URL of the whole import. This try has not run. */
@@ -54,6 +56,7 @@ export function judgeReply(reply: HttpReply | NoReply): RowVerdict {
       reason,
       mayHaveRun: mayHaveRun || (status >= 500 && didNotRun === undefined),
       afterMs,
+      isBinding: isRetryAfterExact(headers["retry-after"]),
       status,
     };
   }

@@ -10,7 +10,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { clearTimeout, LongTimer, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { failureText, rememberingLookup } from "../../transport/host-lookup.ts";
 import { mayHaveRun } from "../../codec/outcome-bytes.ts";
-import { parseRetryAfterMs, pauseWithinDeadlineMs } from "../../codec/retry-after.ts";
+import { isRetryAfterExact, parseRetryAfterMs, pauseWithinDeadlineMs } from "../../codec/retry-after.ts";
 import type { ClientSettings } from "./client.ts";
 import { decodeOutcome, statusHeader, valueMediaType } from "../http/http-protocol.ts";
 
@@ -37,8 +37,8 @@ type Try =
       readonly error?: unknown;
       readonly isNameMissing?: boolean;
       readonly afterMs?: number;
-      /** After a 429, a try before `afterMs` is pointless. */
-      readonly isRateLimit?: boolean;
+      /** Whether the call gives up if `afterMs` outlasts its deadline. */
+      readonly isBinding?: boolean;
     }
   /** The time is over. The call was sent, and the node answers other requests. */
   | { readonly kind: "waiting" }
@@ -96,12 +96,9 @@ export class Exchange {
       cause = result.error ?? cause;
       if (result.kind === "never") break;
       mayHaveArrived ||= !isNameMissing && (result.error as NodeJS.ErrnoException | undefined)?.code !== "ECONNREFUSED";
-      const { afterMs = 0, isRateLimit = false } = result;
+      const { afterMs = 0, isBinding = false } = result;
       const leftMs = until - performance.now();
-      const backoffMs = Math.max(
-        retryDelayMs,
-        isRateLimit ? afterMs : pauseWithinDeadlineMs(afterMs, leftMs, deadlineMs),
-      );
+      const backoffMs = Math.max(retryDelayMs, isBinding ? afterMs : pauseWithinDeadlineMs(afterMs, leftMs));
       if (backoffMs >= leftMs) break;
       if (!this.#wasNameFound && performance.now() - begunMs > unknownNameMs) break;
       await new Promise<void>((next) => new LongTimer(next, backoffMs));
@@ -224,7 +221,7 @@ function classifyResponse(response: IncomingMessage, body: Buffer): Try {
       kind: "again",
       reason: `HTTP status 429: ${beginningOf(body)}`,
       afterMs: askedPauseMs(response),
-      isRateLimit: true,
+      isBinding: isRetryAfterExact(response.headers["retry-after"]),
     };
   if (!isOurs && (status === 401 || status === 403)) {
     const error = new MaceKenError("MK_UNAUTHENTICATED", `HTTP status ${status}: ${beginningOf(body)}`);

@@ -69,7 +69,7 @@ export function client(url: string, options: ClientOptions<DurationLike> = {}): 
         throw result.error;
       }
       reason = result;
-      const pauseMs = pauseWithinDeadlineMs(Math.min(askedMs, 60_000), untilMs - Date.now(), deadlineMs);
+      const pauseMs = pauseWithinDeadlineMs(Math.min(askedMs, 60_000), untilMs - Date.now());
       const backoffMs = Math.max(retryDelayMs, pauseMs);
       if (Date.now() + backoffMs >= untilMs) break;
       await new Promise((resolve) => setTimeout(resolve, Math.min(backoffMs, maxTimerMs)));
