@@ -4,7 +4,7 @@
 export function parseRetryAfterMs(header: string | null | undefined, nowMs: number): number {
   // Of the three forms of a date, that of `asctime` ends with the year, and would be read as local time.
   const ms = 1_000 * Number(header) || Date.parse(`${header}`.replace(/ \d{4}$/, "$& GMT")) - nowMs;
-  return ms > 0 ? ms : 0;
+  return Math.max(0, ms || 0);
 }
 
 /** Seconds are exact. A date also depends on the clocks of both machines, so no client gives up because of one. */

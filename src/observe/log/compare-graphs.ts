@@ -4,7 +4,7 @@
  */
 import { refAddress } from "../../codec/ref-value.ts";
 import { fieldsOf, isArrayKey } from "../format/view.ts";
-import { type Step, stepText } from "../state/graph-paths.ts";
+import { type GraphStep, stepText } from "../state/graph-paths.ts";
 
 export interface PairingRules {
   /**
@@ -19,7 +19,7 @@ export interface PairingRules {
 }
 
 export interface ChildValue {
-  readonly step: Step;
+  readonly step: GraphStep;
   readonly value: unknown;
 }
 

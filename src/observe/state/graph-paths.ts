@@ -8,13 +8,13 @@ import { fieldText } from "../format/field-text.ts";
 import { classNameOf, fieldsOf, isArrayKey, keyText } from "../format/view.ts";
 
 /** A link from a container to a child: a field, a key or index, or an item of a Set. */
-export type Step =
+export type GraphStep =
   | { readonly kind: "field"; readonly key: string }
   | { readonly kind: "key" | "keyOf" | "index" | "item"; readonly key: unknown };
 
 interface Visit {
   readonly container: object;
-  readonly step: Step;
+  readonly step: GraphStep;
 }
 
 /** Longer paths are cut at their beginning. */
@@ -57,7 +57,7 @@ export class GraphPaths {
   }
 
   /** Remembers this link to `child`, unless a known link still leads to a named object. */
-  note(container: object, step: Step, child: unknown): void {
+  note(container: object, step: GraphStep, child: unknown): void {
     if (typeof child !== "object" || child === null) return;
     const known = this.#visits.get(child);
     if (known === undefined || !this.#isAnchored(child)) this.#visits.set(child, { container, step });
@@ -104,7 +104,7 @@ export class GraphPaths {
   }
 }
 
-export function stepText(step: Step): string {
+export function stepText(step: GraphStep): string {
   switch (step.kind) {
     case "field":
       return fieldText(step.key);
@@ -120,9 +120,9 @@ export function stepText(step: Step): string {
 }
 
 /** Visits the objects to which a container refers, each with its link. */
-export function eachChild(container: object, visit: (step: Step, child: object) => void): void {
-  const give = (kind: Step["kind"], key: unknown, value: unknown): void => {
-    if (typeof value === "object" && value !== null) visit({ kind, key } as Step, value);
+export function eachChild(container: object, visit: (step: GraphStep, child: object) => void): void {
+  const give = (kind: GraphStep["kind"], key: unknown, value: unknown): void => {
+    if (typeof value === "object" && value !== null) visit({ kind, key } as GraphStep, value);
   };
   if (container instanceof Map) {
     for (const [key, value] of Map.prototype.entries.call(container)) {
