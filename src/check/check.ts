@@ -43,7 +43,7 @@ export {
   type WorldOptions,
   type WorldView,
 } from "../sim/world/world-definition.ts";
-import { aNumber, type OptionType, type OrEarlier, screenOptions } from "../service/foreign-options.ts";
+import { aNumberOrDigits, type OptionType, type OrEarlier, screenOptions } from "../service/foreign-options.ts";
 import { isTemporalDuration } from "../base/duration.ts";
 
 /**
@@ -207,7 +207,8 @@ export async function check<Read = never>(
 
 const laterOptionTypes: Readonly<Record<string, OptionType>> = {
   faults: ["a list", (value) => Symbol.iterator in Object(value)],
-  firings: aNumber,
+  // Digits in a string have always worked here.
+  firings: aNumberOrDigits,
   maxSeconds: [
     "a length of time",
     (value) => value === null || ["number", "string"].includes(typeof value) || isTemporalDuration(value),

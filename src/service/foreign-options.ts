@@ -23,8 +23,8 @@ export type OptionTypes<Options> = { readonly [Name in keyof Options]-?: OptionT
 
 export const aString: OptionType = ["a string", (value) => typeof value === "string"];
 export const aBoolean: OptionType = ["true or false", (value) => typeof value === "boolean"];
-/** Digits are a mistake that is refused, such as a variable of the environment that was not converted. */
-export const aNumber: OptionType = [
+export const aNumber: OptionType = ["a number", (value) => typeof value === "number"];
+export const aNumberOrDigits: OptionType = [
   "a number",
   (value) => typeof value === "number" || (typeof value === "string" && /^\d+$/.test(value)),
 ];

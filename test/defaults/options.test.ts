@@ -1,5 +1,6 @@
 /** Goal: a program's own settings may have the names of later options, and an app with `defaults` refuses what it does not know. */
 import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { app, effect, Service, sharedNode, startNode } from "maceken";
@@ -70,6 +71,15 @@ test("so do nodes, pages, tests, the simulator and the checker", async () => {
   await simulate(idle, { ...ofTest, faults: [], seeds: 1 });
   await check(idle, ofTest);
   assert.deepEqual(ignored.splice(0), ["parts", "maxTurnsInARow", "maxTurnsInARow", "faults"]);
+});
+
+test("digits in a string are no number", async () => {
+  const digits = { parts: "4" };
+  app({ version: 1, ...digits });
+  const options = { ...digits, name: "shop", data: join(root, "digits") };
+  await assert.rejects(startNode({ ...options, app: shopWith("0.6") }), /`parts` of the node must be a number/);
+  await using _ = await startNode({ ...options, app: shopWith(undefined) });
+  assert.equal(existsSync(join(options.data, "part-0")), false);
 });
 
 class Misspelt extends Service {

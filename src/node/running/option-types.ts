@@ -1,7 +1,13 @@
 /** The names of a node's options, and the types of those that were added after the first release (service/foreign-options.ts). */
 import { isTemporalDuration } from "../../base/duration.ts";
 import { AppDefinition } from "../../service/app.ts";
-import { aNumber, type OptionType, type OptionTypes, screenOptions } from "../../service/foreign-options.ts";
+import {
+  aNumber,
+  aNumberOrDigits,
+  type OptionType,
+  type OptionTypes,
+  screenOptions,
+} from "../../service/foreign-options.ts";
 import type { GivenNodeOptions } from "./node-options.ts";
 
 const isScalar = (value: unknown): boolean => typeof value === "string" || typeof value === "number";
@@ -25,7 +31,8 @@ const nodeOptionTypes: OptionTypes<GivenNodeOptions<unknown>> = {
   admin: aText,
   part: aText,
   parts: aNumber,
-  takeBackFrom: aNumber,
+  // Digits are refused: to ignore them would let `takeBack` undo any version.
+  takeBackFrom: aNumberOrDigits,
   keepArchive: aDuration,
   keepAnswers: aDuration,
   httpKeepAliveMs: aDuration,
