@@ -218,6 +218,20 @@ test("the middleware passes on what is not for a message; the others say that th
   assert.equal(await (await middleware!("/api/orders/place")).text(), page);
 });
 
+test("the refusal of a GET says where the metrics are, and whether the path names a message", async () => {
+  for (const [way, path, remedy] of [
+    ["the Web's Request", "/api/metrics", /mount `node.admin`/],
+    ["the Web's Request", "/api/readyz", /Ask for \/readyz/],
+    ["its own port", "/api/metrics", /Ask for \/metrics/],
+    ["the Web's Request", "/api/orders/plaice", /names no message/],
+    ["the Web's Request", "/api/orders/place", /readOnly/],
+  ] as const) {
+    const response = await ways[way]!(path);
+    assert.equal(response.status, 405);
+    assert.match(await response.text(), remedy);
+  }
+});
+
 test("the middleware takes a body that was parsed before, and refuses numbers that may have changed", async () => {
   const parsing = createServer((request: IncomingMessage & { body?: unknown }, response) => {
     let text = "";

@@ -40,6 +40,8 @@ const preflightHeaders = ["access-control-allow-headers", "authorization, conten
 const errorFormat = { format: "json", maxDepth: 0 } as const;
 const maxQuestionBytes = 64 * 1024;
 
+export const probePaths: readonly string[] = ["/livez", "/readyz", "/metrics"];
+
 export class AdminPages {
   readonly #options: AdminOptions;
   readonly #memory = new BodyMemory(64 * maxQuestionBytes);
@@ -52,7 +54,7 @@ export class AdminPages {
   }
 
   has(path: string): boolean {
-    return path === "/livez" || path === "/readyz" || path === "/metrics";
+    return probePaths.includes(path);
   }
 
   /** Whether `handle` answers the URL with one of the pages of `has`. */

@@ -18,7 +18,7 @@ import type { HttpOptions } from "../../service/http-options.ts";
 import { effectsHeader, effectsIn } from "../effects/effect-context.ts";
 import { labelOf } from "../watching/service-labels.ts";
 import { errorAnswer, faultAnswer, lostInJson, outcomeAnswer, type AnswerOptions } from "./http-answer.ts";
-import { nothingAt, type AdminPages } from "./http-admin.ts";
+import { nothingAt, probePaths, type AdminPages } from "./http-admin.ts";
 import { statusChooser, type StatusChooser } from "./chosen-status.ts";
 import { isTooLarge, BodyMemory } from "./http-body.ts";
 import { refusalStatusOf } from "./http-errors.ts";
@@ -185,7 +185,8 @@ export class HttpEdge implements HttpHandler {
       if (mount?.pass !== undefined && (kind === "unknown" || !isSupported)) return mount.pass();
       if (target === undefined) return exchange.answer(nothingAt(path));
       if (!isSupported) {
-        const error = new MaceKenError("MK_HTTP_METHOD", `${path} does not support ${exchange.method}`);
+        const remedy = remedyForMethod(target, kind);
+        const error = new MaceKenError("MK_HTTP_METHOD", `${path} does not support ${exchange.method}`, { remedy });
         return exchange.answer(errorAnswer(error, { ...this.#answerOptions("json"), allow: methods.join(", ") }));
       }
     }
@@ -490,4 +491,11 @@ function tooHeavy(): MaceKenError {
   return new MaceKenError("MK_TOO_LARGE", "the body has so many values that it would not fit into the node's memory", {
     remedy: "Send it in several requests, or start the node with a larger --max-old-space-size.",
   });
+}
+
+/** A path that names no message gets 405 too, because programs may rely on that status. */
+function remedyForMethod({ method }: Route, kind: MessageKind): string {
+  if (kind !== "unknown") return "Use POST. GET works only for messages that are declared `readOnly`.";
+  if (!probePaths.includes(`/${method}`)) return "Check the path, which names no message. Messages are sent with POST.";
+  return `Only messages are served below this path. Ask for /${method} on the node's port \`admin\`, or on its port \`http\` if it has no such port. A framework can mount \`node.admin\`.`;
 }
