@@ -132,7 +132,9 @@ test("damage is reported unasked, costs one key in a backup, a restore and a mer
     await docs.up(data!, "--parts", data === "divided" ? "2" : "1");
     for (const id of ids) assert.equal(await docs.read(id), id === "person3" ? "MK_LOG_DAMAGED" : textOf(id));
     assert.equal((await docs.ask("forget", data!, "docs/person4")).code, 2);
-    assert.deepEqual((await docs.json("forget", data!, ...forget)).forgotten, ["docs/person3"]);
+    const { code, stdout, stderr } = await docs.ask("forget", data!, ...forget, "--json");
+    assert.deepEqual([code, JSON.parse(stdout).forgotten], [0, ["docs/person3"]]);
+    assert.match(stderr, /may still include forgotten keys/);
     await docs.json("compact", data!);
     assert.equal(await docs.read("person3"), "MK_NO_SUCH_KEY");
     assert.deepEqual((await docs.json("list", data!, "docs.all")).rows.length, 7);

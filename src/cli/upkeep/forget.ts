@@ -15,6 +15,7 @@ export const command: CommandSpec = {
     "Every request to a sleeping key whose data are damaged or lost fails with MK_LOG_DAMAGED. This command deletes such a key,",
     "with its timers, the calls that it waits for, and its rows in lists. The next message finds no key, and may create one.",
     "No code of the key runs, and the keys below it stay. A key that can be read is never deleted.",
+    "The node's totals of keys, timers and calls may still include it, because only its lost data say what it has added to them.",
     "The command reads the timers and rows of all sleeping keys, so name several keys at once. It also works on a stopped node.",
     "",
     "--all forgets everything that --skip-damaged has given up, including idempotency keys, whose requests can then run again.",
@@ -32,6 +33,9 @@ export const command: CommandSpec = {
   run: onNode(run, { skipsSorted: true }),
 };
 
+const totalsNote =
+  "note: the totals of keys, timers and calls in `maceken status` and in the metrics may still include forgotten keys\n";
+
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const keys = input.lists["KEY"]!;
   const isAll = input.flags["all"] === true;
@@ -47,6 +51,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     throw new MaceKenError("MK_USAGE", `${others.join(", ")}: no such key is damaged; nothing was done`, {
       remedy: "`maceken verify DIR` shows what is damaged or lost. A key that can be read is deleted by its own code.",
     });
+  if (forgotten.length > 0 || lost.length > 0) process.stderr.write(totalsNote);
   if (input.flags["json"] === true)
     return printJson({ forgotten, ...(isAll ? { lost } : { notDamaged: others }), ...runningField(running) });
   const lines = [
