@@ -127,6 +127,7 @@ export const tiers = [
       "",
       "compatibility/sources/",
       "compatibility/defaults.",
+      "compatibility/throttling.",
       "compatibility/parts-deployments.",
       "database/postgres.",
       "database/sorted-files.",

@@ -6,7 +6,7 @@ import { formatName } from "../base/service-key.ts";
 import { isDamage } from "../base/sorted-files.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
 import { countIdempotencyKeys } from "../turn/sorted/idempotency-counts.ts";
-import type { NodeState } from "../turn/state/node-state.ts";
+import { isPauseOfLane, type NodeState } from "../turn/state/node-state.ts";
 import { merged } from "./state/merged.ts";
 
 /** Releases before 0.6.0 report only the first four. */
@@ -21,6 +21,7 @@ export type KeptCounts = Readonly<
     | "effects"
     | "calls"
     | "timers"
+    | "throttled"
     | "scans"
     | "lost"
     | "crashes",
@@ -38,7 +39,7 @@ export interface KeptCopies extends KeptCounts {
   readonly existingOwners: readonly string[];
 }
 
-export function countKept({ state, channels, keys, ledger }: KernelView): KeptCounts {
+export function countKept({ state, channels, keys, ledger, clock }: KernelView): KeptCounts {
   const { inMemory, onDisk } = countIdempotencyKeys(state);
   const { effects, calls, suspended, timers } = keys.totals();
   const arrivals = state.restoredWith?.arrivals.length ?? 0;
@@ -52,6 +53,8 @@ export function countKept({ state, channels, keys, ledger }: KernelView): KeptCo
     effects,
     calls: calls + suspended,
     timers,
+    // A hash does not hide a value that can be guessed, such as a phone number.
+    throttled: [...(state.throttled ?? [])].filter(([key, until]) => isPauseOfLane(key) && until > clock.now).length,
     scans: countScans(state),
     lost: keys.damage.lost().length,
     // The ledger has a request under the name of its key, and other inputs under their numbers.

@@ -6,7 +6,7 @@ import { touch } from "../heap/changes/barrier.ts";
 import type { SortedFileInfo } from "../base/sorted-files.ts";
 import { dropExpiredFromBuffer, forgetKey, listOnly } from "./sleep/stored-upkeep.ts";
 import type { TurnInput } from "./contract/turn-input.ts";
-import type { NodeState } from "./state/node-state.ts";
+import { deleteExpiredPauses, type NodeState } from "./state/node-state.ts";
 import { dropEffect, pauseEffect, pauseEffectOf } from "./work/failed-effects.ts";
 import { dropLetter, retryLetter } from "./work/letter-operations.ts";
 import type { KeyIndexes } from "./keys/key-indexes.ts";
@@ -130,6 +130,7 @@ function notePurge({ state, now }: ActiveTurn, { store }: Sleepers, merged: Sort
   for (const list of state.lists?.values() ?? []) forgetMovedGroups(list);
   if (merged !== undefined) listOnly(state, store, { ...merged, since: now });
   dropExpiredFromBuffer(state, store);
+  deleteExpiredPauses(state, now);
 }
 
 /** A stopped node has neither its app nor indexes. It only marks the list, and the next start finds that work to do. */

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, effect, type Messages, Service } from "#maceken/index.js";
+import { countKept } from "#maceken/observe/kept-copies.js";
 import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 
 const fax = effect(async () => {}, { markStarts: true });
@@ -43,6 +44,19 @@ test("a throttled call sleeps through its pause, also after a restart, and knows
         [!certainlyDidNotRun],
       );
     }
+});
+
+test("a purge lists the stored pause of a key while it lasts, and removes it afterwards", () => {
+  const node = startPost();
+  node.call(`${office("a")}.send`);
+  node.failEffect(60_000, { cause: "throttledKey" });
+  const purge = (): number[] => {
+    node.operate({ kind: "notePurge" });
+    return [countKept(node.kernel).throttled, node.kernel.state.throttled!.size];
+  };
+  assert.deepEqual(purge(), [1, 1]);
+  node.pass(61_000);
+  assert.deepEqual(purge(), [0, 0]);
 });
 
 test("the backlog does not count the effects of a forgotten key, and a start warns of those whose effect is gone", async () => {

@@ -5,6 +5,7 @@
 import { span } from "../../base/span.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { type LastTry, ownerOfLane } from "../../turn/sleep/sleeper-work.ts";
+import { deleteExpiredPauses, isPauseOfLane } from "../../turn/state/node-state.ts";
 import type { EffectPause, TryFailure } from "../contract/kernel-input.ts";
 import { hashOfLane, type Run } from "./effect-lane.ts";
 import type { EffectQueue } from "./effect-queue.ts";
@@ -15,7 +16,7 @@ import { turnOnState } from "./start-marks.ts";
 const shortPauseMs = 1_000;
 /** Further pauses of lanes end with the process. */
 const maxStored = 10_000;
-/** Under an ordinary rate limit, one strike is just bad luck. */
+/** A call gets a *strike* if it is throttled again although most other calls have passed. Under an ordinary rate limit, one is just bad luck. */
 const minStrikes = 2;
 /** The backoff of a call is at most this many times the provider's pause, and at most this much longer. */
 const maxBackoff = { factor: 64, ms: 10 * 60_000 };
@@ -29,6 +30,7 @@ export class Throttling {
   readonly #kernel: EffectQueuePorts;
   /** The changes of `state.throttled` that wait for a turn. A time of 0 deletes the entry. */
   #unwritten = new Map<string, number>();
+  /** Pruning reads the whole table, so its cost is amortised over a quarter as many changes. */
   #writesUntilPruning = 0;
   /** By effect: when a call was last reported. */
   readonly #notedAt = new Map<string, number>();
@@ -132,10 +134,10 @@ export class Throttling {
     const turn = turnOnState(state, "the throttling of effects is stored", (written) => {
       if (written.throttled === undefined) touch(written).throttled = new Map();
       const table = written.throttled!;
-      for (const [key, until] of prunes ? table : []) if (until <= now) table.delete(key);
+      if (prunes) deleteExpiredPauses(written, now);
       for (const [key, until] of changes)
         if (until === 0) table.delete(key);
-        else if (table.size < maxStored || table.has(key) || key.startsWith(" ")) table.set(key, until);
+        else if (table.size < maxStored || table.has(key) || !isPauseOfLane(key)) table.set(key, until);
     });
     turns.runNow(turn);
     this.#writesUntilPruning = prunes ? state.throttled!.size / 4 : this.#writesUntilPruning - changes.size;

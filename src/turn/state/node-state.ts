@@ -606,3 +606,13 @@ export function* labelsOfRoot(root: object): Iterable<[label: string, value: unk
   for (const [key, effect] of state.effects) yield [`effect ${effect.name} (${key})`, effect];
   for (const object of state.sleep?.shared?.objects.values() ?? []) yield ["an object of sleeping keys", object];
 }
+
+/** Whether this key of `NodeState.throttled` stands for a lane, and not for a whole effect. */
+export function isPauseOfLane(key: string): boolean {
+  return !key.startsWith(" ");
+}
+
+/** Call it in a turn. */
+export function deleteExpiredPauses({ throttled }: NodeState, now: number): void {
+  for (const [key, until] of throttled ?? []) if (until <= now) throttled!.delete(key);
+}
