@@ -56,7 +56,7 @@ async function pauseAndRollBack(data: string | undefined, ...log: string[]): Pro
     for (const to of queued) await node.post("ann/queue", [to]);
     await node.post("ann/send", ["idle"]);
     if (queued.length > 0) {
-      const location = data === undefined ? [...log, "--name", "post"] : [data];
+      const location = data === undefined ? ["post", ...log] : [data];
       const { stdout, stderr } = await build.start("purge", ...location).ended;
       assert.match(stdout + stderr, /that a provider has throttled \(1\)/);
     }
