@@ -15,7 +15,7 @@ import type { LogUrl } from "./log-url.ts";
 import { isOutage, troubleOf, unavailable } from "./failures.ts";
 import { isKey, padded, unpadded } from "./hidden-key.ts";
 import { DatabaseSession } from "./session.ts";
-import { Sweeper } from "./sweeper.ts";
+import { FileRemover } from "./file-remover.ts";
 import { isCareful } from "./tables.ts";
 
 /** The timeout of the first attempt, and the maximum to which it grows. Each retry uses a new connection. */
@@ -35,7 +35,7 @@ export class PostgresStore implements FileStore {
   readonly #ask: string;
   #seq: number;
   #files: FileIds;
-  readonly #sweeper: Sweeper;
+  readonly #remover: FileRemover;
   #session: DatabaseSession | undefined;
   #hasReconnected = false;
   #isStopped = false;
@@ -61,8 +61,8 @@ export class PostgresStore implements FileStore {
     this.#onFailed = onFailed;
     this.#seq = own.seq;
     this.#files = files;
-    this.#sweeper = new Sweeper(url, own.node);
-    this.#sweeper.sweepAll();
+    this.#remover = new FileRemover(url, own.node);
+    this.#remover.removeAllDead();
     // This SQL condition holds while the server acknowledges commits only when they are on all required disks.
     const careful = isCareful(url.needsReplica);
     this.#appendPrefix = `WITH own AS (UPDATE maceken_nodes SET seq = $3 WHERE node = $1 AND owner = $2 AND seq = $3::bigint - 1 AND ${careful} RETURNING 1)`;
@@ -122,7 +122,7 @@ export class PostgresStore implements FileStore {
     }
     this.#seq = seq;
     this.#files = plan.files;
-    this.#sweeper.sweep(plan.dead);
+    this.#remover.remove(plan.dead);
     return false;
   }
 

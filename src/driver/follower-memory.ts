@@ -1,18 +1,18 @@
 /**
- * Judges the heap of a standby, which holds every object of the log until it sweeps, that is, drops the unreachable
+ * Judges the heap of a standby, which holds every object of the log until it prunes, that is, drops the unreachable
  * ones (kernel-follower.ts). The process that writes the log ensures that the newest snapshot and the log after it fit
  * into memory, but a standby may also hold many older objects.
  */
 import { criticalShare, distanceShare, type EngineHeap, type HeapLimits, inMargin } from "./heap-pressure.ts";
 
-/** A sweep needs a weak reference and two list entries for each object. */
-const sweepBytesPerObject = 56;
+/** A pruning needs a weak reference and two list entries for each object. */
+const pruneBytesPerObject = 56;
 
 export class FollowerMemory {
   readonly #engine: EngineHeap;
   readonly #limits: HeapLimits;
-  /** The memory in use after the last sweep. */
-  #sweptBytes = 0;
+  /** The memory in use after the last pruning. */
+  #prunedBytes = 0;
 
   constructor(engine: EngineHeap, limits: HeapLimits) {
     this.#engine = engine;
@@ -24,14 +24,14 @@ export class FollowerMemory {
     return this.#engine.usedBytes() > this.#limits.heapBytes / 2;
   }
 
-  /** Whether half of the memory that was free after the last sweep is used again, garbage included. */
+  /** Whether half of the memory that was free after the last pruning is used again, garbage included. */
   get isCrowded(): boolean {
-    return 2 * this.#engine.usedBytes() > this.#sweptBytes + inMargin(this.#limits, criticalShare);
+    return 2 * this.#engine.usedBytes() > this.#prunedBytes + inMargin(this.#limits, criticalShare);
   }
 
-  /** Call it right after the collection of a sweep. */
-  swept(): void {
-    this.#sweptBytes = this.#engine.usedBytes();
+  /** Call it right after the collection of a pruning. */
+  pruned(): void {
+    this.#prunedBytes = this.#engine.usedBytes();
   }
 
   /** Whether the heap has reached its critical limit, garbage included. */
@@ -45,7 +45,7 @@ export class FollowerMemory {
     return this.#engine.usedBytes() >= inMargin(this.#limits, criticalShare - distanceShare);
   }
 
-  hasRoomToSweep(objectCount: number): boolean {
-    return this.#engine.usedBytes() + objectCount * sweepBytesPerObject < inMargin(this.#limits, criticalShare);
+  hasRoomToPrune(objectCount: number): boolean {
+    return this.#engine.usedBytes() + objectCount * pruneBytesPerObject < inMargin(this.#limits, criticalShare);
   }
 }

@@ -3,9 +3,9 @@
  * the last turns have to be read. This log tailing serves a handover on the same machine, and the failover to a hot
  * standby on another one.
  *
- * The loader holds every object that it has read until a *sweep*, which drops the unreachable ones. Keys that move
+ * The loader holds every object that it has read until a *pruning*, which drops the unreachable ones. Keys that move
  * between the heap and sorted files on disk keep producing such objects, so in a node with sorted files the follower
- * sweeps whenever its memory asks for that, and not only after a snapshot of the process that owns the log.
+ * prunes whenever its memory asks for that, and not only after a snapshot of the process that owns the log.
  */
 import { assert } from "../base/assert.ts";
 import { MaceKenError } from "../base/error.ts";
@@ -20,7 +20,7 @@ import type { FoundLog } from "./node-log.ts";
 
 const checkEveryBytes = 64 * 1024;
 /**
- * A shortage of memory causes a sweep only if the number of objects has grown by this factor since the last one,
+ * A shortage of memory causes a pruning only if the number of objects has grown by this factor since the last one,
  * because other garbage may have filled the heap.
  */
 const minGrowth = 1.1;
@@ -29,11 +29,11 @@ export class KernelFollower {
   readonly loader: KernelLoader;
   readonly #log: LogFollower;
   readonly #kernel: Kernel;
-  /** The number of objects after the first load or the last sweep. */
+  /** The number of objects after the first load or the last pruning. */
   #objects: number;
   #uncheckedBytes = 0;
-  /** Whether reading has stopped for a sweep. */
-  #mustSweep = false;
+  /** Whether reading has stopped for a pruning. */
+  #mustPrune = false;
 
   /** Reads the newest snapshot and what follows it. Errors: MK_LOG_READ_FAILED, MK_LOG_DAMAGED. */
   constructor(kernel: Kernel, disk: Disk, directory: string, salt: number) {
@@ -47,7 +47,7 @@ export class KernelFollower {
   }
 
   /**
-   * Reads what has been written since the last call. Returns false if it has stopped early, because `memory` needs a sweep first.
+   * Reads what has been written since the last call. Returns false if it has stopped early, because `memory` needs a pruning first.
    * Errors: MK_LOG_READ_FAILED, also if `memory` is full and a new follower would need less of it.
    */
   catchUp(memory?: FollowerMemory): boolean {
@@ -57,12 +57,12 @@ export class KernelFollower {
         this.#uncheckedBytes += bytes.length;
         if (memory !== undefined && this.#uncheckedBytes >= checkEveryBytes) this.#checkMemory(memory);
       }
-      if (this.#mustSweep && memory !== undefined) return false;
+      if (this.#mustPrune && memory !== undefined) return false;
     }
     return true;
   }
 
-  /** Whether the owner takes snapshots while a new process reads its directory, and the follower sweeps without them. */
+  /** Whether the owner takes snapshots while a new process reads its directory, and the follower prunes without them. */
   get hasSortedFiles(): boolean {
     return this.loader.state.sorted !== undefined;
   }
@@ -71,32 +71,32 @@ export class KernelFollower {
     const { objectCount } = this.loader;
     this.#uncheckedBytes = 0;
     if (this.hasSortedFiles && objectCount > minGrowth * this.#objects && memory.isCrowded)
-      this.#mustSweep ||= memory.hasRoomToSweep(objectCount);
-    if (!this.#mustSweep && memory.mayBeFull && this.#log.hasNewerSnapshot() && memory.isFull())
+      this.#mustPrune ||= memory.hasRoomToPrune(objectCount);
+    if (!this.#mustPrune && memory.mayBeFull && this.#log.hasNewerSnapshot() && memory.isFull())
       throw new MaceKenError("MK_LOG_READ_FAILED", "there is no memory for more of the log since an older snapshot");
   }
 
   /**
-   * Returns whether `sweep` is due: many objects in memory may be unreachable, or some may be while memory is short.
+   * Returns whether `prune` is due: many objects in memory may be unreachable, or some may be while memory is short.
    * Call it after `catchUp`. Errors: MK_LOG_READ_FAILED if the writer has removed what was not read.
    */
   isBloated(memory?: FollowerMemory): boolean {
-    if (this.#mustSweep) return true;
+    if (this.#mustPrune) return true;
     if (!this.#log.seesSnapshot()) return false;
     const { objectCount } = this.loader;
-    if (memory?.hasRoomToSweep(objectCount) === false) return false;
+    if (memory?.hasRoomToPrune(objectCount) === false) return false;
     return objectCount > 1.5 * this.#objects || (objectCount > this.#objects && memory?.isHalfFull === true);
   }
 
-  /** Do not call `catchUp` until this resolves. See HeapLoader.sweep. */
-  async sweep(pause: () => Promise<void>, collect: () => void, memory?: FollowerMemory): Promise<void> {
-    // Prepare the objects that were read since the last call, because all that survive the sweep count as prepared.
+  /** Do not call `catchUp` until this resolves. See HeapLoader.prune. */
+  async prune(pause: () => Promise<void>, collect: () => void, memory?: FollowerMemory): Promise<void> {
+    // Prepare the objects that were read since the last call, because all that survive the pruning count as prepared.
     this.prepare();
-    await this.loader.sweep(pause, () => {
+    await this.loader.prune(pause, () => {
       collect();
-      memory?.swept();
+      memory?.pruned();
     });
-    this.#mustSweep = false;
+    this.#mustPrune = false;
     this.#objects = this.loader.objectCount;
   }
 

@@ -1,6 +1,6 @@
 /**
  * Rebuilds a heap from the chunks of a snapshot and the patches of later turns (image-reader.ts), and hands the objects
- * over to it in `finish`. A standby also calls `prepare`, `show` and `sweep` between patches. The only code of the
+ * over to it in `finish`. A standby also calls `prepare`, `show` and `prune` between patches. The only code of the
  * program that runs here decodes values and makes volatile fields. Damage that the log's checksums did not find leads to
  * a DecodeError, never to a wrong heap.
  *
@@ -132,7 +132,7 @@ export class HeapLoader {
   }
 
   /**
-   * Forgets the objects that neither the state nor any patch after `turn` can reach. Unlike `sweep`, it is safe after any
+   * Forgets the objects that neither the state nor any patch after `turn` can reach. Unlike `prune`, it is safe after any
    * turn, because another loader has read the later patches into `uses`.
    */
   dropGarbage(uses: LastUses, turn: number): void {
@@ -226,7 +226,7 @@ export class HeapLoader {
    * Forgets the objects that have become unreachable since they were loaded. Call it after `prepare`, when the log can
    * begin with a later snapshot: until then, a turn may put them back. Read no patch until it resolves.
    */
-  async sweep(pause: () => Promise<void>, collect: () => void): Promise<void> {
+  async prune(pause: () => Promise<void>, collect: () => void): Promise<void> {
     this.#images.keepRoot();
     this.#images.loaded = await this.#images.loaded.living(pause, collect);
   }

@@ -269,9 +269,9 @@ export class KernelLoader {
     this.#heap.dropGarbage(uses, this.#kernel.executed);
   }
 
-  /** See HeapLoader.sweep. */
-  sweep(pause: () => Promise<void>, collect: () => void): Promise<void> {
-    return this.#heap.sweep(pause, collect);
+  /** See HeapLoader.prune. */
+  prune(pause: () => Promise<void>, collect: () => void): Promise<void> {
+    return this.#heap.prune(pause, collect);
   }
 
   /**

@@ -4,12 +4,12 @@ import type { TurnInput } from "../turn/contract/turn-input.ts";
 import type { ChannelRestarts } from "./peers/channel-restarts.ts";
 import type { EffectQueues } from "./effects/effect-queues.ts";
 import type { Operation } from "./contract/kernel-input.ts";
-import type { KeyExpiry } from "./requests/key-expiry.ts";
+import type { IdempotencyExpiry } from "./requests/idempotency-expiry.ts";
 
 export interface OperationPorts {
   readonly effects: Pick<EffectQueues, "hurry" | "resumed">;
   readonly restarts: Pick<ChannelRestarts, "forgetPeer">;
-  readonly expiry: Pick<KeyExpiry, "turn">;
+  readonly expiry: Pick<IdempotencyExpiry, "turn">;
   readonly executor: OperatedState;
 }
 

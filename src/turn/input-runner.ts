@@ -235,7 +235,7 @@ export class InputRunner {
     if ("rejection" in result) return result.rejection;
     if (isReadOnly && !this.#app.defaults.storesReads) releaseIdempotencyKey(turn, request);
     if (result.value instanceof DurablePromise) {
-      if (this.#ports.drains === true && !isOwn(request)) return this.#putOff(turn, request);
+      if (this.#ports.drains === true && !isOwn(request)) return this.#waitForDrain(turn, request);
       const call = this.#suspend(turn, result.value, request.origin, what, request.args);
       if (!(call instanceof SuspendedCall)) return call;
       lockGroup(turn, classOfService(service), request.service, request.method, call);
@@ -323,7 +323,7 @@ export class InputRunner {
    * already may need. A peer's message is deferred by the next try of its turn; any other caller gets MK_HELD_BACK and has to try
    * again.
    */
-  #putOff(turn: ActiveTurn, { service, method, origin }: RequestMessage): MaceKenError {
+  #waitForDrain(turn: ActiveTurn, { service, method, origin }: RequestMessage): MaceKenError {
     if (origin.kind === "node") {
       this.#late.add(`${service}.${method}`);
       turn.runsAgain = true;
@@ -332,7 +332,7 @@ export class InputRunner {
   }
 
   /** Whether messages of this method are kept until the node runs without --drain-calls. */
-  isPutOff(what: string): boolean {
+  waitsForDrain(what: string): boolean {
     return this.#late.has(what);
   }
 

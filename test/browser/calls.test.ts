@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { browserClient, CallError, loginChanged, type BrowserOptions } from "#maceken/browser/browser.js";
 import { client, startNode } from "#maceken/index.js";
-import { PageKeys } from "#maceken/kernel/requests/page-keys.js";
+import { PageIdempotency } from "#maceken/kernel/requests/page-idempotency.js";
 import { client as pageClient } from "#maceken/node/clients/page-client.js";
 import { keyIn, scratch } from "../parts/carts.ts";
 import { until } from "../lib/until.ts";
@@ -139,8 +139,9 @@ test("the key of a page runs for one user, also after a restart; keys that progr
 
 test("a page's key is free again when the node has forgotten it, however many there were", () => {
   const keys = new Map<string, unknown>();
-  const pageKeys = new PageKeys();
-  const claim = (key: string, user: string): boolean => pageKeys.claim(key, `u "${user}" ${key}`, { keys } as never);
+  const pageIdempotency = new PageIdempotency();
+  const claim = (key: string, user: string): boolean =>
+    pageIdempotency.claim(key, `u "${user}" ${key}`, { keys } as never);
   assert.ok(claim(pageKey, "ann"));
   keys.set(`u "ann" ${pageKey}`, {});
   for (let i = 0; i < 3_000; i++) assert.ok(claim(`${pageKey.slice(0, -4)}${1_000 + i}`, "ann"));

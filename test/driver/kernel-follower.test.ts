@@ -131,7 +131,7 @@ test("reads see each turn, with volatile fields, and change nothing", async () =
 });
 
 test("objects that the state has lost leave the memory, and others keep theirs", async () => {
-  const { node, client, kernel, follower, found } = await begin("sweep");
+  const { node, client, kernel, follower, found } = await begin("prune");
   const snapshot = (): Promise<void> => nodeInternals(node).snapshot();
   let most = 0;
   for (let round = 0; round < 12; round++) {
@@ -139,7 +139,7 @@ test("objects that the state has lost leave the memory, and others keep theirs",
     await client.keep(10);
     if (round % 3 === 2) await snapshot();
     follower.catchUp();
-    if (follower.isBloated()) await follower.sweep(() => nextRound(), collectGarbage);
+    if (follower.isBloated()) await follower.prune(() => nextRound(), collectGarbage);
     follower.prepare();
     most = Math.max(most, follower.loader.objectCount);
   }
@@ -158,7 +158,7 @@ test("a follower whose heap is full gives up, but only if a new one could begin 
   await nodeInternals(node).snapshot();
   await client.fill(1);
   follower.catchUp(full);
-  assert.equal(follower.isBloated(full), false, "a sweep needs memory too");
+  assert.equal(follower.isBloated(full), false, "a pruning needs memory too");
   await client.put("b".repeat(100_000));
   assert.throws(() => follower.catchUp(full), { code: "MK_LOG_READ_FAILED", message: /no memory/ });
   await node.stop();

@@ -1,6 +1,6 @@
 /**
  * Goal: a heap that is loaded turn by turn can be read after each, with the values of `persistent` in their places, and goes on as if it had been
- * loaded at once. Method: random turns that store, move and lose values; now and then the follower is compared, swept, or takes over. Prints its seed.
+ * loaded at once. Method: random turns that store, move and lose values; now and then the follower is compared, pruned, or takes over. Prints its seed.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -98,7 +98,7 @@ test("a heap that is followed has each value in its place, and can take over at 
         // From now on, the log need not have what the state has lost.
         harness.recoveredFromSnapshot(1_000, () => {});
         follower.catchUp();
-        await follower.loader.sweep(() => nextRound(), collectGarbage);
+        await follower.loader.prune(() => nextRound(), collectGarbage);
       }
       if (what === 39) {
         const expected = exactText(harness.root);

@@ -11,7 +11,7 @@ import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import { TurnExecutor, type ParkOptions } from "#maceken/turn/executor.js";
 import type { TurnResult } from "#maceken/turn/contract/turn-result.js";
-import { stepAside, type StepAside } from "#maceken/turn/work/set-aside.js";
+import { setAside, type SetAside } from "#maceken/turn/work/set-aside.js";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
 import type { TurnInput } from "#maceken/turn/contract/turn-input.js";
 import { KeyView } from "#maceken/turn/view/key-view.js";
@@ -80,7 +80,7 @@ export class Replay {
       case "deferred":
         return (state) => ({ ...input, request: state.deferred.get(input.id)! });
       case "system":
-        if ("message" in input) return planAside(input as StepAside);
+        if ("message" in input) return planAside(input as SetAside);
         if (/^(retry|drop) a dead letter$/.test(input.what)) return () => input;
         // Waking a key or listing a file must change nothing that a program can see.
         if (this.#sleeps) return undefined;
@@ -168,19 +168,19 @@ function firstDifference(before: string, after: string): string {
 }
 
 /** A peer's message that steps aside, because it or one before it has failed. */
-function planAside(input: StepAside): Planned {
+function planAside(input: SetAside): Planned {
   const { message } = input;
   if ("request" in message) {
     const { origin, sender } = message.request;
     const args = copied(message.request.args);
     return () =>
-      stepAside({
+      setAside({
         kind: "request",
         request: { ...message.request, origin: { ...origin }, sender: { ...sender }, args: args() as unknown[] },
       });
   }
   const outcome = copiedOutcome(message.outcome);
-  return () => stepAside({ kind: "outcome", call: message.call, outcome: outcome(), node: message.from! });
+  return () => setAside({ kind: "outcome", call: message.call, outcome: outcome(), node: message.from! });
 }
 
 function copiedOutcome(outcome: Outcome<unknown>): () => Outcome<unknown> {

@@ -50,7 +50,7 @@ import { type Image, ObjectImages } from "./object-images.ts";
 import { ProgramObjects } from "./program-objects.ts";
 import type { Refinements } from "../tables/refinements.ts";
 import { timerChanges, type TimerOrder, type TimerOrders } from "./timer-order.ts";
-import { stepAside } from "../../turn/work/set-aside.ts";
+import { setAside } from "../../turn/work/set-aside.ts";
 import { findDrift } from "../../sim/judges/list-rules.ts";
 import type { TurnResult } from "../../turn/contract/turn-result.ts";
 import { isBehindSetAside } from "./postponed-inputs.ts";
@@ -432,7 +432,7 @@ export class LoadedNode {
   #setAside(input: TurnInput, handler: string): RanTurn {
     this.#ports.notes.gap("postponed", formatTarget(handler), undefined);
     this.open(this.#opened!);
-    return this.run(stepAside(input), handler, true, 0, undefined);
+    return this.run(setAside(input), handler, true, 0, undefined);
   }
 
   /** Simulates a restart of the node's process. `open` must have been called. */

@@ -1,6 +1,6 @@
 /**
  * Decides which messages of a node to itself can run next. Without `fair`, that is the oldest. With it, it is each message that is both
- * the oldest of its sending owner and the oldest for its service, as in kernel/waiting/message-queue.ts. A postponed message steps aside,
+ * the oldest of its sending owner and the oldest for its service, as in kernel/waiting/message-queue.ts. A postponed message leaves the queue,
  * and then holds up only the later messages of its lane (postponed-inputs.ts).
  */
 import type { NodeMoment } from "./loaded-node.ts";

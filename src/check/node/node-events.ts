@@ -49,7 +49,7 @@ export type EffectOutcomes = (effect: EffectState) => readonly Outcome<unknown>[
 
 export function readyDeferred({ state }: LoadedNode): TurnInput | undefined {
   if (state.deferred.size === 0) return undefined;
-  const deferred = new DeferredRequests({ watch: undefined, isPutOff: () => false });
+  const deferred = new DeferredRequests({ watch: undefined, waitsForDrain: () => false });
   deferred.restore(state);
   return deferred.ready(state);
 }

@@ -168,7 +168,7 @@ export interface KernelLimits {
   readonly awakeBytes: number;
   /**
    * Memory for waiting work, and for the keys that it keeps awake. Above either limit, the timers and messages of the owners with the most
-   * of it wait (waiting/backlog.ts). Their requests are refused only above `pinnedBytes`, which an operator sets, or in a shortage.
+   * of it wait (waiting/owner-load.ts). Their requests are refused only above `pinnedBytes`, which an operator sets, or in a shortage.
    */
   readonly pinnedBytes: number;
   readonly backlogBytes: number;

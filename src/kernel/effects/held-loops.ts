@@ -1,11 +1,11 @@
 /**
  * Backpressure for a loop that is driven by an effect, such as one that reads a stream and starts a mail for each value. Outcomes are never
- * held back (waiting/backlog.ts), so such a loop would fill the heap. If a turn adds to a backlog that is too large, the effect that it
+ * held back (waiting/owner-load.ts), so such a loop would fill the heap. If a turn adds to a backlog that is too large, the effect that it
  * awaits is therefore asked for later: after a delay, and during a shortage only when that backlog has shrunk.
  */
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
-import type { Backlog } from "../waiting/backlog.ts";
+import type { OwnerLoad } from "../waiting/owner-load.ts";
 import type { MemoryUse } from "../waiting/memory-use.ts";
 import type { Run } from "./effect-lane.ts";
 
@@ -18,7 +18,7 @@ export interface HeldLoopPorts {
   readonly clock: { readonly processMs: number };
   readonly options: { readonly app: { readonly fair: boolean } };
   readonly memory: Pick<MemoryUse, "verdict">;
-  readonly queue: { readonly backlog: Pick<Backlog, "hasHeavyOwners" | "isHeavy" | "isOfMessages"> };
+  readonly queue: { readonly ownerLoad: Pick<OwnerLoad, "hasHeavyOwners" | "isHeavy" | "isOfMessages"> };
 }
 
 /** The work that a turn has added. */
@@ -43,7 +43,7 @@ export class HeldLoops {
   workOf({ effectKeys, localIds }: TurnOutputs): AddedWork | undefined {
     const { state, queue } = this.#kernel;
     if (effectKeys.length === 0 || effectKeys.length + localIds.length < 2) return undefined;
-    if (!queue.backlog.hasHeavyOwners && !queue.backlog.isOfMessages) return undefined;
+    if (!queue.ownerLoad.hasHeavyOwners && !queue.ownerLoad.isOfMessages) return undefined;
     const effectNames = new Set(effectKeys.map((key) => state.effects.get(key)!.name));
     return { effectNames, hasMessages: localIds.length > 1 };
   }
@@ -61,8 +61,8 @@ export class HeldLoops {
   /** Without `fair`, messages do not say who has sent them, and all wait together. */
   #isAhead({ name, service = "" }: EffectState, { effectNames, hasMessages }: AddedWork): boolean {
     const { queue, options } = this.#kernel;
-    const isHeavy = queue.backlog.isHeavy(service);
-    if (hasMessages && queue.backlog.isOfMessages && (isHeavy || !options.app.fair)) return true;
+    const isHeavy = queue.ownerLoad.isHeavy(service);
+    if (hasMessages && queue.ownerLoad.isOfMessages && (isHeavy || !options.app.fair)) return true;
     return isHeavy && [...effectNames].some((other) => this.#waitingCountOf(other) > this.#waitingCountOf(name));
   }
 

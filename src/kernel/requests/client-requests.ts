@@ -25,9 +25,9 @@ import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { RequestAnswer } from "../../turn/contract/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
-import type { KeyMemory } from "./key-memory.ts";
-import { PageKeys } from "./page-keys.ts";
-import { UnreadableKeys, type UnreadableKeysPorts } from "./unreadable-keys.ts";
+import type { IdempotencyMemory } from "./idempotency-memory.ts";
+import { PageIdempotency } from "./page-idempotency.ts";
+import { UnreadableIdempotency, type UnreadableKeysPorts } from "./unreadable-idempotency.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 import { keyTooLong } from "../../base/service-key.ts";
 
@@ -41,7 +41,7 @@ export interface RequestPorts extends UnreadableKeysPorts {
   readonly executor: { readonly state: NodeState; readonly sorted: SortedStore };
   readonly limits: RequestLimits;
   readonly options: { readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling" | "defaults"> };
-  readonly keyMemory: KeyMemory;
+  readonly idempotencyMemory: IdempotencyMemory;
   readonly unsentAnswers: UnsentAnswers;
   /** Why the request's owner may begin no new work; undefined if it may. */
   refusalOfOwner(request: ExternalRequest): string | undefined;
@@ -75,15 +75,15 @@ export class ClientRequests {
   readonly queue = new Queue<ExternalRequest>();
   isStopping = false;
   readonly #waiters = new Map<string, number[]>();
-  readonly #pageKeys = new PageKeys();
+  readonly #pageIdempotency = new PageIdempotency();
   readonly #ports: RequestPorts;
   readonly #limits: RequestLimits;
   readonly #answers: AnswerReader;
   readonly #app: Pick<AppDefinition, "nameOf" | "usualSpelling" | "defaults">;
-  readonly #memory: KeyMemory;
+  readonly #memory: IdempotencyMemory;
   readonly #unsent: UnsentAnswers;
   readonly #onDisk: IdempotencyLookup;
-  readonly #unreadable: UnreadableKeys;
+  readonly #unreadable: UnreadableIdempotency;
   /**
    * The request that has last found room for a new key. It is admitted again after its service has woken, and keeps that
    * room: the open keys that wake with the service could otherwise cause a sweep that puts it to sleep again, for ever.
@@ -95,10 +95,10 @@ export class ClientRequests {
     this.#limits = ports.limits;
     this.#answers = answers;
     this.#app = ports.options.app;
-    this.#memory = ports.keyMemory;
+    this.#memory = ports.idempotencyMemory;
     this.#unsent = ports.unsentAnswers;
     this.#onDisk = new IdempotencyLookup(ports.executor);
-    this.#unreadable = new UnreadableKeys(ports);
+    this.#unreadable = new UnreadableIdempotency(ports);
   }
 
   /**
@@ -208,7 +208,7 @@ export class ClientRequests {
 
   /**
    * Whether a request whose key is unknown for its caller may be the repeated call of another user, because the login
-   * in a browser has changed between two tries (page-keys.ts). `stored` is the request's `keyOf`.
+   * in a browser has changed between two tries (page-idempotency.ts). `stored` is the request's `keyOf`.
    */
   #isOfOtherUser(
     lookup: Lookup,
@@ -219,7 +219,7 @@ export class ClientRequests {
     if (repetition?.mustBeKnown === true) return true;
     if (caller === undefined || key === undefined || !isPageKey(key)) return false;
     const holder = this.#onDisk.holderOf(lookup, key) ?? stored;
-    return holder !== stored || !this.#pageKeys.claim(key, stored, state);
+    return holder !== stored || !this.#pageIdempotency.claim(key, stored, state);
   }
 
   #join(key: string, request: number): void {

@@ -4,7 +4,7 @@ import type { TurnExecutor } from "../../turn/executor.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
 import type { KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
-import type { KeyMemory } from "../requests/key-memory.ts";
+import type { IdempotencyMemory } from "../requests/idempotency-memory.ts";
 import type { MemoryUse } from "../waiting/memory-use.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import type { EffectQueues } from "../effects/effect-queues.ts";
@@ -21,7 +21,7 @@ export interface SleepPorts {
   readonly queue: TurnQueue;
   readonly effects: Pick<EffectQueues, "placeOf">;
   readonly memory: MemoryUse;
-  readonly keyMemory: KeyMemory;
+  readonly idempotencyMemory: IdempotencyMemory;
   readonly ledger: { readonly uncleanStops: number };
   /** Given while inputs are watched after a start. */
   readonly filter: object | undefined;

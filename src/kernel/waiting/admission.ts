@@ -1,5 +1,5 @@
 /**
- * Decides which inputs of heavy owners (backlog.ts) may begin. In each interval, such an owner has an *allowance* of a few turns that add
+ * Decides which inputs of heavy owners (owner-load.ts) may begin. In each interval, such an owner has an *allowance* of a few turns that add
  * waiting work. When it is used up, the sources of those turns wait: the owner's timers, or the messages for one method.
  *
  * Messages keep their order, so one that waits may delay other owners. It is then *urgent*, and runs beyond the allowance (priority
@@ -9,7 +9,7 @@ import { topOfName } from "../../base/service-key.ts";
 import { requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { Backlog } from "./backlog.ts";
+import type { OwnerLoad } from "./owner-load.ts";
 import type { MemoryUse } from "./memory-use.ts";
 
 /** This is not zero, because the backlog may be waiting for one of these turns. */
@@ -21,7 +21,7 @@ const timers = "#timers";
 const answers = "#answers";
 
 export interface AdmissionPorts {
-  readonly backlog: Backlog;
+  readonly ownerLoad: OwnerLoad;
   readonly memory: Pick<MemoryUse, "verdict">;
   state(): NodeState;
   /** The stored name of the service that an input is for, if that is known. */
@@ -37,7 +37,7 @@ interface Allowance {
   isOverdrawn: boolean;
 }
 
-export class Admission {
+export class OwnerAdmission {
   readonly #ports: AdmissionPorts;
   /** By owner. An allowance that is unused has no entry. */
   readonly #allowances = new Map<string, Allowance>();
@@ -60,7 +60,7 @@ export class Admission {
     const isShort = this.#isShort;
     if (isShort !== this.#wasShort || (isNewInterval && !isShort)) this.#allowances.clear();
     for (const owner of this.#allowances.keys())
-      if (!this.#ports.backlog.isHeavy(owner)) this.#allowances.delete(owner);
+      if (!this.#ports.ownerLoad.isHeavy(owner)) this.#allowances.delete(owner);
     this.#wasShort = isShort;
     this.#running = undefined;
   }
@@ -68,15 +68,15 @@ export class Admission {
   // ---- before a turn
 
   admitsTimer(service: string, id: number): boolean {
-    const { backlog } = this.#ports;
+    const { ownerLoad } = this.#ports;
     if (id === this.#wokenTimer) return true;
-    if (!backlog.isHeavy(service)) return !this.#isShort || backlog.heavyCount <= maxHeavyOwners;
+    if (!ownerLoad.isHeavy(service)) return !this.#isShort || ownerLoad.heavyCount <= maxHeavyOwners;
     return !this.#isShort && !this.#isUsedUp(topOfName(service), timers);
   }
 
   admitsMessage(receiver: string, method: string, isUrgent: boolean): boolean {
-    const { backlog, memory } = this.#ports;
-    if (!backlog.holdsMessagesTo(receiver)) return true;
+    const { ownerLoad, memory } = this.#ports;
+    if (!ownerLoad.holdsMessagesTo(receiver)) return true;
     const isAllowed = !this.#isUsedUp(topOfName(receiver), method);
     if (!this.#isShort) return isAllowed || isUrgent;
     return isAllowed && !memory.verdict.isPaused && (isUrgent || this.#ports.onlyReads(receiver, method));
@@ -87,7 +87,7 @@ export class Admission {
    * answers and urgent messages cannot be held.
    */
   holdsMessagesFrom(owner: string): boolean {
-    return this.#allowances.get(owner)?.isOverdrawn === true && this.#ports.backlog.holdsMessagesTo(owner);
+    return this.#allowances.get(owner)?.isOverdrawn === true && this.#ports.ownerLoad.holdsMessagesTo(owner);
   }
 
   #isUsedUp(owner: string, source: string): boolean {
@@ -109,23 +109,23 @@ export class Admission {
 
   /** Call it before each turn while some owner is heavy. Afterwards, the state no longer says whose input it was. */
   begin(input: TurnInput): void {
-    const { backlog } = this.#ports;
+    const { ownerLoad } = this.#ports;
     this.#running = undefined;
     if (!isChargeable(input)) return;
     const receiver = this.#ports.receiverOf(input);
-    if (receiver === undefined || !backlog.isHeavy(receiver)) return;
+    if (receiver === undefined || !ownerLoad.isHeavy(receiver)) return;
     const request = requestOf(input, this.#ports.state());
     const source = input.kind === "timer" ? timers : (request?.method ?? answers);
     this.#running = { owner: topOfName(receiver), source, freedMessages: input.kind === "local" ? 1 : 0 };
     // Above the operator's budget, writes from outside the process are refused. A peer's cannot be refused, so each of them counts.
-    if (request?.origin.kind !== "node" || !backlog.isAboveOperatorBudget || this.#isShort) return;
+    if (request?.origin.kind !== "node" || !ownerLoad.isAboveOperatorBudget || this.#isShort) return;
     if (!this.#ports.onlyReads(receiver, source) && !this.#isUsedUp(topOfName(receiver), source)) this.charge();
   }
 
   /** Messages usually run at once, so they count as waiting work only when they pile up. */
   committed({ effectKeys, localIds }: TurnOutputs): void {
     if (this.#running === undefined) return;
-    const addsMessages = localIds.length > this.#running.freedMessages && this.#ports.backlog.hasManyMessages;
+    const addsMessages = localIds.length > this.#running.freedMessages && this.#ports.ownerLoad.hasManyMessages;
     if (effectKeys.length > 0 || addsMessages) this.charge();
   }
 

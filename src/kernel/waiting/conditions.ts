@@ -21,7 +21,7 @@ export type ConditionKind =
   | "letters"
   /** The guard of a deferred message that has failed must hold again. */
   | "guard"
-  /** The receiver's owner must have less waiting work in memory (backlog.ts). */
+  /** The receiver's owner must have less waiting work in memory (owner-load.ts). */
   | "backlog";
 
 export interface Condition {

@@ -1,15 +1,15 @@
-/** The lanes of the peers' channels: turns the next message of an inbox into an input, or has it step aside behind one that has failed. */
+/** The lanes of the peers' channels: turns the next message of an inbox into an input, or sets it aside behind one that has failed. */
 import { messageOf } from "../../base/error.ts";
 import { indexOfPart, type NodePart } from "../../base/part.ts";
 import { DecodeError } from "../../codec/reader.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
 import { messageInput, type TurnInput } from "../../turn/contract/turn-input.ts";
-import { stepAside } from "../../turn/work/set-aside.ts";
+import { setAside } from "../../turn/work/set-aside.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import type { Note } from "../contract/kernel-effect.ts";
-import type { Backlog } from "./backlog.ts";
+import type { OwnerLoad } from "./owner-load.ts";
 import { type Lane, type Lanes, makeLane } from "./lanes.ts";
 import type { RetryLanes } from "./retry-lanes.ts";
 
@@ -18,7 +18,7 @@ export interface InboxPorts {
   readonly lanes: Lanes;
   readonly aside: RetryLanes;
   /** During a shortage, requests of peers stay in the node's inboxes and, when those are full, in the peers' outboxes. */
-  readonly backlog: Backlog;
+  readonly ownerLoad: OwnerLoad;
   readonly outboxes: Pick<OutboxWatch, "crowded">;
   state(): NodeState;
   /** Whether all channels wait for older messages of the node to itself. */
@@ -68,12 +68,12 @@ export class Inboxes {
   }
 
   #read(channel: Channel): TurnInput | undefined {
-    const { backlog, part, aside } = this.#ports;
+    const { ownerLoad, part, aside } = this.#ports;
     const message = channel.inbox.peek();
     if (message === undefined || this.#ports.mustWait()) return undefined;
     try {
       const payload = readPayload(message.bytes, message.start);
-      if (payload.kind === "request" && backlog.shortageForAll !== undefined) return undefined;
+      if (payload.kind === "request" && ownerLoad.shortageForAll !== undefined) return undefined;
       if (payload.kind === "failure") this.#noteFailure(channel.peer, payload.what, payload.error);
       const begun = this.#ports.state().histories?.get(channel.peer)?.begun;
       const trace = channel.traces.received.of(channel.executed + 1);
@@ -107,7 +107,7 @@ export class Inboxes {
     const runs = lane.pausedUntil === 0 && !lane.isEmpty();
     const hasRoom = !aside.isFull || (lane.wait !== undefined && this.mustKeepMoving(channel));
     const staysHere = !hasRoom || this.#channelLanes.get(channel)!.attempts > 0;
-    return runs || staysHere ? undefined : stepAside(input);
+    return runs || staysHere ? undefined : setAside(input);
   }
 
   /**

@@ -4,7 +4,7 @@
  * system turns. Lanes that have inputs are served one after the other, so a flood in one does not starve the others.
  * Only deferred messages go first, so that no later message for the same method overtakes them.
  *
- * An input that fails or has to wait steps aside into a *side lane* (retry-lanes.ts, postponed-requests.ts). There may be
+ * An input that fails or has to wait is postponed into a *side lane* (retry-lanes.ts, postponed-requests.ts). There may be
  * thousands, so all side lanes together get the turns of one lane. A lane pauses until a time, a condition, or the first of both.
  */
 import { Queue } from "../../base/queue.ts";

@@ -5,8 +5,8 @@ import { isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import { keptFor } from "../../turn/work/set-aside.ts";
 import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
-import type { Admission } from "./admission.ts";
-import type { Backlog } from "./backlog.ts";
+import type { OwnerAdmission } from "./admission.ts";
+import type { OwnerLoad } from "./owner-load.ts";
 import { MessageQueue, type MessageRoute } from "./message-queue.ts";
 import type { RetryLanes } from "./retry-lanes.ts";
 
@@ -15,8 +15,8 @@ const ageStepMs = 1_000;
 
 export interface LocalMessagePorts {
   readonly isFair: boolean;
-  readonly backlog: Backlog;
-  readonly admission: Admission;
+  readonly ownerLoad: OwnerLoad;
+  readonly admission: OwnerAdmission;
   readonly aside: RetryLanes;
   state(): NodeState;
   now(): number;
@@ -34,7 +34,7 @@ export class LocalMessages {
   readonly #ports: LocalMessagePorts;
   readonly #queue = new MessageQueue({
     admits: (id, isUrgent) => this.#admits(id, isUrgent),
-    hasBackpressure: (owner) => this.#ports.backlog.holdsMessagesTo(owner),
+    hasBackpressure: (owner) => this.#ports.ownerLoad.holdsMessagesTo(owner),
     mustNotWait: (id, sender, receiver) => this.#mustNotWait(id, sender, receiver),
   });
   /** Messages up to this number run in the order of sending, because the senders of some are unknown. */
@@ -92,8 +92,8 @@ export class LocalMessages {
 
   /** An answer finishes work, so it always runs. */
   #admits(id: number, isUrgent: boolean): boolean {
-    const { backlog, admission, isFair } = this.#ports;
-    if (!backlog.hasHeavyOwners) return true;
+    const { ownerLoad, admission, isFair } = this.#ports;
+    if (!ownerLoad.hasHeavyOwners) return true;
     const message = this.#ports.state().local.get(id);
     if (message === undefined || !("request" in message)) return true;
     if (!isUrgent && admission.holdsMessagesFrom(this.senderOf(id))) return false;
@@ -105,12 +105,12 @@ export class LocalMessages {
 
   /** True for a message between owners that are not held back, for their calls, and for the answers to them. */
   #mustNotWait(id: number, sender: string, receiver: string | undefined): boolean {
-    const { backlog } = this.#ports;
+    const { ownerLoad } = this.#ports;
     const message = this.#ports.state().local.get(id);
     if (message === undefined) return false;
-    const isReceiverHeld = receiver !== undefined && backlog.holdsMessagesTo(receiver);
+    const isReceiverHeld = receiver !== undefined && ownerLoad.holdsMessagesTo(receiver);
     if (!("request" in message)) return !isReceiverHeld;
-    if (backlog.holdsMessagesTo(sender)) return false;
+    if (ownerLoad.holdsMessagesTo(sender)) return false;
     const { origin } = message.request;
     return !isReceiverHeld || origin.kind !== "local" || this.#ports.isWaitedFor(origin.call);
   }

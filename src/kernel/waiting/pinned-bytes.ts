@@ -1,8 +1,8 @@
-/** Estimates by owner how much of the heap waiting work takes (backlog.ts). A count reads a sample of each large table. */
+/** Estimates by owner how much of the heap waiting work takes (owner-load.ts). A count reads a sample of each large table. */
 import { topOfName } from "../../base/service-key.ts";
 import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import { lengthOfArguments } from "../../turn/state/payload.ts";
-import type { PinnedBytes } from "./backlog.ts";
+import type { PinnedBytes } from "./owner-load.ts";
 import { MaceKenError } from "../../base/error.ts";
 
 const maxSamples = 2_000;

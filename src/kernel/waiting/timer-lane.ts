@@ -12,8 +12,8 @@ import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { Admission } from "./admission.ts";
-import type { Backlog } from "./backlog.ts";
+import type { OwnerAdmission } from "./admission.ts";
+import type { OwnerLoad } from "./owner-load.ts";
 import { needOfDue } from "./needs.ts";
 import type { Linked } from "../../turn/collections/linked-list.ts";
 import { Rotation } from "../collections/rotation.ts";
@@ -45,8 +45,8 @@ export interface SleepingTimerSource {
 
 export interface TimerPorts {
   readonly isFair: boolean;
-  readonly backlog: Backlog;
-  readonly admission: Admission;
+  readonly ownerLoad: OwnerLoad;
+  readonly admission: OwnerAdmission;
   readonly onDisk: Pick<WorkOnDisk, "isReadable">;
   state(): NodeState;
   now(): number;
@@ -236,9 +236,9 @@ export class TimerLane {
   }
 
   #mayBegin(timer: DueEntry | SleepingTimer): boolean {
-    const { backlog, admission, onDisk } = this.#ports;
+    const { ownerLoad, admission, onDisk } = this.#ports;
     if ("entry" in timer && !onDisk.isReadable) return false;
-    return !backlog.hasHeavyOwners || admission.admitsTimer(this.#serviceOf(timer), timer.id);
+    return !ownerLoad.hasHeavyOwners || admission.admitsTimer(this.#serviceOf(timer), timer.id);
   }
 
   #serviceOf(timer: DueEntry | SleepingTimer): string {

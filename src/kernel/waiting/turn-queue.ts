@@ -23,8 +23,8 @@ import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-in
 import type { ChooseOwner, KernelObserver } from "../contract/kernel-observer.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
 import type { ClientRequests } from "../requests/client-requests.ts";
-import { Admission } from "./admission.ts";
-import { Backlog, type PinnedBytes } from "./backlog.ts";
+import { OwnerAdmission } from "./admission.ts";
+import { OwnerLoad, type PinnedBytes } from "./owner-load.ts";
 import type { Condition } from "./conditions.ts";
 import { CrowdedMilliseconds } from "./crowded-milliseconds.ts";
 import { Inboxes } from "./inboxes.ts";
@@ -97,7 +97,7 @@ export interface SleepingKeySource extends SleepingTimerSource {
 }
 
 export class TurnQueue {
-  readonly backlog: Backlog;
+  readonly ownerLoad: OwnerLoad;
   readonly timers: TimerLane;
   readonly timersOnDisk: WorkOnDisk;
   readonly local: LocalMessages;
@@ -105,7 +105,7 @@ export class TurnQueue {
   readonly aside: RetryLanes;
   readonly lanes = new Lanes();
   readonly #ports: TurnQueuePorts;
-  readonly #admission: Admission;
+  readonly #admission: OwnerAdmission;
   readonly #deferred: DeferredRequests;
   readonly #waitingDeferred: WaitingDeferred;
   readonly #postponed = new PostponedRequests((requests) => this.#admitFirst(requests));
@@ -172,7 +172,7 @@ export class TurnQueue {
     this.#current = this.#laneOf.system;
     this.#waitingDeferred = new WaitingDeferred(lanes, this.#laneOf.deferred);
     this.#deferred = new DeferredRequests({ ...ports, waitsAside: (method) => this.#waitingDeferred.has(method) });
-    const backlog = new Backlog({
+    const ownerLoad = new OwnerLoad({
       ...ports,
       countPinned: () => this.countPinned(),
       recounted: ({ isNewInterval, hasRelievedOwner }) => {
@@ -181,7 +181,7 @@ export class TurnQueue {
         this.#release();
       },
     });
-    const admission = new Admission({ ...ports, backlog });
+    const admission = new OwnerAdmission({ ...ports, ownerLoad });
     const aside = new RetryLanes({
       ...ports,
       conditions: lanes.conditions,
@@ -198,20 +198,20 @@ export class TurnQueue {
     });
     const timerPorts: TimerPorts = {
       ...ports,
-      backlog,
+      ownerLoad,
       admission,
       isAside: (id) => this.isTimerAside(id),
       onDisk: this.timersOnDisk,
     };
     const maxAsleep = ports.limits.awakeBytes / 4 / sleepingTimerBytes;
-    this.backlog = backlog;
+    this.ownerLoad = ownerLoad;
     this.#admission = admission;
     this.aside = aside;
     this.timers = new TimerLane(timerPorts, maxAsleep);
-    this.inboxes = new Inboxes({ ...ports, lanes, aside, backlog, mustWait: () => this.local.hasInherited });
+    this.inboxes = new Inboxes({ ...ports, lanes, aside, ownerLoad, mustWait: () => this.local.hasInherited });
     this.local = new LocalMessages({
       ...ports,
-      backlog,
+      ownerLoad,
       admission,
       aside,
       putAside: (input, name) => lanes.wake(aside.add(input, name)),
@@ -283,7 +283,7 @@ export class TurnQueue {
 
   /** Called when the verdict about memory has changed. */
   memoryChanged(): void {
-    this.backlog.recount();
+    this.ownerLoad.recount();
     this.inboxes.wakeAll();
     if (this.#ports.memory.verdict.isPaused) return;
     this.#effectOutcomes.restorePassed();
@@ -321,7 +321,7 @@ export class TurnQueue {
         if (lane.pausedUntil === 0) this.lanes.conditions.remove(lane);
       } else if (!this.#mayHaveToWait(lane)) return next;
       else if (!this.#beginsToWait(next)) {
-        if (this.backlog.hasHeavyOwners) this.#admission.begin(next.input);
+        if (this.ownerLoad.hasHeavyOwners) this.#admission.begin(next.input);
         return next;
       }
     }
@@ -343,7 +343,7 @@ export class TurnQueue {
   }
 
   #mayHaveToWait(lane: Lane): boolean {
-    return lane.rank !== "main" || this.backlog.hasHeavyOwners || !this.#waitingDeferred.isEmpty;
+    return lane.rank !== "main" || this.ownerLoad.hasHeavyOwners || !this.#waitingDeferred.isEmpty;
   }
 
   /**
@@ -381,7 +381,7 @@ export class TurnQueue {
     }
     const request = requestOf(input, state);
     if (request === undefined) return undefined;
-    const isLimited = this.backlog.hasHeavyOwners && request.origin.kind === "node";
+    const isLimited = this.ownerLoad.hasHeavyOwners && request.origin.kind === "node";
     if (!isLimited && this.#waitingDeferred.isEmpty) return undefined;
     const receiver = this.#ports.receiverOf(input)!;
     const { method } = request;
@@ -394,7 +394,7 @@ export class TurnQueue {
 
   /** Refuses the requests from outside that were accepted before memory became short. */
   #refuseRequests(): void {
-    const why = this.backlog.shortageForAll;
+    const why = this.ownerLoad.shortageForAll;
     if (why === undefined) return;
     const { queue } = this.#ports.requests;
     for (let request = queue.shift(); request !== undefined; request = queue.shift())
@@ -427,12 +427,12 @@ export class TurnQueue {
     if (effect.pausedUntil === 0 && !effect.isEmpty()) return effect;
     const message = local.pausedUntil === 0 ? local.peek() : undefined;
     if (message === undefined) return undefined;
-    return this.backlog.isOfMessages || requestOf(message, this.#ports.state()) === undefined ? local : undefined;
+    return this.ownerLoad.isOfMessages || requestOf(message, this.#ports.state()) === undefined ? local : undefined;
   }
 
   #mayFinish(effectKey: string): boolean {
     const effect = this.#ports.state().effects.get(effectKey);
-    return effect === undefined || this.backlog.mayFinish(effect);
+    return effect === undefined || this.ownerLoad.mayFinish(effect);
   }
 
   // ---- inputs whose data are on disk
@@ -554,7 +554,7 @@ export class TurnQueue {
     if (this.#finishing === undefined) return;
     const { effect, addedBytes } = this.#finishing;
     const freedBytes = this.#ports.state().effects.has(effect.key) ? 0 : measureArguments(effect, effect.args);
-    this.backlog.finished(effect, this.#ports.memory.addedBytes - addedBytes - freedBytes);
+    this.ownerLoad.finished(effect, this.#ports.memory.addedBytes - addedBytes - freedBytes);
     this.#finishing = undefined;
   }
 
@@ -580,7 +580,7 @@ export class TurnQueue {
     this.lanes.pause(waiting, condition, this.#postponed.deadlineOf(waiting), now);
   }
 
-  /** The input steps aside, if it has not done so already, and waits. */
+  /** The input is postponed, unless it has been already. */
   putAside(next: NextTurn, condition: Condition, until: number): void {
     const { input } = next;
     const lane = this.#pauseAside(next, condition, until);
@@ -594,7 +594,7 @@ export class TurnQueue {
     // A timer in a side lane keeps its key in memory.
     if (lane === this.#laneOf.timer) this.#admission.charge();
     if (channel !== undefined && input.kind === "system") {
-      // The message cannot step aside, because the state cannot hold it: it stays at the head of the channel.
+      // The message cannot be set aside, because the state cannot hold it: it stays at the head of the channel.
       this.aside.dropExpected();
     } else if (lane.rank !== "side" && lane.attempts === 0) {
       // A peer's message follows as soon as its channel has its next turn.
@@ -616,7 +616,7 @@ export class TurnQueue {
   /** Wakes the lanes whose timers or pauses are due. Call it once in each step. */
   advance(): void {
     const now = this.#ports.now();
-    this.backlog.advance();
+    this.ownerLoad.advance();
     this.timers.advance();
     if (this.timers.dueAt <= now) this.lanes.wake(this.#laneOf.timer);
     this.lanes.advance(now);
@@ -643,9 +643,9 @@ export class TurnQueue {
 
   /** When the next timer or the end of a pause is due, in node time; Infinity when nothing is. */
   get nextDueAt(): number {
-    if (this.#ports.memory.verdict.isPaused) return this.backlog.dueAt;
+    if (this.#ports.memory.verdict.isPaused) return this.ownerLoad.dueAt;
     const timersAt = this.#laneOf.timer.pausedUntil === 0 ? this.timers.dueAt : Infinity;
-    return Math.min(timersAt, this.lanes.nextResumeAt, this.backlog.dueAt);
+    return Math.min(timersAt, this.lanes.nextResumeAt, this.ownerLoad.dueAt);
   }
 
   /** Whether the timer has failed or has to wait, and so is in a side lane. */

@@ -1,5 +1,5 @@
 /**
- * A deferred message whose guard holds may still have to wait, for a list or an outbox, say. It then steps aside like any input, but later
+ * A deferred message whose guard holds may still have to wait, for a list or an outbox, say. It then is postponed like any input, but later
  * messages for its method must stay behind it (K4). After a failed try they may pass, so that a bug holds up nobody.
  */
 import type { Condition } from "./conditions.ts";

@@ -1,7 +1,7 @@
 /** What the scheduler can tell an operator about the inputs that wait. It changes nothing, and costs no more than what waits. */
 import { topOfName } from "../../base/service-key.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { PinnedBytes } from "./backlog.ts";
+import type { PinnedBytes } from "./owner-load.ts";
 import type { ConditionKind } from "./conditions.ts";
 import type { SleepingTimerSource } from "./timer-lane.ts";
 import { isUpToDate } from "./timer-queue.ts";
@@ -73,11 +73,11 @@ export class WaitingInputs {
   }
 
   get hasHeavyOwners(): boolean {
-    return this.#queue.backlog.hasHeavyOwners;
+    return this.#queue.ownerLoad.hasHeavyOwners;
   }
 
   /** Whether the owner's timers and messages wait, because it has more than its share of the waiting work in memory. */
   isHeavy(owner: string): boolean {
-    return this.#queue.backlog.isHeavy(owner);
+    return this.#queue.ownerLoad.isHeavy(owner);
   }
 }

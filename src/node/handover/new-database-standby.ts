@@ -206,16 +206,16 @@ export class Standby implements Predecessor {
   ): Promise<void> {
     const { found, followed, log, waitMs, collectGarbage, memory } = this.#options;
     const untilMs = this.#ports.nowMs() + waitMs;
-    let sweeping: Promise<void> | undefined;
+    let pruning: Promise<void> | undefined;
     let asked = { owner: "", atMs: 0 };
     for (;;) {
-      // Polling continues during a sweep, because an owner must be watched for a second before it counts as lost.
+      // Polling continues during a pruning, because an owner must be watched for a second before it counts as lost.
       let seen = await this.#poll();
       if (seen !== undefined && line?.hasEnded(seen.owner) === true) seen = { ...seen, free: "stopped" };
       this.#noteTrouble(onNote);
       // The follower catches up only after a complete poll, because the files may otherwise have only some of the new
       // data.
-      const whole = sweeping === undefined ? seen : undefined;
+      const whole = pruning === undefined ? seen : undefined;
       if (whole !== undefined && (this.#ports.nowMs() > this.#pausedUntilMs || whole.free !== undefined)) {
         if (follower.catchUp(memory)) {
           followed.dropReplaced();
@@ -227,12 +227,12 @@ export class Standby implements Predecessor {
         if (this.#reads !== undefined) this.#pauseAfter(beginMs);
         if (this.#options.reads) this.#openReads(kernel, follower, onNote);
         if (follower.isBloated(memory)) {
-          // Reads continue during the sweep, but cannot go through all objects.
+          // Reads continue during the pruning, but cannot go through all objects.
           this.#reads?.renew(this.#ports.wallMs());
-          sweeping = follower
-            .sweep(() => this.#ports.delay(0), collectGarbage, memory)
+          pruning = follower
+            .prune(() => this.#ports.delay(0), collectGarbage, memory)
             .then(() => {
-              sweeping = undefined;
+              pruning = undefined;
             });
         }
         // Closed segments are scanned now, so that the failover need not read them.
@@ -241,14 +241,14 @@ export class Standby implements Predecessor {
           this.#known.open = open;
           openLog(this.#known);
         }
-        if (sweeping === undefined) caughtUp();
+        if (pruning === undefined) caughtUp();
       }
       // Another standby may have upgraded the data.
       follower.loader.checkVersion();
       const isOther = this.#changesVersion(kernel, follower);
       if (seen !== undefined) this.#noteOwner(seen, kernel.view, isOther, onNote);
       if (seen?.free !== undefined && this.#mayTake(seen.free, isOther)) {
-        await sweeping;
+        await pruning;
         if (await followed.claim(seen, log)) return;
         continue;
       }

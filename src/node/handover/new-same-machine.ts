@@ -308,7 +308,7 @@ async function catchUp(follower: KernelFollower, memory: FollowerMemory): Promis
     const beganMs = performance.now();
     // The log of a node without sorted files has no later snapshot, so the old process sees to it that all of it fits.
     if (!follower.catchUp(follower.hasSortedFiles ? memory : undefined))
-      await follower.sweep(() => delay(0), collectGarbage, memory);
+      await follower.prune(() => delay(0), collectGarbage, memory);
     tookMs = performance.now() - beganMs;
   }
 }

@@ -38,7 +38,7 @@ const take = `UPDATE maceken_commands SET is_taken = true WHERE NOT is_taken AND
 ) RETURNING id, request`;
 
 /** Removes the rows that were left behind because the sending process was killed. */
-const sweep = "DELETE FROM maceken_commands WHERE sent < now() - interval '1 min'";
+const deleteExpired = "DELETE FROM maceken_commands WHERE sent < now() - interval '1 min'";
 
 const insert = `INSERT INTO maceken_commands (id, node, owner, request) SELECT $1, node, owner, $3 FROM maceken_nodes WHERE node = $2`;
 const notify =
@@ -79,10 +79,10 @@ export class CommandInbox {
   async #answerAll(session: DatabaseSession): Promise<void> {
     const values = [this.#log.found.node, this.#log.owner];
     // The node makes the table, so that its own role can use it whichever role the operator has.
-    const swept = await makeTable(session, "maceken_commands", commandsTable)
-      .then(() => session.query(sweep, [], answerMs))
+    const deleted = await makeTable(session, "maceken_commands", commandsTable)
+      .then(() => session.query(deleteExpired, [], answerMs))
       .catch(this.#failed);
-    if (swept === undefined) return;
+    if (deleted === undefined) return;
     for (;;) {
       const taken = await session.query(take, values, answerMs).catch(this.#failed);
       const row = taken?.rows[0];

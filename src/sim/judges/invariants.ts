@@ -212,7 +212,7 @@ function formatConsumedInput(input: TurnInput, consumed: Consumed, state: NodeSt
   const handler = formatTarget(stored);
   switch (consumed.kind) {
     case "message":
-      if (consumed.isSetAside) return `a message from ${consumed.from} steps aside`;
+      if (consumed.isSetAside) return `a message from ${consumed.from} is set aside`;
       return formatReceived(stored, consumed.payload, consumed.from);
     case "call":
       return `${formatInvocation(stored, input.kind === "request" ? input.request.args : [])}, call ${consumed.number} of ${consumed.client}`;

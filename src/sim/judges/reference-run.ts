@@ -27,7 +27,7 @@ import type { Consumed } from "../machines/kernel-tap.ts";
 import type { RecordedTurn } from "./turn-history.ts";
 import { runTrapped } from "../time/turn-traps.ts";
 import type { EncodedCall } from "./simulated-client.ts";
-import { stepAside } from "../../turn/work/set-aside.ts";
+import { setAside } from "../../turn/work/set-aside.ts";
 import type { TurnResult } from "../../turn/contract/turn-result.ts";
 import { askedName, tablesByKeyName } from "../world/keys-of-kinds.ts";
 import { everySuspendedCall, wholeTables } from "../world/whole-state.ts";
@@ -308,7 +308,7 @@ class ReferenceNode {
     switch (consumed.kind) {
       case "message": {
         const input = messageInput(consumed.from, readPayload(consumed.payload), undefined, undefined, this.#part);
-        return consumed.isSetAside ? stepAside(input) : input;
+        return consumed.isSetAside ? setAside(input) : input;
       }
       case "call":
         return this.#callInput(consumed, now);

@@ -30,7 +30,7 @@ export type AskedSleeper = object | "runs" | "waits";
 export interface DeferredPorts {
   readonly watch: TurnWatch | undefined;
   /** Whether requests for a method are kept back because the node runs with --drain-calls. */
-  isPutOff(method: string): boolean;
+  waitsForDrain(method: string): boolean;
   /** Whether an earlier request for the method has left these queues, and waits elsewhere. */
   waitsAside?(method: string): boolean;
   /** Absent where keys never sleep. */
@@ -85,7 +85,7 @@ export class DeferredRequests {
       if (this.#ports.waitsAside?.(method) === true) continue;
       const request = state.deferred.get(id)!;
       if (isBehindLock(state, request)) this.#lockOut(request.service, method, ids);
-      else if ((oldest === undefined || id < oldest) && !this.#ports.isPutOff(method)) {
+      else if ((oldest === undefined || id < oldest) && !this.#ports.waitsForDrain(method)) {
         if (this.#guardHolds(state, method)) oldest = id;
         // The guard of a key without a kind is asked after every write, because programs may have it read objects that keys share.
         else if (isPathName(request.service)) this.#lockOut(request.service, method, ids);
@@ -107,7 +107,7 @@ export class DeferredRequests {
   /** Whether a deferred request for this method may run now. */
   mayRun(state: NodeState, { service, method }: Target): boolean {
     const handler = handlerName(service, method);
-    return !this.#ports.isPutOff(handler) && this.#guardHolds(state, handler);
+    return !this.#ports.waitsForDrain(handler) && this.#guardHolds(state, handler);
   }
 
   #guardHolds(state: NodeState, method: string): boolean {

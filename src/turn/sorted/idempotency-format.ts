@@ -3,7 +3,7 @@
  *
  *   i KEY             the fingerprint of its request, and the answer
  *   a NAME "\0" KEY   if the request was for the keyed service NAME: what erasing that service needs, so that it need not read `i`
- *   p GIVEN           if a user's page has drawn the key: KEY, which says whose it is (kernel/requests/page-keys.ts)
+ *   p GIVEN           if a user's page has drawn the key: KEY, which says whose it is (kernel/requests/page-idempotency.ts)
  *
  * KEY is the name in `state.keys`. NAME has no "\0". All three have one layout, so that merging and dividing treat them alike.
  */

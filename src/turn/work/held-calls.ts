@@ -104,7 +104,7 @@ export function describeWaiting(
  * In the turn that keeps the letter: clients that wait for the answer are asked to retry later. A client without an idempotency key cannot,
  * so it gets the error, and the call goes on without it.
  */
-export function postpone(
+export function askClientsToRetry(
   turn: ActiveTurn,
   held: RequestMessage | readonly SuspendedCall[] | undefined,
   outcome: Outcome<unknown>,

@@ -107,16 +107,16 @@ function takeOutcome({ calls, local }: NodeState, id: number): Outcome<unknown> 
  * Ends a turn without the program's code. Functions of the program that it has made ready go on after the next start, each
  * because of a message of the node to itself. All other waiters belong to MaceKen, and run at once.
  */
-export function postponeFunctions(turn: ActiveTurn): void {
+export function resumeAfterStart(turn: ActiveTurn): void {
   for (let job = takeJob(); job !== undefined; job = takeJob()) {
     const { waiter, ok, value, promise } = job;
-    if (isOfUnloadedClass(waiter)) postpone(turn, job);
+    if (isOfUnloadedClass(waiter)) resumeByMessage(turn, job);
     else notify(waiter, ok, value, promise);
   }
   turn.work.demandCaught();
 }
 
-function postpone(turn: ActiveTurn, { waiter, ok, value, promise }: Job): void {
+function resumeByMessage(turn: ActiveTurn, { waiter, ok, value, promise }: Job): void {
   const frame = waiter as CallFrame;
   // The frame no longer waits for this promise if it was cancelled after the job was queued.
   if (frame.$awaits !== promise) return;

@@ -15,9 +15,9 @@ export function keptFor(message: LocalMessage): string | undefined {
 }
 
 /** The input of a turn in which a peer's message leaves its channel, to wait among the messages of the node to itself. */
-export type StepAside = SystemInput & { readonly message: LocalMessage };
+export type SetAside = SystemInput & { readonly message: LocalMessage };
 
-export function stepAside(input: TurnInput): StepAside {
+export function setAside(input: TurnInput): SetAside {
   assert(input.kind === "request" || input.kind === "outcome", "other messages of peers run no handler");
   const message: LocalMessage =
     input.kind === "request"
@@ -28,6 +28,6 @@ export function stepAside(input: TurnInput): StepAside {
     kind: "system",
     what: `set aside ${what}`,
     message,
-    run: () => activeTurn("a message steps aside").addLocal(message),
+    run: () => activeTurn("a message is set aside").addLocal(message),
   };
 }

@@ -8,7 +8,7 @@ import type { DatabaseSession } from "./session.ts";
 
 const timeoutMs = 60_000;
 /**
- * The sweeper removes a little at a time and pauses, because commits reach the replica only after the deletions before
+ * The remover removes a little at a time and pauses, because commits reach the replica only after the deletions before
  * them.
  */
 const pauseMs = 10;
@@ -22,11 +22,11 @@ const removeSome = `DELETE FROM maceken_pieces WHERE ctid = ANY(ARRAY(
     FROM (SELECT ctid, bytes FROM maceken_pieces WHERE node = $1 AND file = ANY($2::text[]) LIMIT 2000) found
   ) counted WHERE before < 1000000))`;
 
-export class Sweeper {
+export class FileRemover {
   readonly #url: LogUrl;
   readonly #node: string;
   #dead: string[] = [];
-  #isSweeping = false;
+  #isRemoving = false;
 
   constructor(url: LogUrl, node: string) {
     this.#url = url;
@@ -37,7 +37,7 @@ export class Sweeper {
    * Removes all content that has no file name. A file and its content are committed together, so this is safe at any
    * time.
    */
-  sweepAll(): void {
+  removeAllDead(): void {
     this.#work(async (session) => {
       const { rows } = await session.query(nameless, [this.#node], timeoutMs);
       this.#dead.push(...rows.map(({ file }) => file as string));
@@ -45,9 +45,9 @@ export class Sweeper {
   }
 
   /** Removes the content with these ids. */
-  sweep(files: readonly string[]): void {
+  remove(files: readonly string[]): void {
     this.#dead.push(...files);
-    if (this.#isSweeping || this.#dead.length === 0) return;
+    if (this.#isRemoving || this.#dead.length === 0) return;
     const dead = this.#dead;
     this.#dead = [];
     this.#work(async (session) => {
@@ -57,12 +57,12 @@ export class Sweeper {
   }
 
   #work(action: (session: DatabaseSession) => Promise<void>): void {
-    this.#isSweeping = true;
+    this.#isRemoving = true;
     withSession(this.#url, 0, action)
       .catch(() => {})
       .finally(() => {
-        this.#isSweeping = false;
-        this.sweep([]);
+        this.#isRemoving = false;
+        this.remove([]);
       });
   }
 }

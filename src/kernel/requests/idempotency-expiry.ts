@@ -15,7 +15,7 @@ export interface ExpiryPorts {
   readonly queue: { addSystem(input: SystemInput): void };
 }
 
-export class KeyExpiry {
+export class IdempotencyExpiry {
   readonly #ports: ExpiryPorts;
   #nextAt = 0;
 

@@ -8,7 +8,7 @@
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { isPageKey } from "../../turn/state/request-keys.ts";
 
-export class PageKeys {
+export class PageIdempotency {
   /**
    * For each key of a page, the key under which it was last stored. That entry may have been undone or have expired
    * since.

@@ -10,7 +10,7 @@ export interface UnreadableKeysPorts {
   note(note: Note): void;
 }
 
-export class UnreadableKeys {
+export class UnreadableIdempotency {
   readonly #ports: UnreadableKeysPorts;
   #noNoteBefore = 0;
 

@@ -28,7 +28,7 @@ export interface PinnedBytes {
   work: number;
 }
 
-export interface BacklogPorts {
+export interface OwnerLoadPorts {
   readonly limits: Pick<KernelLimits, "pinnedBytes" | "backlogBytes">;
   readonly memory: MemoryUse;
   now(): number;
@@ -36,10 +36,10 @@ export interface BacklogPorts {
   countPinned(): ReadonlyMap<string, PinnedBytes>;
   note(note: Note): void;
   /** Called when inputs that were not admitted may be admitted now. */
-  recounted(change: BacklogChange): void;
+  recounted(change: OwnerLoadChange): void;
 }
 
-export interface BacklogChange {
+export interface OwnerLoadChange {
   readonly isNewInterval: boolean;
   /** Whether `holdsMessagesTo` has become false for some owner. */
   readonly hasRelievedOwner: boolean;
@@ -50,12 +50,12 @@ interface HeavyOwner {
   readonly holdsMessages: boolean;
 }
 
-export class Backlog {
+export class OwnerLoad {
   /** Whether a backlog of messages takes more memory than other waiting work. */
   isOfMessages = false;
   /** Whether messages take a noticeable share of the budget. */
   hasManyMessages = false;
-  readonly #ports: BacklogPorts;
+  readonly #ports: OwnerLoadPorts;
   readonly #budgetBytes: number;
   #heavy = new Map<string, HeavyOwner>();
   /** When an owner was last heavy during a shortage. */
@@ -69,7 +69,7 @@ export class Backlog {
   readonly #growth = new Map<string, { bytes: number; readonly effects: Set<string> }>();
   #noNoteBefore = 0;
 
-  constructor(ports: BacklogPorts) {
+  constructor(ports: OwnerLoadPorts) {
     this.#ports = ports;
     this.#budgetBytes = Math.min(ports.limits.pinnedBytes, ports.limits.backlogBytes);
   }

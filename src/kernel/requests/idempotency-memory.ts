@@ -23,7 +23,7 @@ const backoffMs = 1_000;
 const keysPerSlice = 1_000;
 const skippedPerKey = 20;
 
-export interface KeyMemoryPorts {
+export interface IdempotencyMemoryPorts {
   readonly options: KernelOptions;
   readonly limits: KernelLimits;
   readonly state: NodeState;
@@ -32,8 +32,8 @@ export interface KeyMemoryPorts {
   readonly executor: { readonly sorted: SortedStore };
 }
 
-export class KeyMemory {
-  readonly #ports: KeyMemoryPorts;
+export class IdempotencyMemory {
+  readonly #ports: IdempotencyMemoryPorts;
   /** How many keys the last move had to leave in the heap. */
   #stuckCount = 0;
   /** A request waits for the next move to end. */
@@ -41,7 +41,7 @@ export class KeyMemory {
   #noWaitBefore = 0;
   #hasNewAnswers = false;
 
-  constructor(ports: KeyMemoryPorts) {
+  constructor(ports: IdempotencyMemoryPorts) {
     this.#ports = ports;
   }
 
