@@ -126,9 +126,13 @@ export const tiers = [
     long: [
       "",
       "compatibility/sources/",
+      "compatibility/cancelled-timers.",
       "compatibility/defaults.",
+      "compatibility/erased-names.",
+      "compatibility/parts.",
       "compatibility/throttling.",
       "compatibility/parts-deployments.",
+      "database/backup-names.",
       "database/postgres.",
       "database/sorted-files.",
     ],
