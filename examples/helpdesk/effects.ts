@@ -8,10 +8,13 @@ export const effects = {
   mail: effect(async ({ idempotencyKey }, to: string, subject: string, text: string) => {
     console.log("mail", JSON.stringify({ to, subject, text, idempotencyKey }));
   }),
-  /** Writes a file below `exports/`. A second run writes the same file again. */
-  store: effect(async (_, folder: string, name: string, text: string) => {
-    const path = join("exports", encodeURIComponent(folder));
-    await mkdir(path, { recursive: true });
-    await writeFile(join(path, name), text, { flush: true });
-  }),
+  /** Writes a file below `exports/`. A second run writes the same file again. It gives up soon, because no ticket can be opened during an export. */
+  store: effect(
+    async (_, folder: string, name: string, text: string) => {
+      const path = join("exports", encodeURIComponent(folder));
+      await mkdir(path, { recursive: true });
+      await writeFile(join(path, name), text, { flush: true });
+    },
+    { tries: 5 },
+  ),
 };

@@ -154,9 +154,9 @@ export class Ticket extends Service {
 
 export type TicketRow = Pick<Ticket, "id" | "title" | "priority" | "status" | "openedAt">;
 
-export default app({ version: 1, fair: true })
+export default app({ version: 1, defaults: "0.6" })
   .keyed("orgs/:org", Org)
-  .keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: true })
+  .keyed("orgs/:org/tickets/:id", Ticket)
   .outside(effects)
   .http({
     authenticate(request, { key }) {

@@ -49,7 +49,7 @@ test("a transfer changes both accounts or neither", async () => {
   ]);
 });
 
-test("one rule keeps each user within a tenant, by whichever URL a key is called", async () => {
+test("one rule keeps each user within a tenant, and a key has no other URL", async () => {
   const { users } = await moduleOf("kinds/guarded");
   users.set("ann", { id: "ann", org: "acme" });
   users.set("ben", { id: "ben", org: "other" });
@@ -64,10 +64,11 @@ test("one rule keeps each user within a tenant, by whichever URL a key is called
   assert.equal((await post("ann", "/orgs/acme/open", "No sound")).status, 404);
   assert.equal((await post("ann", "/orgs/acme/signUp")).status, 200);
   assert.equal(await (await post("ann", "/orgs/acme/open", "No sound")).json(), "1");
-  for (const path of ["/orgs/acme/tickets/1/get", "/tickets/acme/1/get", "/orgs.--acme.--tickets.--1/get"]) {
-    for (const stranger of ["ben", "nobody"]) assert.equal((await post(stranger, path)).status, 401, path);
-    assert.deepEqual(await (await post("ann", path)).json(), { path: "acme/1", title: "No sound", isOpen: true });
-  }
+  const path = "/orgs/acme/tickets/1/get";
+  for (const stranger of ["ben", "nobody"]) assert.equal((await post(stranger, path)).status, 401);
+  assert.deepEqual(await (await post("ann", path)).json(), { path: "acme/1", title: "No sound", isOpen: true });
+  for (const spelling of ["/tickets/acme/1/get", "/orgs.--acme.--tickets.--1/get"])
+    for (const user of ["ann", "ben", "nobody"]) assert.equal((await post(user, spelling)).status, 404, spelling);
   assert.equal((await post("ann", "/orgs/acme/tickets/2/create", "Not through its owner")).ok, false);
 });
 

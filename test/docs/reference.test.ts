@@ -13,9 +13,10 @@ import { documents, readDocument } from "../lib/markdown.ts";
 import { olderProgramsPage, withDefaultsTable } from "../../scripts/reference/defaults-table.ts";
 
 const pages = await referencePages();
+const notGenerated = ["builds.md", "checker.md", "http.md", "memory.md", "processes.md", "rebuilds.md", "tables.md"];
 
 test("the pages are those that `npm run reference` writes", () => {
-  assert.deepEqual(readdirSync(join(repository, "docs/reference")).sort(), [...pages.keys()].sort());
+  assert.deepEqual(readdirSync(join(repository, "docs/reference")).sort(), [...pages.keys(), ...notGenerated].sort());
   for (const [name, text] of pages) {
     assert.equal(readDocument(`docs/reference/${name}`), text, `docs/reference/${name} is old: npm run reference`);
   }

@@ -51,9 +51,6 @@ before(() => {
   // The README shows one file of a new project, which imports these.
   for (const file of ["order.ts", "stock.ts"])
     writeFiles(project, { [join(folderOf("README.md"), file)]: readDocument(`create-maceken/template/${file}`) });
-  // The page on React uses the app of the page on live answers.
-  const orders = modules(readDocument("docs/guide/live-pages.md")).get("orders.ts")!;
-  writeFiles(project, { [join(folderOf("docs/guide/react.md"), "orders.ts")]: orders.text });
   const wrong = modules(
     'text\n```ts\n// wrong.ts\nimport { Service } from "maceken";\nexport const n: number = Service.name;\n```\n',
   );

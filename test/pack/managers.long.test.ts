@@ -1,6 +1,6 @@
 /**
  * Goal: every package manager installs a working package, from the tarball without any question, and from git after the step that
- * docs/guide/builds.md gives. Without that step, the installation or the first command says what is missing. Method: the real managers
+ * the manual gives. Without that step, the installation or the first command says what is missing. Method: the real managers
  * install into empty projects, from a repository on loopback. A node then counts across a restart, and the command reads its data.
  */
 import assert from "node:assert/strict";
@@ -67,7 +67,8 @@ function readManifest(folder: string): { scripts: Record<string, string>; depend
 
 /** Returns the text, which the guide must have. */
 function fromGuide(text: string): string {
-  assert.ok(readDocument("docs/guide/builds.md").includes(text), text);
+  const pages = readDocument("docs/guide/builds.md") + readDocument("docs/reference/builds.md");
+  assert.ok(pages.includes(text), text);
   return text;
 }
 

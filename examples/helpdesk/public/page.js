@@ -9,7 +9,10 @@ async function connect(accessKey) {
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(accessKey)), 0, 16);
   const org = Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("");
   /** @type {import("maceken/browser").BrowserClient<typeof import("../helpdesk.ts").default>} */
-  const api = browserClient("/nodes/helpdesk", { headers: { authorization: `Bearer ${accessKey}` } });
+  const api = browserClient("/nodes/helpdesk", {
+    headers: { authorization: `Bearer ${accessKey}` },
+    paths: ["orgs/:org/tickets/:id"],
+  });
   return { api, org };
 }
 

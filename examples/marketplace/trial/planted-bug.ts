@@ -20,7 +20,7 @@ export class PlantedBug {
 
   constructor() {
     const text = readFileSync(original, "utf8");
-    this.#text = replaced(text, "app({ version: 1 })", 'app({ version: 1, failure: "hold" })');
+    this.#text = replaced(text, "app({ version: 1", 'app({ version: 1, failure: "hold"');
     writeFileSync(this.file, replaced(this.#text, behindAwait, bug + behindAwait));
     process.once("exit", () => rmSync(this.file, { force: true }));
   }

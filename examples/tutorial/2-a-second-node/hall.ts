@@ -31,7 +31,7 @@ export class Show extends Service {
       const left = await cards.pay(who, seats.length * price);
       return `${who} has ${seats.join(" and ")}; ${left} left on the card`;
     } catch (error) {
-      // only a Rejection means: certainly not paid
+      // Cards.pay has no await, so its Rejection means: not paid
       if (error instanceof Rejection)
         for (const seat of seats) direct(Booking, this.id, seat).release();
       throw error;
@@ -72,6 +72,6 @@ export class Booking extends Service {
   }
 }
 
-export default app({ version: 1, fair: true })
+export default app({ version: 1, defaults: "0.6" })
   .keyed("shows/:show", Show)
-  .keyed("shows/:show/seats/:seat", Booking, { needsOwner: true });
+  .keyed("shows/:show/seats/:seat", Booking);

@@ -18,4 +18,7 @@ export class Cards extends Service {
   }
 }
 
-export default app({ version: 1 }).service("cards", () => new Cards());
+export default app({ version: 1, defaults: "0.6" }).service(
+  "cards",
+  () => new Cards(),
+);

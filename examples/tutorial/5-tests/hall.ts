@@ -97,7 +97,7 @@ export class Booking extends Service<typeof effects> {
       this.turn.outside("sendTicket", this.who, this.seat);
       return `paid; ${left} left on the card`;
     } catch (error) {
-      // only a Rejection means: certainly not paid
+      // Cards.pay has no await, so its Rejection means: not paid
       if (error instanceof Rejection) this.release();
       throw error;
     }
@@ -107,7 +107,7 @@ export class Booking extends Service<typeof effects> {
   }
 }
 
-export default app({ version: 1, fair: true })
+export default app({ version: 1, defaults: "0.6" })
   .keyed("shows/:show", Show)
-  .keyed("shows/:show/seats/:seat", Booking, { needsOwner: true })
+  .keyed("shows/:show/seats/:seat", Booking)
   .outside(effects);

@@ -46,4 +46,7 @@ export class Orders extends Service<{}, string> {
   }
 }
 
-export default app({ version: 1 }).service("orders", () => new Orders());
+export default app({ version: 1, defaults: "0.6" }).service(
+  "orders",
+  () => new Orders(),
+);
