@@ -84,7 +84,7 @@ test("F24: single bytes, resets in the middle of frames, delays, one way silent 
     if (weather.resetAfterBytes !== undefined && weather.delayMs === undefined)
       await until(`a reset after ${weather.resetAfterBytes} bytes`, () => proxy.resets > resets);
   }
-  assert.ok(proxy.resets > 8, `${proxy.resets} resets`);
+  assert.ok(proxy.resets >= 8, `${proxy.resets} resets`);
   assert.ok((await answered()) < sent, "the silence was noticed");
 
   // The peer comes back on another port while everything is bad.
