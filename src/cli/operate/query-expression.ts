@@ -123,6 +123,7 @@ function withPrivates(expression: string): string {
 export function warnOfConvertedStandIns(): void {
   const warned = new Set<string>();
   Object.defineProperty(Object.prototype, Symbol.toPrimitive, {
+    configurable: true,
     get(this: object): undefined {
       const record = classOfInstance(this);
       if (!(record instanceof StandInRecord) || warned.has(record.name)) return undefined;
