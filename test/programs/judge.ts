@@ -189,6 +189,8 @@ class Judge {
     const isRunning = [own, ...open].some((each) => each.life === life.born.life);
     if (what !== "returned" && (isRunning || !shown.has(life.born.life))) return;
     const gone = this.#removalOf(life, before);
+    // A call below an owner that is erasing itself is refused, and so changes no list.
+    if (what !== "returned" && gone !== undefined && gone.key !== life.key) return;
     shown.set(life.born.life, gone === undefined ? { ...life } : { ...life, gone });
     if (what !== "returned" || gone?.what !== "erase" || gone.key !== life.key) return;
     for (const [number, each] of shown) if (isAtOrBelow(each.key, life.key)) shown.set(number, { ...each, gone });
