@@ -67,10 +67,12 @@ test("CI runs each file of its tier once: all short ones, the kept releases, Pos
   assert.deepEqual(steps[0], []);
   const run = steps.flatMap((args) => listed(...args)).sort();
   assert.deepEqual(run, listed("--tier", "ci"));
-  const required =
-    /(?<!\.long)\.test\.ts$|^test\/(?:compatibility(?!\/sources\/|\/parts-deployments)|postgres|kernel-checking)\//;
+  const required = /(?<!\.long)\.test\.ts$|^test\/(?:compatibility|postgres|kernel-checking)\//;
+  // These do not fit into CI's 35 minutes.
+  const tooSlow =
+    /^test\/compatibility\/(?:sources\/sources|parts|parts-deployments|cancelled-timers|defaults|erased-names|throttling)\.long\./;
   assert.deepEqual(
-    all.filter((file) => required.test(file) && !run.includes(file)),
+    all.filter((file) => required.test(file) && !tooSlow.test(file) && !run.includes(file)),
     [],
   );
 });
