@@ -10,6 +10,7 @@ import { sealCopy, sizeOfCopy, unsealCopy } from "../../heap/images/copy-image.t
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import { isStored } from "../../heap/objects/mark.ts";
 import { methodOf } from "../../service/service-class.ts";
+import { Counts } from "../collections/churn-map.ts";
 import { bytesOfRows } from "../rows/sleeper-rows.ts";
 import type { KeyCopy } from "../running/entered-keys.ts";
 import { eraOf } from "../sorted/code-tags.ts";
@@ -62,7 +63,7 @@ export class KeyCache {
   #maxBytes = 0;
   readonly #state: () => NodeState;
   readonly #keys = new Map<string, CachedKey>();
-  readonly #countsBySpace = new Map<string, number>();
+  readonly #countsBySpace = new Counts<string>();
   readonly #probation = new UseOrder<CachedKey>();
   readonly #protected = new UseOrder<CachedKey>();
   #probationCount = 0;
@@ -79,7 +80,7 @@ export class KeyCache {
   }
 
   countIn(space: string): number {
-    return this.#countsBySpace.get(space) ?? 0;
+    return this.#countsBySpace.get(space);
   }
 
   names(): Iterable<string> {
@@ -112,7 +113,7 @@ export class KeyCache {
   add(copy: KeyCopy): CachedKey {
     const key = new CachedKey(copy, this.#state().sleep!.shifts.length);
     this.#keys.set(key.name, key);
-    this.#count(key, 1);
+    this.#countsBySpace.add(spaceOf(key.name), 1);
     this.#measure(key);
     this.#probation.use(key);
     this.#probationCount++;
@@ -199,15 +200,8 @@ export class KeyCache {
     if (key.isOnProbation) this.#probationCount--;
     key.unlink();
     this.#keys.delete(key.name);
-    this.#count(key, -1);
+    this.#countsBySpace.add(spaceOf(key.name), -1);
     this.bytes -= key.bytes;
-  }
-
-  #count({ name }: CachedKey, change: number): void {
-    const space = spaceOf(name);
-    const count = this.countIn(space) + change;
-    if (count === 0) this.#countsBySpace.delete(space);
-    else this.#countsBySpace.set(space, count);
   }
 
   #measure(key: CachedKey): void {
