@@ -157,6 +157,7 @@ class Item extends Service {
     promise: () => Promise.resolve({ row: 1 }),
     bare: () => "row",
     service: (item) => ({ row: item }),
+    instance: () => ({ row: { rate: new (class Money {})() } }),
   };
   mode = "fine";
   count = 0;
@@ -186,6 +187,7 @@ test("a function that throws, writes or returns no row fails its turn, and the e
         { code: "MK_LIST_FAILED", message: new RegExp(`items/${id}.*items\\.odd`) },
         mode,
       );
+  await assert.rejects(item("old").set("instance"), /row\.rate is an instance of Money\. Send its content/);
   const { mode, count } = system.read("shop/items")("old")!;
   assert.deepEqual([mode, count, system.read("shop/items")("new")], ["fine", 0, undefined]);
 });

@@ -168,7 +168,12 @@ function encodeAll(params: readonly string[]): string {
 
 function encodeValue(row: unknown): string {
   scratch.reset();
-  writeMessageValue(scratch, row, "row");
+  try {
+    writeMessageValue(scratch, row, "row");
+  } catch (error) {
+    if (!(error instanceof MaceKenError) || error.code !== "MK_VALUE_NOT_SENDABLE") throw error;
+    throw new InvalidRow(`returned a row that a message cannot carry: ${error.message}. ${error.remedy}`);
+  }
   if (scratch.length > maxRowBytes)
     throw new InvalidRow(
       `returned a row of ${scratch.length} bytes; the limit is ${maxRowBytes}, which includes the names of fields and a few bytes for each value`,
