@@ -97,6 +97,11 @@ export const defaultsTable = {
     after: [true, "`authenticate` and metrics always get their second argument"],
     keep: "wrap the function: `(first) => yours(first)`",
   },
+  simulatesCrypto: {
+    since: "0.6",
+    before: [false, "tests and simulations refuse `crypto.randomUUID()` and other random values of `crypto`"],
+    after: [true, "tests and simulations compute the random values of `crypto` from their seed"],
+  },
   refusesUnknownOptions: {
     since: "0.6",
     before: [false, "`app`, `keyed(make)`, `effect`, `messages` and `startNode` ignore unknown options"],

@@ -55,6 +55,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
     const metrics = namesOf(Object.entries(metricReaders), hasOptionalSecond);
     return authenticate?.length === 1 && hasOptionalSecond(authenticate) ? ["authenticate", ...metrics] : metrics;
   },
+  simulatesCrypto: () => false,
   // An app with such an option does not get as far as this report.
   refusesUnknownOptions: () => false,
 };

@@ -228,8 +228,10 @@ class ReferenceNode {
     if (consumed.kind === "restart") this.#reload();
     const input =
       consumed.kind === "birth" || consumed.kind === "restart" ? undefined : this.#inputOf(consumed, clock.now);
+    const random = (): number => this.#random();
+    const cryptoSeed = this.#app.defaults.simulatesCrypto ? random : undefined;
     try {
-      return runTrapped({ wallMs, random: () => this.#random() }, () => {
+      return runTrapped({ wallMs, random, cryptoSeed }, () => {
         if (input === undefined) return this.#firstTurn(turn);
         for (const name of turn.loaded) this.#restartKey(name);
         if (parked === undefined) return this.#executor.run(input, writer, clock, { mustRecord: true });

@@ -327,7 +327,9 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
     const draw = (): number => timeline.choices.choose(1 << 30, "random") / (1 << 30);
     const { chooseOwner } = this.#ports;
     const wallMs = (): number => clock.wallMs();
-    const tap = new KernelTap({ kernel: () => kernel, listener, wallMs, random: draw, chooseOwner });
+    // Shrinking sets choices to 0, and the count keeps UUIDs unique even then.
+    const cryptoSeed = app.defaults.simulatesCrypto ? (): number => ++timeline.cryptoCalls + draw() : undefined;
+    const tap = new KernelTap({ kernel: () => kernel, listener, wallMs, random: draw, cryptoSeed, chooseOwner });
     const kernel: Kernel = new Kernel({
       observer: tap,
       keepsOutline: false,

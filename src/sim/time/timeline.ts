@@ -21,6 +21,8 @@ export interface TraceLine {
 export class Timeline {
   nowMs = 0;
   events = 0;
+  /** How many random values handlers have taken from `crypto`. */
+  cryptoCalls = 0;
   readonly choices: ChoiceSource;
   readonly hash = new TraceHash();
   /** Undefined if nobody reads the trace. Then no lines are made. */

@@ -2,16 +2,19 @@
  * Keeps handlers from using clocks, randomness and callbacks that the world does not control. While a world runs, these
  * globals are replaced by traps, and so are some exports of Node's modules, such as those of node:crypto.
  *
- * Inside a turn, Date, Temporal.Now and Math.random return the world's values, and the others throw MK_NONDETERMINISTIC with the
- * handler's line. Outside a turn they all work as usual.
+ * Inside a turn, Date, Temporal.Now and Math.random return the world's values. So do the random functions of crypto, if the turn has
+ * seeds for them. The others throw MK_NONDETERMINISTIC with the handler's line. Outside a turn they all work as usual.
  */
 import { createRequire, syncBuiltinESMExports } from "node:module";
 import { MaceKenError } from "../../base/error.ts";
+import { simulatedCrypto } from "./simulated-crypto.ts";
 
 /** The values that a turn gets from the world. */
 export interface TrappedTurn {
   readonly wallMs: number;
   random(): number;
+  /** Returns a number that the world has never returned before. The checker has none, because its states must repeat. */
+  readonly cryptoSeed?: (() => number) | undefined;
 }
 
 let running: TrappedTurn | undefined;
@@ -68,7 +71,7 @@ type Replaceable = Record<string, unknown>;
 /** The globals that are replaced now, and their traps. */
 let inPlace: readonly { readonly target: object; readonly name: string; readonly value: unknown }[] = [];
 
-const forbidden: readonly (readonly [module: string, names: readonly string[]])[] = [
+const moduleFunctions: readonly (readonly [module: string, names: readonly string[]])[] = [
   ["node:crypto", ["randomBytes", "randomInt", "randomUUID", "randomFillSync", "randomFill"]],
   ["node:timers", ["setTimeout", "setInterval", "setImmediate"]],
   ["node:process", ["hrtime", "uptime", "nextTick"]],
@@ -119,10 +122,14 @@ function replaceAll(): () => void {
       else Object.defineProperty(target, name, descriptor);
     });
   };
-  const refuse = (what: string) => (native: (...args: unknown[]) => unknown) => {
+  const intercept = (what: string) => (native: (...args: unknown[]) => unknown) => {
+    const simulate = what.startsWith("crypto.") ? simulatedCrypto[what.slice("crypto.".length)] : undefined;
     const trap = function (this: unknown, ...args: unknown[]): unknown {
-      if (running !== undefined) throw refusal(what, trap);
-      return Reflect.apply(native, this, args);
+      if (running === undefined) return Reflect.apply(native, this, args);
+      const hasCallback = args.some((each) => typeof each === "function");
+      if (simulate === undefined || hasCallback) throw refusal(what, trap);
+      if (running.cryptoSeed === undefined) throw refusal(what, trap, cryptoRemedy);
+      return simulate(running.cryptoSeed(), Reflect.apply(native, this, args), args);
     };
     return Object.defineProperties(trap, Object.getOwnPropertyDescriptors(native));
   };
@@ -137,14 +144,15 @@ function replaceAll(): () => void {
       });
   replace(Math, "random", (native: () => number) => () => (running === undefined ? native() : running.random()));
   for (const name of ["setTimeout", "setInterval", "setImmediate", "queueMicrotask", "fetch"])
-    replace(globalThis, name, refuse(name));
-  replace(ownerOf(performance, "now"), "now", refuse("performance.now"));
-  for (const name of ["getRandomValues", "randomUUID"]) replace(ownerOf(crypto, name), name, refuse(`crypto.${name}`));
+    replace(globalThis, name, intercept(name));
+  replace(ownerOf(performance, "now"), "now", intercept("performance.now"));
+  for (const name of ["getRandomValues", "randomUUID"])
+    replace(ownerOf(crypto, name), name, intercept(`crypto.${name}`));
   inPlace = [...traps];
   const require = createRequire(import.meta.url);
-  for (const [module, names] of forbidden)
+  for (const [module, names] of moduleFunctions)
     for (const name of names)
-      replace(require(module) as object, name, refuse(`${module.slice("node:".length)}.${name}`));
+      replace(require(module) as object, name, intercept(`${module.slice("node:".length)}.${name}`));
   syncBuiltinESMExports();
   return () => {
     inPlace = before;
@@ -180,11 +188,15 @@ function trappedDate(native: DateConstructor, undo: (() => void)[]): DateConstru
   return trap;
 }
 
+const cryptoRemedy =
+  'Tests and `maceken simulate` allow it in an app with defaults: "0.6". For `maceken check`, take IDs from a counter in a field, and secrets from an effect.';
+
 /** `trap`: the function that the handler has called. */
-function refusal(what: string, trap: (...args: never[]) => unknown): MaceKenError {
+function refusal(what: string, trap: (...args: never[]) => unknown, remedy?: string): MaceKenError {
   const caller: { stack?: string } = {};
   Error.captureStackTrace(caller, trap);
   const at = /^\s*(at .*)$/m.exec(caller.stack ?? "")?.[1];
   const location = at === undefined ? "" : ` (${at})`;
-  return new MaceKenError("MK_NONDETERMINISTIC", `a handler used ${what}, which differs from run to run${location}`);
+  const message = `a handler used ${what}, which differs from run to run${location}`;
+  return new MaceKenError("MK_NONDETERMINISTIC", message, remedy === undefined ? {} : { remedy });
 }
