@@ -45,14 +45,18 @@ function functionsLike({ compiledName }: StandInRecord, ending: RegExp): Current
 }
 
 /** Returns the function with its inner functions, or says why there is none. */
-export function findFunctions(record: StandInRecord, stored: StoredAwaits): readonly CurrentFunction[] | string {
+export function findFunctions(
+  record: StandInRecord,
+  stored: StoredAwaits,
+  renames: FunctionRenames,
+): readonly CurrentFunction[] | string {
   const named = functionsLike(record, frameClassEnding);
   // The name of an anonymous `durable` function is its position in the module, which another one may have taken.
   if (/^durable\d+$/.test(parseFunctionName(record.compiledName).name)) {
     const holders = newHoldersOfText(record, stored);
     if (new Set(holders.map(({ name }) => name)).size === 1) return holders;
   }
-  return named.length > 0 ? named : findRenamed(record, stored, renamesBeside(record));
+  return named.length > 0 ? named : findRenamed(record, stored, renames);
 }
 
 /** The functions of the same class that have got the stored function's text. */

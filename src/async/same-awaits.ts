@@ -12,11 +12,13 @@
  */
 import { type AwaitSite, awaitsInNotes, type StoredAwaits } from "../base/frame-class.ts";
 import { classOfInstance, StandInRecord } from "../heap/classes/class-registry.ts";
+import { lastName } from "../heap/loading/field-moves.ts";
 import { shapeIn } from "../heap/objects/mark.ts";
 import type { CallFrame } from "./call-frame.ts";
 import { areSequential, type CodeAwait } from "./matching/code-version.ts";
 import { findByKey, inOtherBlocks, type SitePair } from "./matching/equal-keys.ts";
 import { type FrameChanges, FunctionEdit } from "./matching/function-edit.ts";
+import type { FunctionRenames } from "./matching/renamed-names.ts";
 import {
   type CurrentFunction,
   findFunctions,
@@ -53,7 +55,7 @@ export function findSameSite(frame: CallFrame): SiteVerdict {
   const own = storedFunctionOf(record, shape?.classes[0]?.fields ?? record.notes);
   const isOlder = own.stored.flow === undefined;
   // The log may have a better description of the same text, from a later call.
-  const verdict = (isOlder ? storedFunctionOf(record, record.notes) : own).verdictAt(frame.$at);
+  const verdict = (isOlder ? storedFunctionOf(record, record.notes) : own).verdictFor(frame);
   return isOlder || own.isReverted || rolledBack.has(record) ? verdict : { same: verdict.same };
 }
 
@@ -85,18 +87,19 @@ class StoredFunction {
     this.isReverted = isReverted(record);
   }
 
-  verdictAt(at: number): SiteVerdict {
-    if (!this.#verdicts.has(at)) this.#verdicts.set(at, this.#judge(at));
-    return this.#verdicts.get(at)!;
+  verdictFor({ $at, $this }: CallFrame): SiteVerdict {
+    if (!this.#verdicts.has($at))
+      this.#verdicts.set($at, this.#judge($at, [...renamesBeside(this.#record), ...renamedFieldsOf($this)]));
+    return this.#verdicts.get($at)!;
   }
 
-  #judge(at: number): SiteVerdict {
+  #judge(at: number, renames: FunctionRenames): SiteVerdict {
     const before = this.stored.sites.find((site) => site[0] === at);
     if (before === undefined) return { same: "it waits for the end of an iterator" };
-    const functions = findFunctions(this.#record, this.stored);
+    const functions = findFunctions(this.#record, this.stored, renames);
     if (typeof functions === "string") return { same: functions };
     const byKey = findByKey(this.stored, at, functions);
-    this.#edit ??= this.#compareWith(functions);
+    this.#edit ??= this.#compareWith(functions, renames);
     const edit = this.#edit;
     if (edit === undefined) return { same: byKey };
 
@@ -127,13 +130,12 @@ class StoredFunction {
   }
 
   /** Undefined if the text is the same, if there are several functions of the name, or if the new one has no flow. */
-  #compareWith(functions: readonly CurrentFunction[]): FunctionEdit | undefined {
+  #compareWith(functions: readonly CurrentFunction[], renames: FunctionRenames): FunctionEdit | undefined {
     const { hash, inner } = parseFunctionName(this.#record.compiledName);
     const [outermost, other] = functions.filter((each) => each.inner === 0);
     const current = currentFlowOf(functions);
     if (current === undefined || outermost === undefined || other !== undefined || outermost.hash === hash)
       return undefined;
-    const renames = renamesBeside(this.#record);
     const flow = this.stored.flow ?? recoverFlow(this.#record, functions, renames);
     return new FunctionEdit({ ...this.stored, flow }, inner, ...current, renames);
   }
@@ -142,6 +144,15 @@ class StoredFunction {
     const [holder] = newHoldersOfText(this.#record, this.stored);
     return holder && `was found by the name of its function, although ${holder.name} has the old text of that function`;
   }
+}
+
+/** The fields that `renamedFields` renames in the object whose method is suspended. */
+function renamedFieldsOf(owner: unknown): FunctionRenames {
+  const record = typeof owner === "object" && owner !== null ? classOfInstance(owner) : undefined;
+  return (record?.renamedFields ?? []).flatMap(({ from }) => {
+    const to = lastName(record!, from);
+    return to === null ? [] : [[`.${from}`, `.${to}`] as const];
+  });
 }
 
 function awaitOf({ type, now }: SitePair, { current }: FunctionEdit, functions: readonly CurrentFunction[]): CodeAwait {

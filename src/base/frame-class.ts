@@ -62,7 +62,7 @@ export type CodeTerm = readonly [hash: string, ...names: number[]];
 
 /** What versions from 0.6.0 on keep of an outermost async function, with the functions inside it. */
 export interface FunctionFlow {
-  /** An entry for each variable, and `name()` for each name of a called function or method. */
+  /** An entry for each variable, `name()` for each called function or method, and `.name` for each field of `this`. */
   readonly names: readonly string[];
   readonly points: readonly FlowPoint[];
   readonly awaits: readonly FlowAwait[];

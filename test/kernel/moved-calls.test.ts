@@ -224,7 +224,7 @@ const structures: readonly (readonly [what: string, before: string, after: strin
     "a loop over something else",
     `let text = ""; for (const part of ["a", "b", "c"]) { await this.step("pack"); text += part; } return text;`,
     `let text = ""; for (const part of ["a", "b", "d"]) { await this.step("pack"); text += part; } return text;`,
-    '`await this.step("pack")` is inside other loops, functions, `catch` or `finally` blocks now',
+    '`await this.step("pack")` is inside other loops, functions, `catch` or `finally` blocks now, or its loop goes over something else',
   ],
   [
     "a loop that is repeated more often",
@@ -254,7 +254,7 @@ const structures: readonly (readonly [what: string, before: string, after: strin
     "a `finally` block with other ways to it",
     `let n = 0; for (;;) { try { await this.step("one"); if (n++ < 2) continue; break; } finally { await this.step("two"); } } return n;`,
     `let n = 0; for (;;) { try { await this.step("one"); if (n++ > 2) break; continue; } finally { await this.step("two"); } } return n;`,
-    '`await this.step("two")` is inside other loops, functions, `catch` or `finally` blocks now',
+    '`await this.step("two")` is inside other loops, functions, `catch` or `finally` blocks now, or its loop goes over something else',
   ],
   [
     "an expression of which a part is known",
@@ -338,7 +338,7 @@ const structures: readonly (readonly [what: string, before: string, after: strin
     "other arguments in a long expression, which is in a `catch` block now",
     `await this.step("one"); await this.step("a text that is longer than what a message shows of it", 1);`,
     `await this.step("one"); try { throw 1; } catch { await this.step("a text that is longer than what a message shows of it", 2); }`,
-    '`await this.step("a text that is longer than what a message shows …` is inside other loops, functions, `catch` or `finally` blocks now',
+    '`await this.step("a text that is longer than what a message shows …` is inside other loops, functions, `catch` or `finally` blocks now, or its loop goes over something else',
   ],
   [
     "equal awaits, one more than before",

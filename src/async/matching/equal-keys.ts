@@ -17,7 +17,8 @@ interface DescribedFunction {
   };
 }
 
-export const inOtherBlocks = "is inside other loops, functions, `catch` or `finally` blocks now";
+export const inOtherBlocks =
+  "is inside other loops, functions, `catch` or `finally` blocks now, or its loop goes over something else";
 
 export interface SitePair {
   readonly before: AwaitSite;

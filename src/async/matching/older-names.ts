@@ -37,9 +37,9 @@ export function variablesInSite([, , , ...fields]: AwaitSite): string[] {
   return contents.flatMap((content) => content.replace(/[{}[\]?]|\^[\d/]+/g, "").split(","));
 }
 
-/** How compile/text/structure.ts writes the name of a variable or a callee. */
+/** How compile/text/structure.ts writes the name of a variable, a callee or a field. */
 export function identifierText(written: string): string {
-  const name = written.replace("()", "");
+  const name = written.replace(/^\.|\(\)$/, "");
   return name.startsWith("#") ? `(PrivateIdentifier name:"${name.slice(1)}")` : `(Identifier name:"${name}")`;
 }
 

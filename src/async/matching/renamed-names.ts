@@ -1,21 +1,26 @@
 /**
- * Finds out which variables and called methods of an async function have been renamed. A variable counts as renamed if
+ * Finds out which variables, called methods and fields of an async function have been renamed. A variable counts as renamed if
  * one variable of the new version gets its values in the same way, and stands in its place in all its statements. Every
  * other name stands for itself.
  */
 import type { FunctionFlow } from "../../base/frame-class.ts";
 import { type CodePoint, type CodeVersion, codeVersionOf, commonCode, precedes, spellTerm } from "./code-version.ts";
 
-/** The old and the new names of async functions. */
+/** The old and the new names of async functions, and those of fields, which begin with a dot. */
 export type FunctionRenames = readonly (readonly [from: string, to: string])[];
 
 const isCallee = (name: string): boolean => name.endsWith("()");
+const isField = (name: string): boolean => name.startsWith(".");
+const isVariable = (name: string): boolean => !isCallee(name) && !isField(name);
 const isInHandler = ({ inCatch, inFinally }: CodePoint): boolean => inCatch !== undefined || inFinally === true;
 
 /** Returns what each of `old.names` is called in the new version. */
 export function currentNames(old: FunctionFlow, current: FunctionFlow, renames: FunctionRenames): string[] {
-  const names = old.names.map((name) => (isCallee(name) ? currentCallee(name, old, current, renames) : name));
-  const anonymous = (all: readonly string[]): string[] => all.map((name) => (isCallee(name) ? name : "_"));
+  const names = old.names.map((name) => {
+    if (isField(name) && !current.names.includes(name)) return renames.find(([from]) => from === name)?.[1] ?? name;
+    return isCallee(name) ? currentCallee(name, old, current, renames) : name;
+  });
+  const anonymous = (all: readonly string[]): string[] => all.map((name) => (isVariable(name) ? "_" : name));
   const before = codeVersionOf(old, anonymous(names));
   const now = codeVersionOf(current, anonymous(current.names));
   const common = commonCode(before, now);
@@ -112,7 +117,7 @@ function usagesOf(flow: FunctionFlow, version: CodeVersion, common: ReadonlySet<
     return steps.map(({ code }) => code);
   };
   return flow.names.flatMap((name, index) => {
-    if (isCallee(name)) return [];
+    if (!isVariable(name)) return [];
     const points = counted.filter((each) => flow.points[each.index]!.term.includes(index));
     const useAt = ({ index: at, code }: CodePoint): string => `${code} ${flow.points[at]!.term.indexOf(index)}`;
     const writing = points.filter((each) => flow.points[each.index]!.writes?.includes(index));
@@ -141,7 +146,8 @@ export function isSameButForWrappers(old: FunctionFlow, current: FunctionFlow, r
   const common = commonCode(before, now);
   const isCommon = ({ code }: CodePoint): boolean => common.has(code);
   const onlyWraps = (flow: FunctionFlow, { points }: CodeVersion): boolean => {
-    const namesAt = ({ index }: CodePoint): number[] => flow.points[index]!.term.slice(1) as number[];
+    const namesAt = ({ index }: CodePoint): number[] =>
+      (flow.points[index]!.term.slice(1) as number[]).filter((name) => !isField(flow.names[name]!));
     const shared = new Set(points.filter(isCommon).flatMap(namesAt));
     const isCounter = (name: number): boolean => !shared.has(name) && !isCallee(flow.names[name]!);
     const isOfCounters = (point: CodePoint): boolean => namesAt(point).length > 0 && namesAt(point).every(isCounter);

@@ -1,6 +1,6 @@
 /**
  * Makes the *terms* of one async function: hashes of its expressions and statements that leave out the names of
- * variables and of called functions, and list those names beside the hash (base/frame-class.ts). So a later version can
+ * variables, of called functions and of fields of `this`, and list those names beside the hash (base/frame-class.ts). So a later version can
  * compare its code with this one after a rename.
  */
 import type { CodeTerm, FlowHints } from "../../base/frame-class.ts";
@@ -25,16 +25,21 @@ export class CodeTerms {
   readonly names: string[] = [];
   readonly #indexes = new Map<Variable | string, number>();
   readonly #variables: Variables;
-  /** The identifiers that name a called function or method. */
-  readonly #callees = new Set<Node>();
+  /** The identifiers that name a called function or method, or a field of `this`, each with its entry in `names`. */
+  readonly #members = new Map<Node, string>();
 
   constructor(variables: Variables) {
     this.#variables = variables;
     for (const node of variables.parents.keys()) {
+      const property = propertyOf(node);
+      if (property !== undefined && bare(node["object"]).type === "ThisExpression")
+        this.#members.set(property, `.${keyName(property)}`);
+    }
+    for (const node of variables.parents.keys()) {
       if (node.type !== "CallExpression") continue;
       const callee = bare(node["callee"]);
-      if (callee.type === "Identifier") this.#callees.add(callee);
-      else if (callee.type === "MemberExpression" && callee["computed"] !== true) this.#callees.add(callee["property"]);
+      const name = callee.type === "Identifier" ? callee : propertyOf(callee);
+      if (name !== undefined) this.#members.set(name, `${keyName(name)}()`);
     }
   }
 
@@ -42,7 +47,7 @@ export class CodeTerms {
     let index = this.#indexes.get(name);
     if (index === undefined) {
       index = this.names.length;
-      this.names.push(typeof name === "string" ? `${name}()` : name.field);
+      this.names.push(typeof name === "string" ? name : name.field);
       this.#indexes.set(name, index);
     }
     return index;
@@ -70,7 +75,7 @@ export class CodeTerms {
   ofCall(node: Node): CodeTerm {
     const found: Node[] = [];
     const textOf = (inner: Node): string => this.#text(inner, found);
-    const memberName = (key: Node): string => (this.#callees.has(key) ? textOf(key) : keyName(key));
+    const memberName = (key: Node): string => (this.#members.has(key) ? textOf(key) : keyName(key));
     const text = outlineOf(withoutTimeLimits(node), textOf, memberName);
     return this.#term(text, found);
   }
@@ -95,21 +100,26 @@ export class CodeTerms {
     return structureOf(root, (node) => this.#takeName(node, found) || isDurable(node), "long");
   }
 
-  /** Adds the node to `found` if it names a variable or a callee, and returns whether it does. */
+  /** Adds the node to `found` if it names a variable, a callee or a field, and returns whether it does. */
   #takeName(node: Node, found: Node[]): boolean {
-    const isName = this.#variables.meaning.has(node) || this.#callees.has(node);
+    const isName = this.#variables.meaning.has(node) || this.#members.has(node);
     if (isName) found.push(node);
     return isName;
   }
 
   #indexOfName(name: Node): number {
-    return this.indexOf(this.#variables.meaning.get(name) ?? keyName(name));
+    return this.indexOf(this.#variables.meaning.get(name) ?? this.#members.get(name)!);
   }
 
   #term(text: string, found: readonly Node[]): CodeTerm {
     const indexes = found.map((name) => this.#indexOfName(name));
     return [contentHash(text).slice(0, 8), ...indexes];
   }
+}
+
+/** Returns `b` for `a.b`. */
+function propertyOf(node: Node): Node | undefined {
+  return node.type === "MemberExpression" && node["computed"] !== true ? node["property"] : undefined;
 }
 
 const namelessHashes = new WeakMap<Node, string>();

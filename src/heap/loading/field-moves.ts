@@ -89,7 +89,7 @@ export function todaysNameOf(type: ClassRecord, stored: string): string | null {
 }
 
 /** Follows a field that was renamed several times. */
-function lastName(type: ClassRecord, first: string | null): string | null {
+export function lastName(type: ClassRecord, first: string | null): string | null {
   let name = first;
   for (let steps = 0; steps < type.renamedFields.length; steps++) {
     const next = type.renamedFields.find(({ from }) => from === name);

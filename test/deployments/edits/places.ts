@@ -63,8 +63,27 @@ export const retry = (body: string): string =>
 const branches = "if (p) { A; X } else { A; Y }";
 const within = (call: string): string => `await this.turn.within("9 d", this.${call})`;
 
+/** Two versions of `work`, in which the field `F` is renamed. The second has the body `after`. */
+const renaming = (before: string, after = before, [from, to] = ["open", "due"]): [string, string] => [
+  `async work() { ${before} } F = [1, 2];`.replaceAll("F", from),
+  `async work() { ${after} } F = [1, 2]; static renamedFields = { "${from}": "${to}" };`.replace(/\bF\b/g, to),
+];
+const overField = "for (const i of [...this.F]) A(i)";
+
 // biome-ignore format: a table
 const cases: Readonly<Record<string, readonly Case[]>> = {
+  "fields that renamedFields renames": [
+    [...renaming(overField), "|", "a1 a2"],
+    [...renaming("for (const i of this.F) A(i)"), "|", "a1 a2"],
+    [...renaming(overField, overField, ["#open", "#due"]), "|", "a1 a2"],
+    [...renaming("this.F = this.a(); await this.F; X"), "|", "a x"],
+    [...renaming("this.F = this.a(); await this.turn.within(1e9, this.F); X"), "|", "a x"],
+    [...renaming("this.F = 5; this.F += A; B(this.F)"), "|", "a b6", lacks],
+    [...renaming("A; this.F = 0", "this.F = 0; A"), "|", skips, "a"],
+    [...renaming(overField, "for (const i of [...this.log]) A(i)"), "|", otherBlocks],
+    [renaming(overField)[0], renaming(overField)[1].replace("work", "job"), "|", "a1 a2", noFunction],
+    [renaming(overField)[0], renaming(overField)[1].replace(/static.*/, ""), "|", otherBlocks],
+  ],
   "steps that change places": [
     ["A; B", "B; A", "|", skips, "a (note)"],
     ["A(1); A(2)", "A(2); A(1)", ".|", repeats, "a1 a2 a1 (note)"],
