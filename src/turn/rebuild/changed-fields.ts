@@ -22,6 +22,8 @@ export interface KeyChanges {
   readonly mutated: readonly string[];
   /** Whether the app's version rises. If not, only keys that have slept through an earlier start run `upgraded`. */
   readonly isNewVersion: boolean;
+  /** False if `upgraded` neither reads nor changes its key, for example because all its steps are for earlier versions. */
+  readonly usesKey: boolean;
 }
 
 export const noKeyChanges: KeyChanges = {
@@ -30,6 +32,7 @@ export const noKeyChanges: KeyChanges = {
   byUpgraded: undefined,
   mutated: [],
   isNewVersion: false,
+  usesKey: false,
 };
 
 interface WithPrototype {

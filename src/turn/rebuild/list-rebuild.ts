@@ -103,7 +103,7 @@ export class ListRebuild {
       this.begin(turn, list, "its class has `upgraded`", outdated, slice === undefined);
     // Outside of upgrades and rebuilds, it is left to the sample whether new fields and changed helpers matter.
     else if (ofCode !== undefined && (byUpgraded !== undefined || pending !== undefined))
-      this.begin(turn, list, "a field or helper that it uses has changed", outdated);
+      this.begin(turn, list, "it may use a field or helper that is new or has changed", outdated);
 
     const source = hashOfFunction(list.definition);
     if (isEdited) touch(stored).source = source;
@@ -121,14 +121,14 @@ export class ListRebuild {
   checkSamples(turn: ActiveTurn): void {
     for (const kind of this.#lists.kinds.all.values()) {
       if (kind.lists.length === 0) continue;
-      const { mutated, isNewVersion } = this.#upgraded.get(kind) ?? noKeyChanges;
+      const { mutated, isNewVersion, usesKey } = this.#upgraded.get(kind) ?? noKeyChanges;
       const sharing = findSharingFields(turn, this.#lists, kind, mutated);
       for (const list of kind.lists) {
         const slice = firstSliceReading(list, sharing);
         if (needsRebuildForUpgrade(storedList(turn.state, list.id), slice, isNewVersion))
           this.begin(turn, list, "`upgraded` may change an object that it reads through another field", slice, true);
       }
-      for (const list of findChangedLists(turn, this.#lists, kind, this.#edited, isNewVersion))
+      for (const list of findChangedLists(turn, this.#lists, kind, this.#edited, isNewVersion && usesKey))
         this.begin(turn, list, "its function returns other rows than are stored");
     }
     this.#upgraded.clear();

@@ -1,6 +1,6 @@
 /**
  * At each start, compares the rows of some keys with the functions of their lists, whose helpers may have changed. The sample has a fixed
- * size, so the start takes no longer with more keys. Only awake keys that have just run `upgraded` are all compared, because the compiler
+ * size, so the start takes no longer with more keys. Only awake keys that `upgraded` has just used are all compared, because the compiler
  * cannot see every way in which that method may change them.
  */
 import { MaceKenError } from "../../base/error.ts";

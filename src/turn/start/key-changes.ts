@@ -40,6 +40,7 @@ export class ChangesOfStart {
       byUpgraded: from === undefined ? undefined : changedByUpgraded(type, from),
       mutated: accesses.flatMap(({ kind, name }) => (kind === "mutate" ? name! : [])),
       isNewVersion: this.#from !== undefined,
+      usesKey: accesses.length > 0,
     };
   }
 

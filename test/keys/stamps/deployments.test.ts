@@ -280,3 +280,19 @@ for (const steps of ["0 1", "1 0", "0 rebuild 1", "1 rebuild 0"])
     const rebuilds = parts.flatMap(({ notes }) => notes.filter(({ message }) => message.includes("is rebuilt")));
     assert.equal(rebuilds.length, steps.includes("rebuild") ? 1 : 0);
   });
+
+test("a start computes the rows of all awake keys only if `upgraded` has used them", () => {
+  const counted: Edit = ["=> day;", "=> (process.emit('row'), day);"];
+  const shop = new Shop(false, appWith([counted]));
+  for (let id = 3; id <= 1_002; id++) shop.call(`${orderName(`${id}`)}.make`, [id]);
+  const hooks = ["this.cents++", "if (from < 2) this.cents++", "this.turn.schedule(() => { this.make(1); }, 1e9)"];
+  const counts = hooks.map((hook, index) => {
+    let count = 0;
+    process.on("row", () => count++);
+    assert.equal(shop.deploy([counted, ...upgraded(hook, index + 2)]), "nothing");
+    process.removeAllListeners("row");
+    shop.settle();
+    return count;
+  });
+  assert.deepEqual(counts, [1_002, 501, 501]);
+});
