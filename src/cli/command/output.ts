@@ -53,10 +53,15 @@ export function printError(error: unknown, json: boolean): void {
 function errorAsText(error: unknown): string {
   if (error instanceof MaceKenError) {
     const debug = process.env["DEBUG"] === undefined ? "" : `\n${error.stack ?? ""}`;
-    return `${error.code}: ${messageText(error)}${locationOf(error)}\n  remedy: ${error.remedy}${debug}`;
+    return `${error.code}: ${messageText(error)}${locationOf(error)}\n  remedy: ${remedyText(error)}${debug}`;
   }
   const what = error instanceof Error ? (error.stack ?? `${error.name}: ${error.message}`) : String(error);
   return `internal error: ${what}\n  remedy: This is a bug in maceken: please report it with these lines.`;
+}
+
+/** The further lines of a remedy may quote other errors, which have stored names (turn/start/refusals.ts). */
+function remedyText({ remedy }: MaceKenError): string {
+  return remedy.replace(/(?<=\n).*/g, (line) => formatNames(line));
 }
 
 const codesOfRunningCode: ReadonlySet<string> = new Set(["MK_START_FAILED", "MK_UPGRADE_FAILED", "MK_UNCAUGHT"]);

@@ -40,6 +40,7 @@ import {
   requireUpgradable,
   type SleepingWork,
 } from "./check-sleepers.ts";
+import { Refusals } from "./refusals.ts";
 import type { SleeperPlan } from "./sleeper-plan.ts";
 import type { KeyView } from "../view/key-view.ts";
 import { serviceOfFrame } from "../work/key-of-work.ts";
@@ -74,17 +75,29 @@ export interface StoredData {
  * lost.
  */
 export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolean | number): AppFit {
-  const { state, missing, changes, sleepers } = data;
+  const { state, changes, sleepers } = data;
   requireCompatibleVersion(state, app, takesBack);
+  const refusals = new Refusals();
+  refusals.try(() => checkKeyed(state, app, data.keys, sleepers.code));
+  const fit = refusals.try(() => {
+    const isRollback = app.version < state.version;
+    checkServices(state, app, isRollback);
+    if (isRollback) refusals.try(() => checkFields(state, app, changes, sleepers.changes));
+    return checkCode(data, app, refusals);
+  });
+  refusals.throwIfAny();
+  return fit!;
+}
+
+/** Throws if classes are missing, because all their methods would seem to be missing too. Other errors go to `refusals`. */
+function checkCode(data: StoredData, app: AppDefinition, refusals: Refusals): AppFit {
+  const { state, missing, sleepers } = data;
   const isRollback = app.version < state.version;
-  checkKeyed(state, app, data.keys, sleepers.code);
-  checkServices(state, app, isRollback);
-  if (isRollback) checkFields(state, app, changes, sleepers.changes);
   indexServiceNames(state);
   const staying = new Set(state.keyed?.values());
   for (const [name, service] of state.services) if (app.factories.has(name)) staying.add(service);
   const outdated = missing.length > 0 ? checkClasses(data, staying) : [];
-  requireUpgradable(sleepers);
+  refusals.try(() => requireUpgradable(sleepers));
   const asleep = findSleepingWork(sleepers);
   const fates = new Map(outdated.map((frame) => [frame, fateOf(frame)]));
   const stuck = missing.length > 0 ? addHeld(fates, state) : [];
@@ -108,7 +121,7 @@ export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolea
     const specimens = sleepers.code.frames.flatMap(({ specimen, isHeld }) => (isHeld ? [] : [specimen]));
     const candidates = [...outdated.filter((frame) => !again.lost.has(frame)), ...specimens.filter(isOutdated)];
     const refused = candidates.filter((frame) => "why" in fateOf(frame));
-    throw new MaceKenError(
+    refusals.add(
       "MK_FRAMES_OUTDATED",
       `${count} suspended ${count === 1 ? "call waits" : "calls wait"} in code that has changed: ${shortList([...countEqual(list), ...sleeping])}`,
       { details: [...list, ...sleeping], ...remedyWithEntries(refused) },
@@ -120,12 +133,13 @@ export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolea
     (isRollback && work.isOfRemoved) || lostAgain(state, work) !== undefined ? [] : [work.what],
   );
   const sleeping = formatSleepingWork(asleep.lostCalls);
-  if (list.length + sleeping.length === 0 || isParked) return { lost, resumed, fates, stuck, asleep };
-  throw new MaceKenError(
-    "MK_METHOD_MISSING",
-    `stored work needs methods that no longer exist: ${shortList([...countEqual(list), ...sleeping])}`,
-    { details: [...list, ...sleeping] },
-  );
+  if (list.length + sleeping.length > 0 && !isParked)
+    refusals.add(
+      "MK_METHOD_MISSING",
+      `stored work needs methods that no longer exist: ${shortList([...countEqual(list), ...sleeping])}`,
+      { details: [...list, ...sleeping] },
+    );
+  return { lost, resumed, fates, stuck, asleep };
 }
 
 export function describeFit({

@@ -62,6 +62,15 @@ for (const sleeps of [false, true])
       assert.equal(node.state.dead.size, 1);
     });
 
+    it("hears of a missing await and a missing method at once, and continues beside a changed copy", () => {
+      const old = "async work() { this.turn.schedule(this.late, 1e9); for (const i of [1, 2]) A(i) } late() {}";
+      const node = suspended(program(old), sleeps);
+      const { code, remedy } = node.deploy(program("B"))!;
+      assert.equal(code, "MK_FRAMES_OUTDATED");
+      assert.match(remedy, /changed copy.*\nThe start is also refused with MK_METHOD_MISSING: .*\.late/);
+      assert.equal(finish(node, program(`async copy() { B } ${old}`)), "a1 a2");
+    });
+
     for (const [what, after] of [
       ["an extracted helper", "async work() { const r = A; await this.rest(r) } async rest(r) { B; C(r) }"],
       ["swapped steps", "async work() { const r = A; C(r); B }"],
