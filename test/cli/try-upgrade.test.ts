@@ -92,3 +92,13 @@ test("of many changed objects all count, and a few are shown", async () => {
     ],
   );
 });
+
+test("a trial says how long requests will wait, once many objects are in memory", async () => {
+  for (const count of [1, 20_000]) {
+    rmSync(data, { recursive: true });
+    const program = euros.replace("limit = 1;", `many = Array.from({ length: ${count} }, () => ({}));`);
+    await run(program);
+    const { pauseMs = 0 } = tryUpgrade(data, programVersion(program) as never, { takesBack: false });
+    assert.equal(pauseMs > 0, count > 1);
+  }
+});

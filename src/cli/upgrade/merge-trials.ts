@@ -18,6 +18,7 @@ export function mergeTrialFindings(findings: readonly [UpgradeTrial, ...Partial<
     toVersion: firstValue,
     upgradedBefore: firstValue,
     error: firstValue,
+    pauseMs: (pauses) => Math.max(...pauses),
     defaults: (all) =>
       merged(all, { changes: joinedBy(({ name }) => name, { affects: (lists) => [...new Set(lists.flat())] }) }),
     classes: joinedBy(({ name, storedName }) => `${name} ${storedName}`),

@@ -13,7 +13,7 @@ export function resumeWarnings(entries: readonly ResumeEntry[]): UpgradeWarning[
     if (count > 0 || others.length === 0) return [];
     return warning(
       "matches no suspended call",
-      `Calls of that function match ${others.map((each) => `"${each}"`).join(", ")}.`,
+      `Calls of that function match ${others.map((each) => `"${each}"`).join(", ")}. If the entry is for other calls, which have finished, delete it.`,
     );
   });
 }

@@ -50,6 +50,8 @@ import { type ChangedDefaults, changedDefaults } from "./changed-defaults.ts";
 
 /** How many entries are listed for each kind of waiting work. */
 const maxWaiting = 5;
+/** With fewer objects in memory, the first turn is too short to report. */
+const minObjectsForPause = 20_000;
 
 export interface UpgradeTrial {
   readonly node: string;
@@ -70,6 +72,8 @@ export interface UpgradeTrial {
   readonly rebuiltLists: readonly { readonly name: string; readonly keys: number; readonly reason: string }[];
   /** Those among them for which somebody would wait. Empty in a quick trial. */
   readonly listWaits: readonly ListWait[];
+  /** How long the first turn has taken, with its checks. All requests wait for it. Absent if few objects are in memory. */
+  readonly pauseMs?: number;
   /** The unique lists that would have duplicates. Empty in a quick trial. */
   readonly duplicates: readonly ListDuplicates[];
   /** The suspended functions that hold a list; empty in a quick trial. The command reports only those whose list is removed, or rebuilt in any part. */
@@ -188,16 +192,22 @@ function tryWith(
   let lastDefaults: string | undefined;
   let takenBack: number | undefined;
   const heldLists = new HeldLists(app);
+  let reportMs = 0;
+  let pauseMs: number | undefined;
   loader.beforeCheck((state) => {
+    const startMs = performance.now();
     if (onProgress !== undefined) heldLists.addAwake(state);
     ({ takenBack } = state);
     lastDefaults = new LastOutline(state).defaults();
     waiting = pendingOfNode(kernel.view, maxWaiting, 0);
     suspended = suspendedFates(state, app, loader.findings.sleeperPlan!);
     resume = resumeEntries(state, loader.findings.sleeperPlan!);
+    reportMs = performance.now() - startMs;
   });
   try {
-    effects = loader.finish({ monotonicMs: performance.now(), wallMs: Date.now() });
+    const startMs = performance.now();
+    effects = loader.finish({ monotonicMs: startMs, wallMs: Date.now() });
+    if (objects >= minObjectsForPause) pauseMs = Math.round(performance.now() - startMs - reportMs);
     if (onProgress === undefined) loader.findings.sleeperTrials?.requireSampleWakes();
   } catch (thrown) {
     if (!(thrown instanceof MaceKenError)) throw thrown;
@@ -236,6 +246,7 @@ function tryWith(
     classes: facts.changes,
     rebuiltLists: error === null ? rebuiltLists(kernel.view) : [],
     listWaits: [],
+    ...(pauseMs !== undefined && { pauseMs }),
     duplicates: [],
     heldLists: heldLists.all,
     deadLetters: facts.lost,

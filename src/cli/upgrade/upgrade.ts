@@ -1,6 +1,7 @@
 /** `maceken upgrade --dry-run`: shows how another version of an app would change a node's data, without changing them. */
 import { resolve } from "node:path";
 import { visibleLine } from "../../base/visible-text.ts";
+import { isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeLogs } from "../command/each-part.ts";
@@ -134,7 +135,7 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
     ...trial.duplicates.flatMap(duplicateRows),
     ...trial.heldLists.map(formatHeldList),
   ]);
-  section("who waits", listWaitRows(trial));
+  section("who waits", [...pauseRows(trial), ...listWaitRows(trial)]);
   if (isRollback)
     section(
       "stays as is",
@@ -235,7 +236,7 @@ function classRows({
         `  ! ${field}  undefined: only a constructor sets it. Write \`${field} = …\` in the class, or set it in upgraded()`,
     ),
     ...dropped.map((field) => `  - ${field}  its values are lost`),
-    ...left.map((field) => `  ~ ${field}  no longer declared, still stored`),
+    ...left.map((field) => `  ~ ${field}  no longer declared, still stored unless upgraded() deletes it`),
   ];
 }
 
@@ -259,6 +260,14 @@ function countOf(count: number, one: string): string {
 function changeRows({ service, values, isPart, first }: ServiceChanges): string[] {
   const count = `${isPart ? "at least " : ""}${countOf(values, "value")}`;
   return [`${service}  ${count}`, ...first.map((line) => `  ${line}`), ...(values > first.length ? ["  …"] : [])];
+}
+
+function pauseRows({ pauseMs }: UpgradeTrial): string[] {
+  if (pauseMs === undefined) return [];
+  return [
+    `all requests wait for the first turn, which has taken ${(pauseMs / 1000).toFixed(1)} s here`,
+    "It grows with the data in memory. For keys, `awakeMemoryBytes` or --awake-memory limits those.",
+  ];
 }
 
 function sleepingRows({ sleeping }: UpgradeTrial): string[] {
@@ -294,13 +303,13 @@ function rollbackRows({ fromVersion, services, classes, changed = [] }: UpgradeT
       ? `version ${fromVersion} can start with --take-back, unless the new version stores a class, method or await that version ${fromVersion} lacks`
       : `version ${fromVersion} needs ${shortList(needed)}, so --take-back is refused as soon as a stored object lacks such a field`,
     ...services.born.map((name) => `a rollback would delete the service ${name}`),
-    ...changed.map(({ service }) => `a rollback would not undo the changes to ${service}: see "changes"`),
+    ...changed.map(({ service, first }) => `a rollback would not undo the changes to ${service}, such as ${first[0]}`),
   ];
 }
 
 /** Returns `Account` for `shop/bank#Account`. */
 function shortClass(name: string): string {
-  return name.slice(name.lastIndexOf("#") + 1);
+  return isContentName(name) ? shortTypeName(name) : name.slice(name.lastIndexOf("#") + 1);
 }
 
 /** Whether the rows above already contain the information in this note. */
