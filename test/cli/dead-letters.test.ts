@@ -6,9 +6,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listText } from "#maceken/cli/operate/dead.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import type { DeadLetterReport } from "#maceken/node/operators/dead-letters.js";
+import { type DeadLetterReport, describeLetter } from "#maceken/node/operators/dead-letters.js";
 import { firstScript } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
+import { VersionedNode } from "../sleep/versions.ts";
 import { call, Folder, servicesModule, type Started } from "./harness.ts";
 
 const shop = `import { appOf, Relay, script, Scripted } from "./services.ts";
@@ -232,4 +233,16 @@ test("--owner chooses the letters of an owner and of the keys below it, running 
   assert.match(await dead("retry", 'orgs/"a b"'), /^3 dead letters of .* run again when the node starts/);
   assert.equal((await letters(folder, "--owner", "orgs/acme.com")).length, 3);
   assert.equal((await letters(folder)).length, 3);
+});
+
+test("the letter of a job names its function and its key", () => {
+  const order = `go() { void this.work(); } use() { this.event.resolve(); }
+    async work() { await (this.event = this.turn.event()); throw new TypeError("a bug"); }`;
+  for (const sleeps of [false, true]) {
+    const node = new VersionedNode({ order }, sleeps);
+    node.call("k", "make");
+    node.call("k", "use");
+    const reports = Array.from(node.state.dead, ([id, letter]) => describeLetter(id, letter, false));
+    assert.match(listText(reports), /a call that nobody waits for: Order\.work of orders\/k +1 .*a bug/);
+  }
 });

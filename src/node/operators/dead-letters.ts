@@ -5,11 +5,12 @@
  */
 import { performance } from "node:perf_hooks";
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
-import { topOfName } from "../../base/service-key.ts";
+import { formatName, topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
 import { describePayload } from "../../observe/state/describe-payload.ts";
 import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/format/view.ts";
+import { readLetter, unawaited } from "../../turn/state/letter-inputs.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import type { NodeWriter } from "./command-row.ts";
@@ -24,6 +25,8 @@ export interface DeadLetterReport {
   readonly at: string;
   /** `bank.open`; `auction/lot.bid` for a message that is not known to have reached its peer. */
   readonly what: string;
+  /** For a call that nobody waits for: its function and its key, as far as they are known. */
+  readonly job?: string;
   /** What its handler was called with, shortened: `"anna", { sum: 3 }`. Absent if that is not known. */
   readonly args?: string;
   /** The node that sent the message, should have received it, or was asked. */
@@ -185,6 +188,13 @@ function cannotRetry(id: number, letter: DeadLetter): MaceKenError {
   );
 }
 
+function jobOf(letter: DeadLetter): Pick<DeadLetterReport, "job"> {
+  const { kind, input } = readLetter(letter);
+  if (kind !== "endedCall" || input.what !== unawaited) return {};
+  const known = [input.waited?.title, letter.key && formatName(letter.key)].filter((each) => each !== undefined);
+  return known.length === 0 ? {} : { job: known.join(" of ") };
+}
+
 /** The report without `canRetry`, for which a sleeping key would have to be read. */
 export function describeLetter(id: number, letter: DeadLetter, whole: boolean): DeadLetterReport {
   const { at, input, error, attempts } = letter;
@@ -211,6 +221,7 @@ export function describeLetter(id: number, letter: DeadLetter, whole: boolean): 
   return {
     ...report,
     what,
+    ...jobOf(letter),
     ...argumentsOf(context === undefined ? args : [outcome, ...context]),
     error: firstLine(error),
     ...(stack.length === 0 ? {} : { stack }),

@@ -82,10 +82,10 @@ const minArgumentsLength = 12;
  * has at most `width` characters; the name remains whole. `args`: undefined if they are not known.
  */
 export function letterText(
-  { what, args }: { readonly what: string; readonly args?: string | undefined },
+  { what, job, args }: { readonly what: string; readonly job?: string; readonly args?: string | undefined },
   width: number,
 ): string {
-  const name = visibleLine(formatNames(what));
+  const name = visibleLine(job === undefined ? formatNames(what) : `${what}: ${job}`);
   if (args === undefined) return name;
   return phrase`${name}(${long(visibleLine(formatNames(args)))})`.within(
     Math.max(width, name.length + 2 + minArgumentsLength),

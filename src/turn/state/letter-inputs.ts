@@ -103,6 +103,9 @@ export interface EndedCall {
   readonly refused?: RefusedShare;
 }
 
+/** The `what` of an ended call that was a job. */
+export const unawaited = "a call that nobody waits for";
+
 /** An async handler that failed after an `await`, and waits there for an operator, unless it has been cancelled since. */
 export interface HeldCall extends EndedCall {
   /** The promise that the call waits for. It gets the outcome again when the letter is retried. */
