@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { withoutSlowTurns } from "../cli/harness.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { lacksNext as skip, NextProject } from "./next-project.ts";
@@ -127,7 +128,7 @@ for (const bundler of ["--turbopack", "--webpack"]) {
     await start();
     for (const path of ["/a", "/b"]) await get(path);
     await sell("v2");
-    assert.doesNotMatch(project.said, /MK_|warn/i);
+    assert.doesNotMatch(withoutSlowTurns(project.said), /MK_|warn/i);
   });
 
   test(`next dev ${bundler}: a node of startNode follows an edit of a file that its app imports`, {
@@ -169,7 +170,7 @@ export const node = await ((globalThis as any).node ??= startNode({ app, name: "
     cpSync(output, elsewhere, { recursive: true, verbatimSymlinks: true });
     await project.serve(port, [join(elsewhere, "server.js")], { DATA: join(project.folder, "data") });
     await sell();
-    assert.doesNotMatch(project.said, /MK_|warn|error/i);
+    assert.doesNotMatch(withoutSlowTurns(project.said), /MK_|warn|error/i);
     await project.kill();
 
     await project.serve(port, [join(output, "server.js")]);

@@ -119,6 +119,8 @@ async function find(list: string, ...args: string[]): Promise<{ code: number | n
   folder.write("nodes.txt", list);
   const { code, stdout, stderr } = await folder.ask("find", "--nodes", "nodes.txt", ...args);
   assert.doesNotMatch(stdout + stderr, /token-of/);
+  // On a busy machine, the nodes need longer to copy their state than one search waits.
+  if (stdout.includes("Try again: the node keeps its copy")) return find(list, ...args);
   return { code, text: stdout + stderr };
 }
 

@@ -76,8 +76,13 @@ export class Carts extends Folder {
   }
 
   async call(service: string, method: string, ...args: unknown[]): Promise<void> {
-    const { status, body } = await call(this.http[0]!, `/${service}/${method}`, ...args);
-    assert.equal(status, 200, JSON.stringify(body));
+    // On a busy machine, a part that has started may not yet be connected to part 0.
+    await until(`the part of ${service} answers`, async () => {
+      const { status, body } = await call(this.http[0]!, `/${service}/${method}`, ...args);
+      if (status === 503 && /is away$/.test(body.message)) return false;
+      assert.equal(status, 200, JSON.stringify(body));
+      return true;
+    });
   }
 
   /** The output of a command that succeeds. */

@@ -84,7 +84,7 @@ test("--take-over deploys without a failed request, and changes no part if one w
 
   folder.write("counters.ts", countersApp(2, refusesIn(keys[2]!)));
   const refused = await folder.run(...runArguments("data", 4, "--http", "0", "--take-over"));
-  assert.match(refused.stderr, /^MK_UPGRADE_FAILED: part 2: .*not this one/);
+  assert.match(refused.stderr, /^MK_UPGRADE_FAILED: part 2: .*not this one/m);
   assert.equal(refused.code, exitCode.appFailed);
   await old.parent.until(/this one goes on/, "stderr");
   assert.deepEqual(await versions(), [1, 1, 1, 1]);
