@@ -170,11 +170,12 @@ const additions = `
     let count = 0;
     for await (const rows of Item.lists.byStatus("free").pages()) count += rows.length;
     await this.turn.sleep(1);
+    if (process.env["HAS_BUG"]) throw new TypeError("a bug");
     await this.turn.outside("sendMail", this.title, String(count > 0));
   }
   close() {`;
 
-test("a new version and its rollback take over without a failed request", async () => {
+test("a version with a bug, its fix and their rollback take over without a failed request", async () => {
   const { cookie } = await post("/auth/signup", { org: "busy", ...ann });
   const answers: string[] = [];
   let isBusy = true;
@@ -198,9 +199,14 @@ test("a new version and its rollback take over without a failed request", async 
       const { code, stdout, stderr } = await run(command).ended;
       assert.equal(code, 0, stdout + stderr);
     }
+    await deploy({ HAS_BUG: "1" });
+    await server.until(/dead letter/, "stderr");
     await deploy();
+    await run(["node_modules/maceken/dist/bundle/maceken.js", "dead", "retry", data, "--all"]).ended;
     await server.until(/Mail to BUSY: true/);
     writeFiles(project, { "app.ts": app, "org.ts": org });
+    const check = await run(["upgrade-check.js", "DATA", "data", "app.ts"], { TAKE_BACK_FROM: "2" }).ended;
+    assert.equal(check.code, 0, check.stdout + check.stderr);
     await deploy({ TAKE_BACK_FROM: "2" });
   } finally {
     isBusy = false;

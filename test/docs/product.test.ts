@@ -33,15 +33,20 @@ test("AGENTS.md leads to the page in the installed package", () => {
   assert.equal(read(/Read `(.+?)`/.exec(read("AGENTS.md"))![1]!), page);
 });
 
-/** The page adds the kind `Repair`, which the template does not have. */
+/** The page adds the kind `Repair`, which the template does not have. `Desk` follows its advice on overloads and IDs. */
 const repairTest = `
 import { direct, Service, type Messages } from "maceken";
+import { z } from "zod";
 import { Repair } from "./repair.ts";
 
+const note = z.object({ text: z.string().default("none"), cents: z.coerce.number() });
+
 class Desk extends Service {
-  static readonly messages: Messages<Desk> = { open: true };
+  static readonly messages: Messages<Desk> = { open: true, add: { args: [note] } };
   constructor(_org: string, _id: string) { super(); }
   open(id: string) { direct(Repair, "acme", id).open("drill", email); }
+  add(given: z.input<typeof note>): string;
+  add({ text, cents }: z.output<typeof note>) { return [text, cents + 1, crypto.randomUUID().length].join(); }
 }
 
 test("an item has one open repair, until it is finished or late", async () => {
@@ -49,6 +54,7 @@ test("an item has one open repair, until it is finished or late", async () => {
   await using system = await startSystem({ a: extended }, { effects: { a: { sendMail() {} } } });
   await system.client("a/signups")("acme").register(email, "");
   const desk = system.client("a/desks")("acme", "1");
+  assert.equal(await desk.add({ cents: "4" }), "none,5,36");
   await desk.open("1");
   await assert.rejects(desk.open("2"), { code: "MK_NOT_UNIQUE" });
   system.crash("a");

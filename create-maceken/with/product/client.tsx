@@ -3,7 +3,7 @@ import { browserClient } from "maceken/browser";
 import { useState, type ReactNode } from "react";
 import type product from "./app.ts";
 
-// `paths` is optional. It saves the first call of each kind a round trip.
+// List the kinds below `orgs` that the page calls. The client finds any other path too, but after a 404 in the console.
 export const api = browserClient<typeof product>("/api", { paths: ["orgs/:org/items/:id", "orgs/:org/members/:email"] });
 
 export async function auth(route: string, fields: object = {}) {
