@@ -54,6 +54,8 @@ export type KernelInput =
   | { readonly kind: "memory"; readonly verdict: MemoryVerdict }
   /** Another part reports a pause. */
   | { readonly kind: "throttled"; readonly pause: EffectPause }
+  /** For this long, requests get MK_HELD_BACK instead of waiting for a list, an erasure or the disk. So do those that wait now. */
+  | { readonly kind: "refusePostponed"; readonly forMs: number }
   /** The alarm rang, or turns were left over from the last step. */
   | { readonly kind: "tick" }
   | OperatorRequest;

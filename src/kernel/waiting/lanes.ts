@@ -60,7 +60,7 @@ export function makeLane(
 }
 
 export class Lanes {
-  readonly conditions = new Conditions<Lane>((lane) => this.#resume(lane));
+  readonly conditions = new Conditions<Lane>((lane) => this.resume(lane));
   /** Null stands for the next side lane. */
   readonly #ready = new Queue<Lane | null>();
   readonly #readySide = new Queue<Lane>();
@@ -107,7 +107,7 @@ export class Lanes {
     if (until !== Infinity) this.#deadlines.add({ dueAt: until, id: ++this.#lastDeadlineId, lane });
   }
 
-  #resume(lane: Lane): void {
+  resume(lane: Lane): void {
     lane.pausedUntil = 0;
     this.wake(lane);
   }
@@ -116,7 +116,7 @@ export class Lanes {
   advance(now: number): void {
     while (this.#deadlines.dueAt <= now) {
       const { lane, dueAt } = this.#deadlines.shift()!;
-      if (lane.pausedUntil === dueAt) this.#resume(lane);
+      if (lane.pausedUntil === dueAt) this.resume(lane);
     }
     this.conditions.advance(now);
   }

@@ -21,9 +21,11 @@ interface Group {
 
 export class PostponedRequests {
   length = 0;
+  /** Node time until which no request may wait. */
+  refusesUntil = 0;
   /** The lanes behind which later requests stay, by service, under the name that the callers used. */
   readonly #groups = new Map<string, Group>();
-  readonly #byLane = new WeakMap<Lane, Group>();
+  readonly #byLane = new Map<Lane, Group>();
   readonly #admit: (requests: Queue<ExternalRequest>) => TurnInput | undefined;
 
   /** `admit` returns the input of the first request that needs a turn, and removes those before it. */
@@ -42,8 +44,13 @@ export class PostponedRequests {
 
   /** Whether the request at the head of the lane may wait once more. */
   mayWait(lane: Lane, now: number): boolean {
+    if (now < this.refusesUntil) return false;
     const group = this.#byLane.get(lane);
     return group === undefined ? !this.isFull : now < group.deadline;
+  }
+
+  lanes(): Iterable<Lane> {
+    return this.#byLane.keys();
   }
 
   deadlineOf(lane: Lane): number {
@@ -64,7 +71,9 @@ export class PostponedRequests {
     const requests = new Queue<ExternalRequest>();
     const removed = (count: number): void => {
       this.length -= count;
-      if (requests.length === 0 && this.#groups.get(service) === group) this.#groups.delete(service);
+      if (requests.length > 0) return;
+      this.#byLane.delete(lane);
+      if (this.#groups.get(service) === group) this.#groups.delete(service);
     };
     const peek = (): TurnInput | undefined => {
       const { length } = requests;

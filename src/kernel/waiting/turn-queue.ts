@@ -580,6 +580,11 @@ export class TurnQueue {
     this.lanes.pause(waiting, condition, this.#postponed.deadlineOf(waiting), now);
   }
 
+  refusePostponed(forMs: number): void {
+    this.#postponed.refusesUntil = this.#ports.now() + forMs;
+    for (const lane of this.#postponed.lanes()) if (lane.pausedUntil !== 0) this.lanes.resume(lane);
+  }
+
   /** The input is postponed, unless it has been already. */
   putAside(next: NextTurn, condition: Condition, until: number): void {
     const { input } = next;

@@ -26,6 +26,8 @@ const minuteMs = 60_000;
 /** On a busy machine, another part may need more than half a second for a turn and its sync. */
 const forwardedTimeoutMs = 2_000;
 const drainTimeoutMs = 5_000;
+/** After the drain, the time for answering the requests that still wait for a list or an erasure. */
+const refusalTimeoutMs = 2_000;
 const arrivalRounds = 5;
 /** How long the new process may take for its first record, in addition to the time that it needed in the rehearsal. */
 const firstRecordTimeoutMs = 5_000;
@@ -192,6 +194,7 @@ export class HandOver {
       if (performance.now() > untilMs) break;
       await this.#nextRound(http);
     }
+    if (kernel.view.waitingRequests > 0) await this.#refusePostponed(http);
     if (kernel.view.waitingRequests > 0) {
       this.#phase = "serving";
       driver.stay();
@@ -214,6 +217,14 @@ export class HandOver {
     if (!this.#channel.isOpen) return this.#onOtherGone();
     this.#timeoutTimer = setTimeout(() => void this.#endOther(), firstRecordTimeoutMs + 4 * rehearsedMs);
     this.#channel.send({ say: "ended", turn: kernel.view.executed });
+  }
+
+  /** Without this, the readers of a list that is being rebuilt would prevent every deployment, including the rollback. */
+  async #refusePostponed(http: NodeHttp | undefined): Promise<void> {
+    const { kernel, driver } = this.#node;
+    const untilMs = performance.now() + refusalTimeoutMs;
+    driver.step({ kind: "refusePostponed", forMs: refusalTimeoutMs });
+    while (kernel.view.waitingRequests > 0 && performance.now() < untilMs) await this.#nextRound(http);
   }
 
   /** Makes the calls of this process wait until `#decided` is called. */

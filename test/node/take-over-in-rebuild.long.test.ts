@@ -1,0 +1,51 @@
+/** Goal: a node can be taken over while requests wait for a list. Method: two nodes in this process, and a rebuild that makes no progress. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { startNode } from "#maceken/index.js";
+import { ListRebuild } from "#maceken/turn/rebuild/list-rebuild.js";
+import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { programVersion } from "../lib/program-version.ts";
+import { until } from "../lib/until.ts";
+
+const program = (group: string): string => `const { app, list, Service } = require("maceken");
+  class Order extends Service {
+    static messages = { make: { creates: true } };
+    static lists = { all: list(() => ({ group: ["${group}"], row: 1 })) };
+    make() {}
+  }
+  class Desk extends Service {
+    static messages = { read: { readOnly: true }, write: true, later: true };
+    sum = 0;
+    read() { return Order.lists.all("${group}").count(); }
+    write() { return (this.sum += this.read()); }
+    later() { this.turn.send(this.write); }
+  }
+  exports.default = app({ version: 1 }).keyed("orders/:id", Order).service("desk", () => new Desk());`;
+
+test("waiting readers and writers are asked to retry, and stored work goes on in the new process", async (t) => {
+  const data = temporaryDirectory("take-over");
+  const nodes: any[] = [];
+  t.after(async () => {
+    await Promise.all(nodes.map((node) => node.stop()));
+    removeDirectory(data);
+  });
+  const start = async (app: unknown): Promise<any> => {
+    nodes.push(await startNode({ app, name: "shop", data, takeOver: true, onTakenOver() {}, onNote() {} } as never));
+    return nodes.at(-1);
+  };
+  const first = await start(programVersion(program("a")));
+  await first.client("orders")("1").make();
+  await first.stop();
+
+  const stalled = t.mock.method(ListRebuild.prototype, "hasWork", () => false);
+  const regrouped = programVersion(program("b"));
+  const desk = (await start(regrouped)).client("desk");
+  await desk.later();
+  const waiting = Promise.allSettled([desk.read(), desk.read(), desk.write(), desk.write()]);
+  stalled.mock.restore();
+  const next = (await start(regrouped)).client("desk");
+  for (const { reason } of (await waiting) as PromiseRejectedResult[])
+    assert.deepEqual([reason?.code, reason?.certainlyDidNotRun], ["MK_HELD_BACK", true]);
+  let writes = 0;
+  await until("the stored message has run once", async () => (await next.write()) === ++writes + 1);
+});
