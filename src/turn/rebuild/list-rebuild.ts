@@ -94,6 +94,8 @@ export class ListRebuild {
     const ofCode = firstOf([slice, firstSliceReading(list, otherFields)]);
     const outdated = firstOf([ofUpgraded, ofCode]);
     const pending = pendingSlice(stored);
+    // An `upgraded` that leaves its key alone gives no new field a value.
+    const isUpgrade = byUpgraded !== undefined && (changes.usesKey || slice !== undefined);
     if (isEdited) this.#edited.add(list);
     if (byUpgraded !== undefined) this.#upgraded.set(list.kind, changes);
 
@@ -102,7 +104,7 @@ export class ListRebuild {
     else if (needsRebuildForUpgrade(stored, ofUpgraded, changes.isNewVersion))
       this.begin(turn, list, "its class has `upgraded`", outdated, slice === undefined);
     // Outside of upgrades and rebuilds, it is left to the sample whether new fields and changed helpers matter.
-    else if (ofCode !== undefined && (byUpgraded !== undefined || pending !== undefined))
+    else if (ofCode !== undefined && (isUpgrade || pending !== undefined))
       this.begin(turn, list, "it may use a field or helper that is new or has changed", outdated);
 
     const source = hashOfFunction(list.definition);

@@ -126,6 +126,20 @@ for (const sleeps of [false, true]) {
       assert.equal(new Shop(sleeps, appWith([hidden])).deploy([hidden, newHelper, ...edits]), "group");
   });
 
+  test(`a new field and an \`upgraded\` that only sets a timer rebuild a list only if its rows differ, ${state}`, () => {
+    const edits = [member("isCounted = false;"), ...upgraded("this.turn.schedule(() => { this.make(1); }, 1e9)")];
+    for (const [row, outdated] of [
+      ["key.name", "nothing"],
+      ["Object.keys(key)", "group"],
+    ]) {
+      const helper: Edit[] = [
+        ["order.name", "rowOf(order)"],
+        ["const bucket", `const rowOf = (key) => ${row}; const bucket`],
+      ];
+      assert.equal(new Shop(sleeps, appWith(helper)).deploy([...helper, ...edits]), outdated);
+    }
+  });
+
   test(`a list that becomes unique is only searched, and refuses a key at once, ${state}`, () => {
     const shop = new Shop(sleeps);
     assert.equal(shop.deploy([unique, undivided, renamedVariable]), "nothing");
