@@ -236,13 +236,13 @@ test("--owner chooses the letters of an owner and of the keys below it, running 
 });
 
 test("the letter of a job names its function and its key", () => {
-  const order = `go() { void this.work(); } use() { this.event.resolve(); }
-    async work() { await (this.event = this.turn.event()); throw new TypeError("a bug"); }`;
-  for (const sleeps of [false, true]) {
-    const node = new VersionedNode({ order }, sleeps);
-    node.call("k", "make");
-    node.call("k", "use");
-    const reports = Array.from(node.state.dead, ([id, letter]) => describeLetter(id, letter, false));
-    assert.match(listText(reports), /a call that nobody waits for: Order\.work of orders\/k +1 .*a bug/);
-  }
+  const order = `go() { void this.work(); } async work() { await this.turn.sleep(5_000); throw new TypeError("a bug"); }`;
+  for (const sleeps of [false, true])
+    for (const failure of ["answer", "hold"]) {
+      const node = new VersionedNode({ order, options: `failure: "${failure}"` }, sleeps);
+      node.call("k", "make");
+      for (let i = 0; i < 10; i++) node.node.pass(2_000);
+      const reports = Array.from(node.state.dead, ([id, letter]) => describeLetter(id, letter, false));
+      assert.match(listText(reports), / Order\.work of orders\/k .*a bug/);
+    }
 });

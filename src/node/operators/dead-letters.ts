@@ -25,7 +25,7 @@ export interface DeadLetterReport {
   readonly at: string;
   /** `bank.open`; `auction/lot.bid` for a message that is not known to have reached its peer. */
   readonly what: string;
-  /** For a call that nobody waits for: its function and its key, as far as they are known. */
+  /** The function and the key of a call that nobody waits for, if `what` lacks one of them. */
   readonly job?: string;
   /** What its handler was called with, shortened: `"anna", { sum: 3 }`. Absent if that is not known. */
   readonly args?: string;
@@ -188,11 +188,14 @@ function cannotRetry(id: number, letter: DeadLetter): MaceKenError {
   );
 }
 
-function jobOf(letter: DeadLetter): Pick<DeadLetterReport, "job"> {
+function jobOf(letter: DeadLetter, what: string): Pick<DeadLetterReport, "job"> {
+  const { key } = letter;
   const { kind, input } = readLetter(letter);
-  if (kind !== "endedCall" || input.what !== unawaited) return {};
-  const known = [input.waited?.title, letter.key && formatName(letter.key)].filter((each) => each !== undefined);
-  return known.length === 0 ? {} : { job: known.join(" of ") };
+  const isCall = kind === "endedCall" || kind === "heldCall" || (kind === "asleep" && input.caller === "waits");
+  if (!isCall || what.startsWith(`${key}.`)) return {};
+  const title = kind === "endedCall" && what === unawaited ? (input.waited?.title ?? what) : what;
+  const job = key === undefined ? title : `${title} of ${formatName(key)}`;
+  return job === what ? {} : { job };
 }
 
 /** The report without `canRetry`, for which a sleeping key would have to be read. */
@@ -221,7 +224,7 @@ export function describeLetter(id: number, letter: DeadLetter, whole: boolean): 
   return {
     ...report,
     what,
-    ...jobOf(letter),
+    ...jobOf(letter, what),
     ...argumentsOf(context === undefined ? args : [outcome, ...context]),
     error: firstLine(error),
     ...(stack.length === 0 ? {} : { stack }),

@@ -85,7 +85,7 @@ export function letterText(
   { what, job, args }: { readonly what: string; readonly job?: string; readonly args?: string | undefined },
   width: number,
 ): string {
-  const name = visibleLine(job === undefined ? formatNames(what) : `${what}: ${job}`);
+  const name = visibleLine(job ?? formatNames(what));
   if (args === undefined) return name;
   return phrase`${name}(${long(visibleLine(formatNames(args)))})`.within(
     Math.max(width, name.length + 2 + minArgumentsLength),
