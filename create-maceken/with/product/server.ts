@@ -25,7 +25,6 @@ export const node: ProductNode = await startNode({
   app: product.http({ basePath: "/api", authenticate: (request, asked) => authenticate(node, request, asked) }),
   name: "product",
   data: DATA || "data",
-  awakeMemoryBytes: "32MB", // Further keys move to disk. A small budget keeps restarts and deployments short.
   server,
   http: `${HOST.includes(":") ? `[${HOST}]` : HOST}:${PORT}`,
   admin: ADMIN_PORT ? `127.0.0.1:${ADMIN_PORT}` : undefined,
