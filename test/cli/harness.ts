@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { after } from "node:test";
 import { fileURLToPath } from "node:url";
 import { type Ended, Started } from "../lib/started.ts";
+import { until } from "../lib/until.ts";
 
 export { type Ended, Started };
 
@@ -143,6 +144,16 @@ export class Folder {
 /** On a busy machine any turn may be a slow one, which is noted. */
 export const withoutSlowTurns = (stderr: string): string =>
   stderr.replace(/^.*(\bMK_TURN_SLOW\b|\bpart \d+ of \S+ (is starting: |answers again, )).*\n/gm, "");
+
+/** Like `call`, but waits while a busy machine is still starting the node, or connecting its parts. */
+export async function callOnceStarted(...request: Parameters<typeof call>): ReturnType<typeof call> {
+  let answer!: Awaited<ReturnType<typeof call>>;
+  await until(`an answer of ${request[1]}`, async () => {
+    answer = await call(...request);
+    return answer.status !== 503 || !/is away$|is starting$|is slow to start/.test(answer.body.message);
+  });
+  return answer;
+}
 
 export async function call(url: string, path: string, ...args: unknown[]): Promise<{ status: number; body: any }> {
   const response = await fetch(url + path, {

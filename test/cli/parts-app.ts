@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { after } from "node:test";
 import { partOf } from "#maceken/index.js";
 import { until } from "../lib/until.ts";
-import { call, Folder, servicesModule, Started } from "./harness.ts";
+import { callOnceStarted, Folder, servicesModule, Started } from "./harness.ts";
 
 const cartsApp = `import { app, effect, Service, type Messages } from "maceken";
 import { Counter } from "./services.ts";
@@ -76,13 +76,8 @@ export class Carts extends Folder {
   }
 
   async call(service: string, method: string, ...args: unknown[]): Promise<void> {
-    // On a busy machine, a part that has started may not yet be connected to part 0.
-    await until(`the part of ${service} answers`, async () => {
-      const { status, body } = await call(this.http[0]!, `/${service}/${method}`, ...args);
-      if (status === 503 && /is away$/.test(body.message)) return false;
-      assert.equal(status, 200, JSON.stringify(body));
-      return true;
-    });
+    const { status, body } = await callOnceStarted(this.http[0]!, `/${service}/${method}`, ...args);
+    assert.equal(status, 200, JSON.stringify(body));
   }
 
   /** The output of a command that succeeds. */

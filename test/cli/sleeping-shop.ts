@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { call, Folder, type Started } from "./harness.ts";
+import { callOnceStarted, Folder, type Started } from "./harness.ts";
 
 /** An order tells another one of each change, so that parts have messages under way. */
 const shopApp = `import { app, ref, Service, type Messages } from "maceken";
@@ -59,7 +59,7 @@ export class Shop extends Folder {
     for (let left = count; left > 0; left--) {
       const version = this.written + 1;
       const other = String((version * 7 + 1) % orderCount);
-      const { status, body } = await call(
+      const { status, body } = await callOnceStarted(
         this.url,
         `/orders/${version % orderCount}/put`,
         version,
@@ -91,7 +91,7 @@ export class Shop extends Folder {
   async assertOrders(atLeast: number): Promise<number> {
     for (let tries = 1; ; tries++) {
       const answers = await Promise.all(
-        Array.from({ length: orderCount }, (_, id) => call(this.url, `/orders/${id}/get`)),
+        Array.from({ length: orderCount }, (_, id) => callOnceStarted(this.url, `/orders/${id}/get`)),
       );
       for (const [id, { status, body }] of answers.entries()) {
         assert.equal(status, 200, JSON.stringify(body));

@@ -192,7 +192,7 @@ test("what was retried or cancelled while the node was stopped, and has no code 
       )
       .replace(
         'try { await this.turn.outside("hang"); }',
-        'for (;;) try { await this.done(); await this.turn.outside("hang"); }',
+        'for (const _ of [1, 2]) try { await this.done(); await this.turn.outside("hang"); }',
       ),
   );
   const next = folder.node();

@@ -46,6 +46,7 @@ for (const release of releases().filter(({ hasParts }) => hasParts)) {
   test(`with a directory, from ${release.version} and back to it`, async () => {
     const folder = join(data, release.version);
     let last = await start(older, 1, folder);
+    await runs(urlOf(last), 1);
     const adders = new Adders(urlOf(last), keys);
     for (const [installation, version] of [
       [newest, 2],

@@ -60,6 +60,7 @@ test("one page shows all parts, and leads to the views and buttons of each", { s
 
   await browser.evaluate(`location.hash = "find?word=${keys[3]}"`);
   await shows(/timer 3\/\d+/);
+  await shows(/turn 3\/\d+/);
   await click("main a", "turn 3/");
   await shows(new RegExp(`Part 3.*${keys[3]}\\.trouble`, "s"));
   await click("header a", "State");
