@@ -44,6 +44,8 @@ const clients = 32;
 /** Timers and calls take up to this long, so that many keys fall asleep with them. */
 const maxWorkMs = 20_000;
 const answerTimeoutMs = 600_000;
+/** On a busy machine, each process could be killed before its first sweep ends. So after this many kills, this many requests must have run. */
+const minProgress = { kills: 3, requests: 5_000 };
 const auditBatch = 1_000;
 /** Clients that retry more often take the processor from the node while it starts. */
 const retryDelayMs = 250;
@@ -142,7 +144,8 @@ class SleepRun implements SleepRunResult {
 
   async #killAtRandom(signal: AbortSignal): Promise<void> {
     const { killEveryMs } = this.#options;
-    while (!signal.aborted) {
+    let requestsBefore = this.#requests;
+    for (let kills = 1; !signal.aborted; kills++) {
       await delay(2 * killEveryMs * this.#random.fraction(), undefined, { signal }).catch(() => {});
       const isInWrite = this.#random.fraction() < 0.5 && (await this.#nextSortedFile(signal, 4 * killEveryMs));
       if (signal.aborted) return;
@@ -150,6 +153,9 @@ class SleepRun implements SleepRunResult {
       this.kills++;
       if (isInWrite) this.killsInFileWrites++;
       this.#node = this.#start();
+      if (kills % minProgress.kills !== 0) continue;
+      while (!signal.aborted && this.#requests < requestsBefore + minProgress.requests) await delay(100);
+      requestsBefore = this.#requests;
     }
   }
 
