@@ -22,7 +22,7 @@ import { World, type Seen, type Violation, type WorldOptions } from "./world.ts"
 import { drawSettings, type WorldSettings } from "./machines/world-settings.ts";
 import { membersOf } from "./world/members.ts";
 import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/world-definition.ts";
-import { aNumber, type OrEarlier, screenOptions } from "../service/foreign-options.ts";
+import { aNumberOrDigits, type OrEarlier, screenOptions } from "../service/foreign-options.ts";
 
 /**
  * Which runs `simulate` makes, and what goes wrong in them.
@@ -229,7 +229,9 @@ export async function simulate<Read = never>(
     | OrEarlier<SimulateOptions<Widened<DurationLike, Read>>, "maxTurnsInARow", Read>
     | InternalOptions<Widened<DurationLike, Read>> = {},
 ): Promise<SimulationResult> {
-  const options: InternalOptions<DurationLike> = screenOptions("the simulation", given, { maxTurnsInARow: aNumber });
+  const options: InternalOptions<DurationLike> = screenOptions("the simulation", given, {
+    maxTurnsInARow: aNumberOrDigits,
+  });
   const { seed: first = 1, seeds = 20, onProgress, signal } = options;
   const figures = new Figures();
   const seen: Seen = { reached: new Set(), ran: new Set(), handlers: new Set() };

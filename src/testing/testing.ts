@@ -17,7 +17,7 @@ export type {
   System,
   SystemOptions,
 } from "./system-types.ts";
-import { aNumber, type OptionType, type OrEarlier, screenOptions } from "../service/foreign-options.ts";
+import { aNumberOrDigits, type OptionType, type OrEarlier, screenOptions } from "../service/foreign-options.ts";
 
 /**
  * Starts a system of nodes for a test. It runs your services as in production, in memory: without ports, files and waiting. Time passes only in `advance`.
@@ -66,5 +66,5 @@ const laterOptionTypes: Readonly<Record<string, OptionType>> = {
     "a number for each node",
     (value) => typeof value === "number" || (typeof value === "object" && !Array.isArray(value)),
   ],
-  maxTurnsInARow: [aNumber[0], (value) => value === null || aNumber[1](value)],
+  maxTurnsInARow: [aNumberOrDigits[0], (value) => value === null || aNumberOrDigits[1](value)],
 };
