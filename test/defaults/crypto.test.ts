@@ -38,7 +38,7 @@ const tokensWorld = world({
   clients: { ann: [call<Tokens>("shop/tokens").draw(), call<Tokens>("shop/tokens").draw()] },
   properties: [
     always("no value comes twice", (view) => {
-      const { drawn } = view.service("shop/tokens");
+      const { drawn } = view.service<Tokens>("shop/tokens")!;
       return new Set(drawn).size === drawn.length;
     }),
   ],

@@ -45,7 +45,7 @@ export class SourceTree {
     this.directory = directory;
     mkdirSync(directory);
     execFileSync("tar", ["-xf", tarball, "-C", directory, "--strip-components=1"]);
-    for (const own of ["examples", "docs/guide", "docs/learn", "docs/recipes"])
+    for (const own of ["examples", "docs/guide", "docs/learn", "docs/product.md", "docs/recipes"])
       rmSync(join(directory, own), { recursive: true, force: true });
     const sources = brotliDecompressSync(readFileSync(release.path("sources.tar.br")));
     execFileSync("tar", ["-x", "-C", directory], { input: sources });
