@@ -114,7 +114,7 @@ export class Listeners {
   #admit({ questions, takesDeltas }: ListenRequest): ListenRequest["questions"] {
     const { maxListeners, maxLiveQuestions } = this.#edge.limits;
     if (this.#open.size >= maxListeners)
-      throw this.#turnAway(`${maxListeners} clients listen to live questions, which is the limit`);
+      throw this.#turnAway(`${maxListeners} clients listen to live queries, which is the limit`);
     const hasMemory = this.#queryMemory.hasRoom(0);
     let room = hasMemory ? maxLiveQuestions - this.#questions.size : 0;
     let refusal: MaceKenError | undefined;
@@ -129,7 +129,7 @@ export class Listeners {
       refusal ??= this.#turnAway(
         hasMemory
           ? `clients would listen to more than ${maxLiveQuestions} different live questions, which is the limit`
-          : "live questions use all the memory that is reserved for them",
+          : "live queries use all the memory that is reserved for them",
       );
       return { subscription: outageOf(this.#edge.answerOf({ ok: false, error: refusal })), version };
     });

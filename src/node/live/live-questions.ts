@@ -356,7 +356,7 @@ export class LiveQuestions {
     const error = new MaceKenError(
       "MK_TOO_LARGE",
       `the answer of ${question.name} does not fit into the memory that is left for live answers`,
-      { remedy: "Let live questions answer with less, such as one page of a list." },
+      { remedy: "Let live queries answer with less, such as one page of a list." },
     );
     return liveAnswer(answerOf({ ok: false, error }), before);
   }

@@ -75,7 +75,7 @@ export class LiveRequests implements LiveHandler {
     const query = new URLSearchParams(exchange.url.split("?")[1]);
     const listen = async (list: readonly unknown[]): Promise<void> => {
       this.#requireReady();
-      if (list.length === 0) throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the list of live questions is empty");
+      if (list.length === 0) throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the list of live queries is empty");
       if (list.length > maxQuestions)
         throw new MaceKenError("MK_TOO_LARGE", `a page listens to at most ${maxQuestions} questions`, {
           remedy: "Let one question answer for many things.",
@@ -100,14 +100,11 @@ export class LiveRequests implements LiveHandler {
   #checked(given: unknown): PageQuestion {
     const [named, method, args, ticket, version, positions] = Array.isArray(given) ? (given as unknown[]) : [];
     if (!isNamedService(named) || typeof method !== "string" || !Array.isArray(args) || typeof ticket !== "string")
-      throw new MaceKenError(
-        "MK_HTTP_BAD_REQUEST",
-        "a live question is [service, message, arguments, ticket, version]",
-      );
+      throw new MaceKenError("MK_HTTP_BAD_REQUEST", "a live query is [service, message, arguments, ticket, version]");
     const { service } = this.#edge.routeOf(named, method);
     const question = { service, method, args: JSON.stringify(args) };
     if (!this.#tickets.isFor(question, ticket))
-      throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the ticket of a live question is too old, or is for another one");
+      throw new MaceKenError("MK_HTTP_BAD_REQUEST", "the ticket of a live query is too old, or is for another one");
     const skipped = Array.isArray(positions) ? positions.filter(Number.isInteger).slice(0, args.length) : undefined;
     return { ...question, skipped, version: typeof version === "string" ? version : undefined };
   }

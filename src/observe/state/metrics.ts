@@ -298,14 +298,14 @@ export function sleepMetricsText(figures: SleepFigures, isMemoryShort: boolean):
 function liveMetrics(counter: Metric, gauge: Metric, live: LiveFigures): void {
   gauge(
     "live_listeners",
-    "Requests that listen to live questions. All maceken_live_ metrics appear with the first.",
+    "Requests that listen to live queries. All maceken_live_ metrics appear with the first.",
     live.listeners,
   );
-  gauge("live_questions", "Different live questions, counted for each user.", live.questions);
-  gauge("live_bytes", "Memory of live questions, their answers, and events that clients have not read.", live.bytes);
-  counter("live_runs", "How often live questions were asked.", live.runs);
-  counter("live_slow_runs", "Runs of live questions that took longer than 20 ms.", live.slowRuns);
-  counter("live_seconds", "Time spent on asking live questions and sending their answers.", live.spentMs / 1000);
+  gauge("live_questions", "Different live queries, counted for each user.", live.questions);
+  gauge("live_bytes", "Memory of live queries, their answers, and events that clients have not read.", live.bytes);
+  counter("live_runs", "How often live queries were asked.", live.runs);
+  counter("live_slow_runs", "Runs of live queries that took longer than 20 ms.", live.slowRuns);
+  counter("live_seconds", "Time spent on asking live queries and sending their answers.", live.spentMs / 1000);
   counter("live_turned_away", "Listeners that were refused at a limit.", live.turnedAway);
 }
 
