@@ -5,19 +5,18 @@
  */
 import { performance } from "node:perf_hooks";
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
-import { formatName, topOfName } from "../../base/service-key.ts";
+import { topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
 import { describePayload } from "../../observe/state/describe-payload.ts";
 import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/format/view.ts";
-import { readLetter, unawaited } from "../../turn/state/letter-inputs.ts";
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import type { NodeWriter } from "./command-row.ts";
 import { inBatches, inSlices } from "../process/slices.ts";
 import { nameOfLetter } from "../../turn/work/key-of-work.ts";
 import { requireOwners } from "./effect-commands.ts";
-import { canRetry, summarizeLetter, outdatedFramesOf } from "../../turn/work/letter-view.ts";
+import { canRetry, jobOf, summarizeLetter, outdatedFramesOf } from "../../turn/work/letter-view.ts";
 import { fateOf } from "../../turn/work/outdated-frames.ts";
 
 export interface DeadLetterReport {
@@ -188,16 +187,6 @@ function cannotRetry(id: number, letter: DeadLetter): MaceKenError {
   );
 }
 
-function jobOf(letter: DeadLetter, what: string): Pick<DeadLetterReport, "job"> {
-  const { key } = letter;
-  const { kind, input } = readLetter(letter);
-  const isCall = kind === "endedCall" || kind === "heldCall" || (kind === "asleep" && input.caller === "waits");
-  if (!isCall || what.startsWith(`${key}.`)) return {};
-  const title = kind === "endedCall" && what === unawaited ? (input.waited?.title ?? what) : what;
-  const job = key === undefined ? title : `${title} of ${formatName(key)}`;
-  return job === what ? {} : { job };
-}
-
 /** The report without `canRetry`, for which a sleeping key would have to be read. */
 export function describeLetter(id: number, letter: DeadLetter, whole: boolean): DeadLetterReport {
   const { at, input, error, attempts } = letter;
@@ -221,10 +210,11 @@ export function describeLetter(id: number, letter: DeadLetter, whole: boolean): 
     };
   }
   const stack = callsOf(error);
+  const job = jobOf(letter);
   return {
     ...report,
     what,
-    ...jobOf(letter, what),
+    ...(job === undefined ? {} : { job }),
     ...argumentsOf(context === undefined ? args : [outcome, ...context]),
     error: firstLine(error),
     ...(stack.length === 0 ? {} : { stack }),

@@ -7,10 +7,11 @@ import { type DurablePromise, waitersOf } from "../../async/durable-promise.ts";
 import { framesBelow, isOutdated, outermost } from "../../async/suspended-calls.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { formatName } from "../../base/service-key.ts";
 import { isOfUnloadedClass } from "../../heap/classes/class-registry.ts";
 import { findMethod } from "../../service/service-class.ts";
 import type { Sender } from "../../service/turn-context.ts";
-import { readLetter, type UndeliveredMessage } from "../state/letter-inputs.ts";
+import { readLetter, unawaited, type UndeliveredMessage } from "../state/letter-inputs.ts";
 import type { DeadLetter, EffectState, NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 
@@ -73,6 +74,17 @@ export function summarizeLetter(letter: DeadLetter): LetterSummary {
     case "bare":
       return { what: undefined };
   }
+}
+
+/** Such as `Order.work of orders/7`, for a call whose `what` lacks its function or its key. */
+export function jobOf(letter: DeadLetter): string | undefined {
+  const { key } = letter;
+  const { kind, input } = readLetter(letter);
+  const { what } = summarizeLetter(letter);
+  const isCall = kind === "endedCall" || kind === "heldCall" || (kind === "asleep" && input.caller === "waits");
+  if (!isCall || what === undefined || what.startsWith(`${key}.`)) return undefined;
+  const title = kind === "endedCall" && what === unawaited ? input.waited?.title : undefined;
+  return key === undefined ? title : `${title ?? what} of ${formatName(key)}`;
 }
 
 function peerOf(sender: Sender | undefined): string | undefined {
