@@ -13,6 +13,7 @@ import { type NodePart, partsDiffer } from "../../base/part.ts";
 import { isTemporalName, temporalRemedy } from "../../codec/temporal.ts";
 import { callOfContent, isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import { findPaths } from "../../codec/value-path.ts";
+import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import { classOfInstance, requireProgramClasses, StandInRecord } from "../../heap/classes/class-registry.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
@@ -83,16 +84,15 @@ export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolea
     const isRollback = app.version < state.version;
     checkServices(state, app, isRollback);
     if (isRollback) refusals.try(() => checkFields(state, app, changes, sleepers.changes));
-    return checkCode(data, app, refusals);
+    return checkCode(data, app, isRollback, refusals);
   });
   refusals.throwIfAny();
   return fit!;
 }
 
 /** Throws if classes are missing, because all their methods would seem to be missing too. Other errors go to `refusals`. */
-function checkCode(data: StoredData, app: AppDefinition, refusals: Refusals): AppFit {
+function checkCode(data: StoredData, app: AppDefinition, isRollback: boolean, refusals: Refusals): AppFit {
   const { state, missing, sleepers } = data;
-  const isRollback = app.version < state.version;
   indexServiceNames(state);
   const staying = new Set(state.keyed?.values());
   for (const [name, service] of state.services) if (app.factories.has(name)) staying.add(service);
@@ -255,32 +255,35 @@ function checkServices(state: NodeState, app: AppDefinition, isRollback: boolean
  * continue without the class.
  */
 function checkClasses({ state, missing, sleepers }: StoredData, staying: ReadonlySet<object>): readonly object[] {
-  const found = new Map<StandInRecord, { path: string; objects: number }>();
+  const leaving = new Set<unknown>();
+  for (const [, service] of allServices(state)) if (!staying.has(service)) leaving.add(service);
+  const isGone = (object: object): boolean => leaving.has((object as { $this?: unknown }).$this);
+  const found = new Map<StandInRecord, { readonly first: object; objects: number }>();
   const frames: object[] = [];
-  const isGone = (value: unknown): boolean =>
-    typeof value === "object" && value !== null && !staying.has(value) && services.has(value);
-  const services = new Set(Array.from(allServices(state), ([, service]) => service));
-  const childrenThatStay = (object: object): Iterable<[string, unknown]> =>
-    isGone((object as { $this?: unknown }).$this) ? [] : childrenOfObject(object);
-  const isStandIn = (value: unknown): boolean =>
-    typeof value === "object" && value !== null && classOfInstance(value) instanceof StandInRecord;
-  for (const { path, value } of findPaths(whatStays(state, staying), isStandIn, childrenThatStay)) {
-    const record = classOfInstance(value as object) as StandInRecord;
+  for (const object of reachedObjects(whatStays(state, staying), isGone)) {
+    const record = classOfInstance(object);
+    if (!(record instanceof StandInRecord)) continue;
     if (isFrameClass(record.compiledName)) {
-      if (isSuspended(value as object) && !isGone((value as { $this?: unknown }).$this)) frames.push(value as object);
+      if (isSuspended(object) && !isGone(object)) frames.push(object);
       continue;
     }
     const known = found.get(record);
-    if (known === undefined) found.set(record, { path, objects: 1 });
+    if (known === undefined) found.set(record, { first: object, objects: 1 });
     else known.objects++;
   }
   const asleep = findMissingClasses(sleepers);
   const needed = missing.filter((record) => found.has(record) || asleep.has(record));
   if (needed.length === 0) return frames;
   requireProgramClasses();
+  const examples = new Set<unknown>(Array.from(found.values(), ({ first }) => first));
+  const childrenThatStay = (object: object): Iterable<[string, unknown]> =>
+    isGone(object) ? [] : childrenOfObject(object);
+  const reached = findPaths(whatStays(state, staying), (value) => examples.has(value), childrenThatStay);
+  const paths = new Map(Array.from(reached, ({ value, path }) => [value, path]));
   const details = needed.map((record) => {
     const { keys, example } = asleep.get(record) ?? {};
-    const { path = example, objects = 0 } = found.get(record) ?? {};
+    const { first, objects = 0 } = found.get(record) ?? {};
+    const path = paths.get(first) ?? example;
     const name = record.compiledName;
     return { name, path, objects, candidates: record.candidates, ...(keys !== undefined && { sleepingKeys: keys }) };
   });
@@ -305,6 +308,17 @@ function checkClasses({ state, missing, sleepers }: StoredData, staying: Readonl
         : remedyFor(details)),
     },
   );
+}
+
+/** The objects that the roots reach, breadth first. Requests wait for this search, so it leaves the paths to a refusal. */
+function reachedObjects(roots: Iterable<[string, unknown]>, isLeaf: (object: object) => boolean): Set<object> {
+  const reached = new Set<object>();
+  const add = (value: unknown): void => {
+    if (canHaveChildren(value)) reached.add(value);
+  };
+  for (const [, root] of roots) add(root);
+  for (const object of reached) if (!isLeaf(object)) visitChildren(object, add);
+  return reached;
 }
 
 /** Returns a remedy if classes are missing because there is no Temporal, or no call of `persistent` for them. */
