@@ -117,11 +117,12 @@ after(() => Promise.all([orders.stop(), stock.stop()]));
 
 async function find(list: string, ...args: string[]): Promise<{ code: number | null; text: string }> {
   folder.write("nodes.txt", list);
-  const { code, stdout, stderr } = await folder.ask("find", "--nodes", "nodes.txt", ...args);
-  assert.doesNotMatch(stdout + stderr, /token-of/);
-  // On a busy machine, the nodes need longer to copy their state than one search waits.
-  if (stdout.includes("Try again: the node keeps its copy")) return find(list, ...args);
-  return { code, text: stdout + stderr };
+  for (let tries = 1; ; tries++) {
+    const { code, stdout, stderr } = await folder.ask("find", "--nodes", "nodes.txt", ...args);
+    assert.doesNotMatch(stdout + stderr, /token-of/);
+    // On a busy machine, the nodes need longer to copy their state than one search waits.
+    if (tries === 5 || !stdout.includes("Try again: the node keeps its copy")) return { code, text: stdout + stderr };
+  }
 }
 
 async function results(list: string, ...args: string[]): Promise<NodeResult[]> {

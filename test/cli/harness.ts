@@ -145,13 +145,22 @@ export class Folder {
 export const withoutSlowTurns = (stderr: string): string =>
   stderr.replace(/^.*(\bMK_TURN_SLOW\b|\bpart \d+ of \S+ (is starting: |answers again, )).*\n/gm, "");
 
-/** Like `call`, but waits while a busy machine is still starting the node, or connecting its parts. */
-export async function callOnceStarted(...request: Parameters<typeof call>): ReturnType<typeof call> {
+/** The URLs of the services that have answered `callOnceStarted`. Each start of a node has another port. */
+const startedServices = new Set<string>();
+
+/**
+ * Like `call`, but waits while a busy machine is still starting the node, or connecting its parts. Once a service has answered, such a
+ * refusal is an outage, and is returned.
+ */
+export async function callOnceStarted(url: string, path: string, ...args: unknown[]): ReturnType<typeof call> {
+  const service = url + path.slice(0, path.lastIndexOf("/"));
+  if (startedServices.has(service)) return call(url, path, ...args);
   let answer!: Awaited<ReturnType<typeof call>>;
-  await until(`an answer of ${request[1]}`, async () => {
-    answer = await call(...request);
+  await until(`an answer of ${path}`, async () => {
+    answer = await call(url, path, ...args);
     return answer.status !== 503 || !/is away$|is starting$|is slow to start/.test(answer.body.message);
   });
+  startedServices.add(service);
   return answer;
 }
 
