@@ -1,4 +1,5 @@
 /** Commands that are printed for the user to paste, in the syntax of the user's shell. */
+import { shellWord } from "../base/visible-text.ts";
 
 export type Shell = "posix" | "cmd" | "powershell";
 
@@ -25,9 +26,9 @@ export function postCommand(json: string, url: string, shell: Shell = usersShell
 /** A command that deletes the folders with all their content. */
 export function removeCommand(folders: readonly string[], shell: Shell = usersShell()): string {
   if (shell === "cmd") return `rmdir /s /q ${folders.map((folder) => `"${folder}"`).join(" ")}`;
-  const quote = shell === "posix" ? "'\\''" : "''";
-  const quoted = folders.map((folder) => (/^[\w./-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", quote)}'`));
-  return shell === "posix" ? `rm -r ${quoted.join(" ")}` : `Remove-Item -Recurse -LiteralPath ${quoted.join(",")}`;
+  if (shell === "posix") return `rm -r ${folders.map(shellWord).join(" ")}`;
+  const quoted = folders.map((folder) => (/^[\w./-]+$/.test(folder) ? folder : `'${folder.replaceAll("'", "''")}'`));
+  return `Remove-Item -Recurse -LiteralPath ${quoted.join(",")}`;
 }
 
 /** Says how to get rid of a process that does not answer. Windows has no signal that suspends or resumes a process. */
