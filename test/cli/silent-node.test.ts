@@ -14,7 +14,7 @@ import { ask, operate } from "#maceken/cli/operate/ask.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { lockDirectory, lockOwner } from "#maceken/log/disk/directory-lock-node.js";
 import { startControlSocket } from "#maceken/node/operators/control-socket.js";
-import { call, Folder, type Ended } from "./harness.ts";
+import { bankApp, call, Folder, type Ended } from "./harness.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"];
 
@@ -135,4 +135,21 @@ test("a process that has the directory and no control socket is there all the sa
   const [forgotten, told] = await Promise.all(answers);
   assert.deepEqual(forgotten, { result: { command: "peers forget", peer: "shop" }, running: true });
   assert.deepEqual(told, { answer: { command: "status" }, running: true, unknownClasses: [] });
+});
+
+test("a backup waits for a node that its snapshot blocks for longer than other commands wait", async () => {
+  const folder = new Folder();
+  // The pause stands for a very large object on a slow machine.
+  const blocking = `const { parse } = JSON;
+JSON.parse = (text, reviver) => {
+  if (String(text).includes('"command":"snapshot",'))
+    console.log("blocked:", Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 11_000));
+  return parse(text, reviver);
+};`;
+  folder.write("bank.ts", bankApp + blocking);
+  const node = folder.start(run);
+  await call(await node.url(), "/bank/open", "a");
+  const { code, stderr } = await folder.run("backup", "data", "copy");
+  assert.equal(code, exitCode.ok, stderr);
+  await node.until(/blocked: timed-out/);
 });

@@ -36,6 +36,9 @@ import { findCut } from "./parts-cut.ts";
 import { isOfParts, writePartsFile } from "./parts-files.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 
+/** A snapshot writes a plain object in one step, which blocks the node for seconds if it has a million properties. */
+const snapshotTimeoutMs = 60_000;
+
 export interface BackupCopy {
   readonly parts: readonly CopiedPart[];
   /** Whether the copies have a consistent cut. A single log always has one. */
@@ -307,7 +310,7 @@ async function localDirectories({ log, parts }: NodeLogs): Promise<string[]> {
 async function takeSnapshot(directory: string): Promise<SnapshotAnswer | undefined> {
   const request = { command: "snapshot", searchesNames: true } as const;
   for (;;) {
-    const answer = (await callControl(directory, request)) as SnapshotAnswer | undefined;
+    const answer = (await callControl(directory, request, snapshotTimeoutMs)) as SnapshotAnswer | undefined;
     if (answer?.done !== false || answer.shortage !== undefined) return answer;
   }
 }
