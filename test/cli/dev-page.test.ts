@@ -1,8 +1,9 @@
-/** Goal: only the page of `maceken dev` itself can kill a node. Method: the requests that a browser lets another site make, to a node that counts its deaths. */
+/** Goal: only the page of `maceken dev` itself can kill a node, and its server keeps connections as a node does. Method: the requests that a browser lets another site make, to a node that counts its deaths. */
 import assert from "node:assert/strict";
 import { request, type IncomingMessage } from "node:http";
 import { test } from "node:test";
 import { servePage } from "#maceken/cli/run/dev-page.js";
+import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 
@@ -26,4 +27,11 @@ test("another site can neither kill a node, nor show the page in a frame to have
   assert.equal((await ask("GET", "/")).headers["content-security-policy"], "frame-ancestors 'self'");
   await ask("DELETE", "/nodes/shop", { origin: `http://127.0.0.1:${port}` });
   assert.equal(kills, 1);
+});
+
+test("the page's server keeps idle connections for as long as the forwarded answers of a node promise", async (t) => {
+  const [port] = await freePorts(1);
+  t.after((await servePage(".", port!, () => undefined))!);
+  const { headers } = await fetch(`http://127.0.0.1:${port}/nodes/shop`);
+  assert.equal(headers.get("keep-alive"), `timeout=${defaultHttpLimits.keepAliveMs / 1000}`);
 });

@@ -400,6 +400,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "find-client",
     "handle-channel",
     "http-edge",
+    "http-limits",
     "http-protocol",
     "json-arguments",
     "known-messages",

@@ -7,6 +7,7 @@ import { createServer, type IncomingMessage, request as httpRequest, type Server
 import { extname, join } from "node:path";
 import { pipeline } from "node:stream";
 import { isFromElsewhere } from "../../node/http/admin-access.ts";
+import { defaultHttpLimits } from "../../node/http/http-limits.ts";
 import { packageFile } from "../command/package-files.ts";
 
 export interface PageNode {
@@ -46,6 +47,8 @@ export function servePage(
     node.kill();
     end(response, 200, "killed");
   });
+  // The forwarded answers announce the node's timeout, and clients reuse a connection for that long.
+  server.keepAliveTimeout = defaultHttpLimits.keepAliveMs;
   return new Promise((resolve) => {
     server.once("error", () => resolve(undefined));
     server.listen(port, "127.0.0.1", () => resolve(() => server.close().closeAllConnections()));
