@@ -142,5 +142,6 @@ export const tiers = [
 /** The tier long runs these files in so many shards, because an interruption loses all that a running process has done. */
 export const shards = {
   "test/compatibility/sources/sources.long.test.ts": 12,
+  "test/memory/memory.long.test.ts": 6,
   "test/mutants/mutants.long.test.ts": 10,
 };

@@ -3,29 +3,29 @@
  * does all; and what JSON weighs, beside what it takes.
  */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { isTooHeavy } from "#maceken/node/http/json-arguments.js";
+import { testInOneShard } from "../lib/shard.ts";
 import { grow, growths } from "./growth.ts";
 import { ownWorks, work } from "./own-work.ts";
 
 for (const name of ["answers of a megabyte that are kept for keys", "the state, in small objects"]) {
-  test(`a heap of 128 MB outlives ${name}`, async () => {
+  testInOneShard(`a heap of 128 MB outlives ${name}`, async () => {
     const growth = growths.find((each) => each.name === name)!;
     console.log(`# ${await grow({ ...growth, most: Math.min(growth.most, 500) })}`);
   });
 }
 
 for (const growth of growths.filter(({ burst }) => burst === true))
-  test(`a heap of 128 MB outlives ${growth.name}`, async () => {
+  testInOneShard(`a heap of 128 MB outlives ${growth.name}`, async () => {
     await grow(growth);
   });
 
 for (const own of ownWorks)
-  test(`a heap of 128 MB outlives its own work, and the node starts in it again: ${own.name}`, async () => {
+  testInOneShard(`a heap of 128 MB outlives its own work, and the node starts in it again: ${own.name}`, async () => {
     console.log(`# ${await work(own)}`);
   });
 
-test("a body is too heavy when its values would take more than there is, however few bytes say them", () => {
+testInOneShard("a body is too heavy when its values would take more than there is, however few bytes say them", () => {
   const weigh = (value: unknown): number => {
     const body = Buffer.from(JSON.stringify(value));
     let least = 0;
