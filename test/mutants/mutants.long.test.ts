@@ -27,8 +27,11 @@ describe("planted faults", { concurrency: 2 }, () => {
     testInOneShard(`found: ${mutant.name}, ${mutant.why} (${mutant.invariant})`, async () => {
       const found = await findFirst(mutant, { ms: Infinity, points: 60_000 }, huntingSeed);
       assert.ok(found !== undefined, "it survives");
+      const what = found.what.slice(0, 160).replaceAll("\n", " ");
+      // These errors show that the mutant uses a name that the code no longer has.
+      assert.doesNotMatch(what, /SyntaxError|ReferenceError|TypeError/);
       console.log(
-        `# ${mutant.name}: ${found.by}, ${found.runs} runs, ${found.points} crashes, ${(found.ms / 1000).toFixed(1)} s: ${found.what.slice(0, 160).replaceAll("\n", " ")}`,
+        `# ${mutant.name}: ${found.by}, ${found.runs} runs, ${found.points} crashes, ${(found.ms / 1000).toFixed(1)} s: ${what}`,
       );
     });
 });

@@ -154,7 +154,7 @@ const kernel: readonly Mutant[] = [
     invariant: "K2",
     find: "this.#unsynced.addOutput(this.executed, output);",
     replace:
-      'if (output.kind === "answer")\n            this.#release(output);\n        else\n            this.#unsynced.addOutput(this.executed, output);',
+      'if (output.kind === "answer")\n            this.#effects.push(output);\n        else\n            this.#unsynced.addOutput(this.executed, output);',
     why: "a client is answered by a turn that a crash can still take",
   },
   {
