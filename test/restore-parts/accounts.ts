@@ -148,7 +148,9 @@ export class Account extends Service<typeof effects> {
     return `${this.key} ${what} ${kind} ${this.turn.sender.kind}`;
   }
 
-  later(): Deferred<string> {
+  /** The release comes from another sender, so it may overtake this message. */
+  later(): Deferred<string> | string {
+    if (this.isReleased) return `${this.key} at last`;
     const deferred = this.turn.deferReply<string>();
     this.waiting.push(deferred);
     return deferred;

@@ -34,7 +34,11 @@ if (what === "begin") {
   const look = () => Promise.all(keys.map(async (key) => ({ ...(await ask(key, "look")), hooks: undefined })));
   // A held call waits for an operator.
   const own = (all) => all.map((each) => ({ ...each, journal: each.journal.filter((line) => !line.startsWith("fragile")) }));
-  while (own(await look()).some(({ journal }) => journal.length < ${entries - 1})) await delay(20);
+  const deadline = Date.now() + 120_000;
+  while (own(await look()).some(({ journal }) => journal.length < ${entries - 1})) {
+    if (Date.now() > deadline) throw new Error("the work does not end: " + JSON.stringify(await look()));
+    await delay(20);
+  }
   console.log(JSON.stringify([own(await look()), world.effects.toSorted()]));
 }
 process.kill(process.pid, "SIGKILL");
