@@ -138,13 +138,15 @@ export async function syncDirectoryLater(path: string): Promise<void> {
 }
 
 /**
- * Takes an exclusive `flock` on the directory, and returns the function that releases it, or "taken". Node can do that
- * only on macOS and the BSDs. Elsewhere, and on file systems without locks, nothing is locked.
+ * Keeps the directory open, so that no other directory gets its inode even if it is deleted, and returns the function that
+ * closes it. On macOS and the BSDs this also takes an exclusive `flock`, or returns "taken"; elsewhere Node has no `flock`.
+ * Nothing is held on Windows, or if the directory cannot be opened in this way.
  */
-export function tryFlock(directory: string): (() => void) | "taken" {
-  if (process.platform !== "darwin" && !process.platform.endsWith("bsd")) return () => {};
+export function holdDirectory(directory: string): (() => void) | "taken" {
+  if (process.platform === "win32") return () => {};
+  const hasFlock = process.platform === "darwin" || process.platform.endsWith("bsd");
   try {
-    const fd = openSync(directory, constants.O_RDONLY | constants.O_NONBLOCK | exclusiveLockFlag);
+    const fd = openSync(directory, constants.O_RDONLY | constants.O_NONBLOCK | (hasFlock ? exclusiveLockFlag : 0));
     return () => closeSync(fd);
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === "EAGAIN" ? "taken" : () => {};

@@ -23,16 +23,19 @@ async function refusal(directory: string): Promise<MaceKenError | null> {
   }
 }
 
-async function holder(directory: string, then = "setInterval(() => {}, 1000)"): Promise<ChildProcess> {
+function startHolder(directory: string, as: "node" | "tool", then: string): ChildProcess {
   const script = `
     const { lockDirectory } = await import(${JSON.stringify(moduleUrl)});
-    const lock = await lockDirectory(${JSON.stringify(directory)});
+    const lock = await lockDirectory(${JSON.stringify(directory)}, "${as}");
     lock.announce();
-    process.stdout.write("held");
     ${then}`;
-  const child = spawn(process.execPath, ["--input-type=module", "--eval", script], {
+  return spawn(process.execPath, ["--input-type=module", "--eval", script], {
     stdio: ["ignore", "pipe", "inherit"],
   });
+}
+
+async function holder(directory: string, then = "setInterval(() => {}, 1000)"): Promise<ChildProcess> {
+  const child = startHolder(directory, "tool", `process.stdout.write("held"); ${then}`);
   await once(child.stdout!, "data");
   return child;
 }
@@ -58,6 +61,37 @@ test("another path to the same directory is the same lock; another directory is 
   assert.equal(await refusal(mkdtempSync(join(root, "d"))), null);
   await lock.release();
   assert.equal((await refusal(join(root, "none")))?.code, "MK_DIRECTORY_UNUSABLE");
+});
+
+test("the lock of a deleted directory does not keep anybody out of a new one", async () => {
+  // A file system such as ext4 gives a new directory the inode that has just become free, unless another process is faster.
+  for (let round = 0; round < 10; round++) {
+    const deleted = mkdtempSync(join(root, "d"));
+    const lock = await lockDirectory(deleted);
+    rmSync(deleted, { recursive: true });
+    const error = await refusal(mkdtempSync(join(root, "d")));
+    await lock.release();
+    assert.equal(error, null);
+  }
+});
+
+test("a node that exits does not keep anybody out of the directory that replaces its own", {
+  skip: process.platform === "win32",
+}, async () => {
+  const deleted = mkdtempSync(join(root, "d"));
+  const exitSlowly = `
+    (await import("node:fs")).rmSync(${JSON.stringify(deleted)}, { recursive: true });
+    process.on("exit", () => {
+      process.stdout.write("exits");
+      process.kill(process.pid, "SIGSTOP");
+    });`;
+  const child = startHolder(deleted, "node", exitSlowly);
+  try {
+    await once(child.stdout!, "data");
+    for (let round = 0; round < 10; round++) assert.equal(await refusal(mkdtempSync(join(root, "d"))), null);
+  } finally {
+    child.kill("SIGKILL");
+  }
 });
 
 test("F13: a second process is refused, also while the first is stopped, and starts when it is killed", {

@@ -148,7 +148,7 @@ class DirectoryTarget implements RestoreTarget {
         disk.syncDirectoryNow(directory);
         clearLog(disk, directory);
       });
-      // A lock is named after an inode, which the file system may reuse for the next new directory.
+      // A lock is named after an inode. Where it cannot keep its directory open, the next new directory may get that inode.
       for (const lock of locks.splice(1)) await lock.release();
       if (involvesParts)
         for (const entry of this.#entries().filter(isOfParts)) withLogErrors(() => removeTree(join(directory, entry)));

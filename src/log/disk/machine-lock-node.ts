@@ -1,6 +1,7 @@
 /**
  * The lock that belongs to the machine, and the only one that version 0.1.0 knows. It is a listening socket that is named
- * by device and inode of the directory, so that every path to the directory leads to the same lock.
+ * by device and inode of the directory, so that every path to the directory leads to the same lock. The directory stays
+ * open meanwhile. Otherwise a new directory could get the inode of a deleted one, and would seem to be locked.
  *
  * On macOS and the BSDs that socket is a file in the temporary directory, which processes may not share. There the lock is also a
  * `flock` on the directory, and the socket keeps out the versions before 0.4.0.
@@ -9,7 +10,7 @@ import { statSync, unlinkSync } from "node:fs";
 import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { tryFlock } from "../../system/files.ts";
+import { holdDirectory } from "../../system/files.ts";
 import { addressWithoutFile, refusalIsProof } from "../../system/local-sockets.ts";
 import { announcerMayBeAlive, notedControlPath } from "./owner-file-node.ts";
 import { listen, refusal } from "./shared-lock-node.ts";
@@ -20,20 +21,21 @@ export interface MachineLock {
 
 /** Throws the system's errors. */
 export async function takeMachineLock(directory: string): Promise<MachineLock | "taken"> {
-  const unlock = tryFlock(directory);
-  if (unlock === "taken") return "taken";
+  const closeDirectory = holdDirectory(directory);
+  if (closeDirectory === "taken") return "taken";
   const server = await takeSocket(directory).catch((error: unknown) => {
-    unlock();
+    closeDirectory();
     throw error;
   });
   if (server === "taken") {
-    unlock();
+    closeDirectory();
     return "taken";
   }
   let released: Promise<void> | undefined;
   const release = async (): Promise<void> => {
-    unlock();
-    if (server !== undefined) await new Promise((resolve) => server.close(resolve));
+    const closed = server === undefined ? undefined : new Promise((resolve) => server.close(resolve));
+    closeDirectory();
+    await closed;
   };
   return { release: () => (released ??= release()) };
 }
