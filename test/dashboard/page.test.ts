@@ -147,6 +147,9 @@ describe("in a browser", {
     };
     for (const [view, pattern] of Object.entries(views)) {
       await open(view);
+      // The page sets its title only after it has shown the view.
+      const ownTitle = new RegExp(`city: ${view}`, "i");
+      await untilSo(String(ownTitle), async () => ownTitle.test(await browser.evaluate<string>("document.title")));
       await until(pattern);
       const [title, wide, scrolled, nameless, spelled] = await browser.evaluate<
         [string, number, number, number, number]
@@ -161,7 +164,7 @@ describe("in a browser", {
           return new Set(Array.from(range.getClientRects(), ({ top }) => top)).size > 1;
         }).length,
       ]`);
-      assert.match(title, new RegExp(`city: ${view}`, "i"));
+      assert.match(title, ownTitle);
       assert.ok(wide <= 390, `${view} is ${wide} wide`);
       assert.equal(scrolled, 0, `${view} has a part that scrolls sideways`);
       assert.equal(nameless, 0, `${view} has something without a name`);
