@@ -12,6 +12,8 @@ import { anyError, command, enterProject, entriesOf, maceken, node, post, respel
 const project = enterProject();
 const data = join(project, "Données");
 const other = respelled(data);
+/** A row in the table of `maceken archive`. Its line about an unfinished upload names the node too. */
+const restorableTurns = /^books /m;
 
 async function allPrint(rows: readonly (readonly [args: string[], expected: RegExp])[]): Promise<void> {
   for (const [args, expected] of rows) assert.match(await maceken(...args).ends(), expected, args.join(" "));
@@ -39,7 +41,7 @@ test("on a running node", async () => {
     [["backup", other, "Copie de sûreté"], /Copie de sûreté/],
   ]);
   // The node is killed after this test, and its turns take up to ten seconds to reach the archive.
-  const hasTurns = async (): Promise<boolean> => /books/.test(await maceken("archive", "Archivé").ends());
+  const hasTurns = async (): Promise<boolean> => restorableTurns.test(await maceken("archive", "Archivé").ends());
   await until("the archive has turns", hasTurns);
 });
 
@@ -49,7 +51,7 @@ test("on a stopped node, its backup and its archive", async () => {
     [["verify", other, "--json"], /books/],
     [["inspect", other, "books/a", "--app", "books.ts"], /première/],
     [["key", other], /\S{40}/],
-    [["archive", "Archivé", "--verify"], /books/],
+    [["archive", "Archivé", "--verify"], restorableTurns],
     [["restore", respelled(join(project, "Archivé")), "from archive"], /books/],
     [["restore", "Copie de sûreté", "in parts", "--parts", "2"], /books/],
   ]);
