@@ -4,7 +4,7 @@ import { Item } from "./item.ts";
 import { Member, Signup, type Role } from "./member.ts";
 import { Org } from "./org.ts";
 
-export default app({ version: 1, defaults: "0.6", failure: "hold" })
+export default app({ version: 1, defaults: "0.7", failure: "hold" })
   .keyed("signups/:org", Signup)
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/members/:email", Member)
