@@ -1,7 +1,7 @@
 /**
- * The event loop of a kernel: feeds it inputs together with the time, and performs its effects in order. The driver
- * also decides when the log is flushed (group commit) and when snapshots begin, and delays answers and dials until the
- * lease on the log is certain. Outputs that wait for durability wait in the kernel.
+ * The event loop of a kernel: feeds it inputs together with the time, from the node's beginning to its end, and brings
+ * answers back to their callers. effect-performer.ts performs the kernel's effects, group-commit.ts flushes the log, and
+ * snapshot-schedule.ts decides when snapshots begin.
  *
  * The driver is created first, because log, transport and effects report to it, and it queues their inputs until the
  * node begins. It is pure: in production its ports are those of Node, in a simulation those of the simulated world.
@@ -19,25 +19,19 @@ import {
   type GatheredInput,
 } from "../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
-import { isExhaustion } from "../log/disk/log-error.ts";
 import { defaultSnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import { Callers } from "./callers.ts";
-import type { OutsideRequest } from "./forwarded-frames.ts";
+import { EffectPerformer } from "./effect-performer.ts";
+import type { OutsideRequest } from "./parts/forwarded-frames.ts";
 import { maxRequestNumber, ForwardedRequests } from "./forwarded-requests.ts";
-import { isLongRead } from "./long-read.ts";
-import type { DrivenNode, DriverPorts, Scheduled } from "./ports.ts";
+import { GroupCommit, isLongRead } from "./group-commit.ts";
+import type { DrivenNode, DriverPorts } from "./ports.ts";
 import { RollingAudit } from "./rolling-audit.ts";
 import { SnapshotSchedule } from "./snapshot-schedule.ts";
 import { SortedEffects } from "./sorted-effects.ts";
-import { unreachable } from "../base/assert.ts";
 
 type Answered = (outcome: Outcome<unknown>) => void;
-
-/** When the log has been idle for about this long, a frame is written to it that says which turns are durable. */
-const markAfterIdleMs = 10;
-const defaultMaxAlarmMs = 10_000;
-const blockReadRetryMs = 1_000;
 
 export interface Failure {
   readonly error: unknown;
@@ -71,10 +65,10 @@ export class Driver {
   readonly #callers: Callers<Answered>;
   /** Undefined before `begin`, and in a node in one piece. */
   #forwarded: ForwardedRequests | undefined;
-  #alarm: Scheduled | undefined;
-  #isTickQueued = false;
+  /** Set by `begin`. */
+  #performer!: EffectPerformer;
   #roundQueued = false;
-  #markTimer: Scheduled | undefined;
+  readonly #groups: GroupCommit;
   readonly #snapshots: SnapshotSchedule;
   /** Undefined before `begin`, and in a node without sorted files. */
   #sorted: SortedEffects | undefined;
@@ -91,6 +85,12 @@ export class Driver {
     // Deferred answers of an earlier process contain the numbers of its requests, so two processes must not use the
     // same ones.
     this.#callers = new Callers(1 + Math.floor((ports.random() * maxRequestNumber) / 2));
+    this.#groups = new GroupCommit({
+      scheduler: ports.scheduler,
+      log: () => this.#node.log,
+      queueRound: () => this.#queueRound(),
+      orFail: (action) => this.#orFail(action),
+    });
     this.#snapshots = new SnapshotSchedule({
       scheduler: ports.scheduler,
       policy: ports.snapshots ?? defaultSnapshotPolicy,
@@ -136,11 +136,20 @@ export class Driver {
         step: (input) => this.step(input),
         orFail: (action) => this.#orFail(action),
       });
+    this.#performer = new EffectPerformer(this.#ports, this.#forwarded, this.#sorted, {
+      node: () => this.#node,
+      hasFailed: () => this.#failed,
+      queue: (input) => this.#inputs.push(input),
+      step: (input) => this.step(input),
+      orFail: (action) => this.#orFail(action),
+      answer: (request, outcome) => this.answer(request, outcome),
+      droppedBlock: () => this.#snapshots.consider(this.#node),
+    });
     this.#begunTurn = kernel.view.executed;
     this.#onBegun = begun;
-    this.#orFail(() => this.#perform(effects));
+    this.#orFail(() => this.#performer.perform(effects));
     this.#drain();
-    this.#flush(true);
+    this.#groups.flush(true);
     if (kernel.view.options.audit === "rolling")
       this.#audit = new RollingAudit(
         kernel,
@@ -277,8 +286,37 @@ export class Driver {
     this.#inputs.push(input);
     if (this.#stepping || !this.#begun || this.#isSuspended) return;
     this.#drain();
-    if (more) this.#queueFlush();
-    else this.#flush(true);
+    if (more) this.#groups.flushLater();
+    else this.#groups.flush(true);
+  }
+
+  #queueRound(): void {
+    if (this.#roundQueued) return;
+    this.#roundQueued = true;
+    this.#ports.scheduler.nextRound(() => {
+      this.#roundQueued = false;
+      if (this.#gathered.length > 0 && !this.#isSuspended) this.#drain();
+      // Forwarded requests are sent before the log is flushed, because its sync may block.
+      if (!this.#failed) this.#forwarded?.flush();
+      this.#groups.flush(true);
+    });
+  }
+
+  /**
+   * Feeds the frames of a peer. After a long read, more frames are probably on their way, and their turns share the
+   * group.
+   */
+  frames(connection: number, frames: readonly Uint8Array[]): void {
+    if (this.#forwarded !== undefined) frames = this.#withoutForwarded(connection, frames);
+    if (frames.length > 0) this.step({ kind: "frames", connection, frames }, isLongRead(frames));
+  }
+
+  #withoutForwarded(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {
+    let others = frames;
+    this.#orFail(() => {
+      others = runIn(undefined, () => this.#forwarded!.others(connection, frames));
+    });
+    return others;
   }
 
   #drain(): void {
@@ -287,7 +325,7 @@ export class Driver {
     this.#orFail(() => {
       if (this.#gathered.length > 0) this.#takeGathered();
       // Effects may add inputs, which this loop also visits.
-      for (const input of this.#inputs) this.#perform(this.#kernelStep(input));
+      for (const input of this.#inputs) this.#performer.perform(this.#kernelStep(input));
     });
     // Usually there is one input. Setting the length instead of `pop` would add 5 % to the instructions of a request, and
     // 3 % to those of a hop (bench/README.md, "Counting instructions").
@@ -301,14 +339,14 @@ export class Driver {
     const last = this.#gathered.pop()!;
     for (const request of this.#gathered) this.#node.kernel.addRequest(request);
     this.#gathered = [];
-    this.#perform(this.#kernelStep(last));
+    this.#performer.perform(this.#kernelStep(last));
   }
 
   #kernelStep(input: KernelInput): KernelEffect[] {
     const { clock, watch } = this.#ports;
     if (input.kind === "closed") this.#forwarded?.closed(input.connection);
     const time = clock.now();
-    watch.stepBegins(clock.readMs, this.#isTickQueued);
+    watch.stepBegins(clock.readMs, this.#performer.isTickQueued);
     return this.#node.kernel.step(input, time);
   }
 
@@ -335,166 +373,6 @@ export class Driver {
     this.#onBegun = undefined;
     if (begun === undefined) this.#ports.onFatal(error);
     else begun(this.failure);
-  }
-
-  /**
-   * Performs effects in the empty async context, because timers and sockets that they start may outlive the caller for
-   * whom the kernel has just run.
-   */
-  #perform(effects: readonly KernelEffect[]): void {
-    if (effects.length === 0) return;
-    runIn(undefined, () => {
-      for (const effect of effects) this.#performOne(effect);
-    });
-  }
-
-  #performOne(effect: KernelEffect): void {
-    const { log, transport } = this.#node;
-    switch (effect.kind) {
-      case "append":
-        log!.append(effect.bytes, effect.turn);
-        break;
-      case "transmit":
-        if (!transport.write(effect.connection, effect.bytes))
-          this.#inputs.push({ kind: "congested", connection: effect.connection });
-        else if (effect.more) this.#inputs.push({ kind: "drained", connection: effect.connection });
-        break;
-      case "admit":
-        transport.admit(effect.connection, effect.maxFrameBytes);
-        if (effect.part !== undefined) this.#forwarded!.opened(effect.connection, effect.part);
-        break;
-      case "passed":
-        this.#forwarded!.hear(effect.connection, effect.frame);
-        break;
-      case "writeBlock":
-        this.#inputs.push({
-          kind: "blockWritten",
-          block: effect.block,
-          isKept: log!.blocks.write(effect.block, effect.bytes),
-        });
-        break;
-      case "readBlock":
-        this.#readBlock(effect.block);
-        break;
-      case "dropBlock":
-        log!.blocks.drop(effect.block);
-        this.#snapshots.consider(this.#node);
-        break;
-      case "writeAnswers": {
-        const { file, bytes } = effect;
-        const writtenInput = (isKept: boolean): KernelInput => ({ kind: "answersWritten", file, isKept });
-        if (!log!.answers.write(file, bytes, (isKept) => this.step(writtenInput(isKept))))
-          this.#inputs.push(writtenInput(false));
-        break;
-      }
-      case "readAnswers":
-        this.#inputs.push({ kind: "answersRead", file: effect.file, bytes: log!.answers.read(effect.file) });
-        break;
-      case "writeSorted":
-        this.#sorted!.write(effect.file, effect.entries);
-        break;
-      case "mergeSorted":
-        this.#sorted!.merge(effect.merge);
-        break;
-      case "keepSorted":
-        this.#sorted?.keepOnly(effect.last, effect.needed);
-        break;
-      case "prefetch":
-        this.#sorted!.prefetch(effect.files, effect.reads);
-        break;
-      case "pause":
-        transport.pause(effect.connection);
-        break;
-      case "resume":
-        transport.resume(effect.connection);
-        break;
-      case "close":
-        transport.close(effect.connection);
-        this.#forwarded?.closed(effect.connection);
-        break;
-      case "dial":
-        this.#dial(effect.peer, effect.delayMs);
-        break;
-      case "answer": {
-        const { ownership } = this.#ports;
-        // Durability is not enough: without the lease, what a turn has read may be stale.
-        if (ownership === undefined || ownership.isOurs) this.answer(effect.request, effect.outcome);
-        else ownership.whenOurs(() => this.#orFail(() => this.answer(effect.request, effect.outcome)));
-        break;
-      }
-      case "outside":
-        if (effect.hasRate && !this.#node.kernel.admitTry(effect.key, this.#ports.clock.now())) this.#queueTick();
-        else runIn(effect.context, () => this.#node.effects.run(effect));
-        break;
-      case "throttled":
-        this.#forwarded!.announce(effect.pause);
-        break;
-      case "askValues":
-        this.#node.effects.ask?.(effect.key, effect.position);
-        break;
-      case "abandon":
-        this.#node.effects.abandon?.(effect.key, effect.isConsumed);
-        break;
-      case "alarm":
-        this.#setAlarm(effect.afterMs);
-        break;
-      case "again":
-        this.#queueTick();
-        break;
-      case "note":
-        this.#node.onNote(effect.note);
-        break;
-      default:
-        unreachable(effect, "unknown effect");
-    }
-  }
-
-  /**
-   * If no file descriptor is left, the block is read later. After any other error the node must not go on without the
-   * block.
-   */
-  #readBlock(block: number): void {
-    const { blocks } = this.#node.log!;
-    try {
-      this.step({ kind: "blockRead", block, bytes: blocks.read(block) });
-    } catch (error) {
-      if (!isExhaustion(error)) throw error;
-      this.#ports.scheduler.after(blockReadRetryMs, () => {
-        if (blocks.isKept(block)) this.#orFail(() => this.#readBlock(block));
-      });
-    }
-  }
-
-  #dial(peer: string, delayMs: number): void {
-    const { ownership, scheduler, peers } = this.#ports;
-    const dial = (): void => {
-      if (this.#failed) return;
-      const address = peers.get(peer);
-      if (address !== undefined) this.#node.transport.dial(peer, address);
-      else this.step({ kind: "dialFailed", peer, reason: "it has not said where it listens" });
-    };
-    // Dial only with the lease, because a peer drops its other connection to this node, which may be that of the new
-    // owner.
-    const dialAsOwner = ownership === undefined ? dial : () => ownership.whenOurs(dial);
-    if (delayMs === 0) dialAsOwner();
-    else scheduler.after(delayMs, dialAsOwner);
-  }
-
-  #setAlarm(afterMs: number): void {
-    const { scheduler, longestAlarmMs: maxAlarmMs = defaultMaxAlarmMs } = this.#ports;
-    scheduler.cancel(this.#alarm);
-    // An early tick only sets the next alarm. It also notices that the machine was suspended, which Node's timers do
-    // not count.
-    this.#alarm = scheduler.after(Math.min(afterMs, maxAlarmMs), () => this.step({ kind: "tick" }));
-  }
-
-  #queueTick(): void {
-    if (this.#isTickQueued) return;
-    this.#isTickQueued = true;
-    this.#ports.scheduler.nextRound(() => {
-      this.#isTickQueued = false;
-      this.step({ kind: "tick" });
-    });
   }
 
   // ---- forwarding between parts
@@ -530,67 +408,13 @@ export class Driver {
 
   // ---- the log
 
-  #queueFlush(): void {
-    const { log } = this.#node;
-    if (log === null) return;
-    if (log.shouldBeginGroup()) this.#flush(false);
-    this.#queueRound();
-  }
-
-  #queueRound(): void {
-    if (this.#roundQueued) return;
-    this.#roundQueued = true;
-    this.#ports.scheduler.nextRound(() => {
-      this.#roundQueued = false;
-      if (this.#gathered.length > 0 && !this.#isSuspended) this.#drain();
-      // Forwarded requests are sent before the log is flushed, because its sync may block.
-      if (!this.#failed) this.#forwarded?.flush();
-      this.#flush(true);
-    });
-  }
-
-  #flush(mayBlock: boolean): void {
-    const { log } = this.#node;
-    if (log === null || log.pendingBytes === 0) return;
-    this.#orFail(() => log.flush(mayBlock));
-  }
-
-  /**
-   * Feeds the frames of a peer. After a long read, more frames are probably on their way, and their turns share the
-   * group.
-   */
-  frames(connection: number, frames: readonly Uint8Array[]): void {
-    if (this.#forwarded !== undefined) frames = this.#withoutForwarded(connection, frames);
-    if (frames.length > 0) this.step({ kind: "frames", connection, frames }, isLongRead(frames));
-  }
-
-  #withoutForwarded(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {
-    let others = frames;
-    this.#orFail(() => {
-      others = runIn(undefined, () => this.#forwarded!.others(connection, frames));
-    });
-    return others;
-  }
-
   becameDurable(turn: number): void {
-    const { log } = this.#node;
     // If records are pending, their group stays open for the next requests of the callers that are answered now.
-    const waits = log !== null && !log.isSyncing && log.pendingBytes > 0;
-    this.step({ kind: "durable", turn }, waits);
+    this.step({ kind: "durable", turn }, this.#groups.hasOpenGroup);
     this.#forwarded?.becameDurable();
     this.#considerBegun();
-    if (this.#markTimer === undefined) this.#armMark();
+    this.#groups.markWhenIdle();
     this.#snapshots.consider(this.#node);
-  }
-
-  #armMark(): void {
-    this.#markTimer = this.#ports.scheduler.after(markAfterIdleMs, () => {
-      this.#markTimer = undefined;
-      const { log } = this.#node;
-      if (log === null || this.#failed) return;
-      if (log.idle) this.#orFail(() => log.markDurable());
-      else this.#armMark();
-    });
   }
 
   /**
@@ -641,8 +465,8 @@ export class Driver {
     if (!this.#begun || this.#isSuspended) return;
     this.leave();
     this.#drain();
-    this.#orFail(() => this.#perform(this.#node.kernel.end(this.#ports.clock.now())));
-    this.#flush(false);
+    this.#orFail(() => this.#performer.perform(this.#node.kernel.end(this.#ports.clock.now())));
+    this.#groups.flush(false);
   }
 
   /** Stops all work, so that the log may be closed. Call it after `end`, when everything is durable. */
@@ -655,10 +479,10 @@ export class Driver {
   resume(log: TurnLog): void {
     this.#node = { ...this.#node, log };
     this.#isSuspended = false;
-    this.#orFail(() => this.#perform(this.#node.kernel.continueAfterEnd(this.#ports.clock.now())));
+    this.#orFail(() => this.#performer.perform(this.#node.kernel.continueAfterEnd(this.#ports.clock.now())));
     this.#forwarded?.stay();
     this.#drain();
-    this.#flush(true);
+    this.#groups.flush(true);
   }
 
   /** The node's log. It is null if the node has none, and before `begin`. */
@@ -684,9 +508,8 @@ export class Driver {
     if (!this.#isSuspended) this.#left();
     this.#forwarded?.stop(keepsCallers);
     this.#failed = true;
-    const { scheduler } = this.#ports;
-    scheduler.cancel(this.#alarm);
-    scheduler.cancel(this.#markTimer);
+    if (this.#begun) this.#performer.stop();
+    this.#groups.stop();
     this.#audit?.stop();
     if (keepsCallers) return;
     for (const answer of this.#callers.takeAll())

@@ -18,7 +18,7 @@ import type { Kernel } from "../kernel/kernel.ts";
 import { forwardedFrame } from "../protocol/frame.ts";
 import { LiveRead } from "../turn/state/live-reads.ts";
 import { unreadable } from "../turn/state/payload.ts";
-import { PartContact, readProcess, writeProcess } from "./part-contact.ts";
+import { PartContact, readProcess, writeProcess } from "./parts/part-contact.ts";
 import {
   beginFrame,
   endFrame,
@@ -29,8 +29,8 @@ import {
   writeOutcome,
   writePing,
   writeRequest,
-} from "./forwarded-frames.ts";
-import { ForwardedWatches } from "./forwarded-watches.ts";
+} from "./parts/forwarded-frames.ts";
+import { ForwardedWatches } from "./parts/forwarded-watches.ts";
 import type { PartPorts, Scheduled, Scheduler } from "./ports.ts";
 
 /** The timeout after which requests stop waiting for a part that is away. */

@@ -12,7 +12,7 @@ import type { SortedFiles } from "../log/sorted/sorted-files.ts";
 import type { SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import type { HostPort, Transport } from "../transport/transport.ts";
-import type { PartProcess } from "./part-contact.ts";
+import type { PartProcess } from "./parts/part-contact.ts";
 
 /** The handle of a scheduled action. It is opaque to all but the scheduler that created it. */
 export type Scheduled = object;

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ForwardedRequests, type ForwardingPorts } from "#maceken/driver/forwarded-requests.js";
-import { forwardedKinds } from "#maceken/driver/forwarded-frames.js";
+import { forwardedKinds } from "#maceken/driver/parts/forwarded-frames.js";
 import { Reader } from "#maceken/codec/reader.js";
 
 class Part {

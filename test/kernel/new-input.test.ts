@@ -18,7 +18,7 @@ const planted = [
 ];
 
 const named = {
-  "driver/driver.ts": ["#performOne"],
+  "driver/effect-performer.ts": ["#performOne"],
   "kernel/kernel-core.ts": ["#take"],
   "kernel/operations.ts": ["operationTurn"],
   "kernel/start/poison-inputs.ts": ["nameOf"],

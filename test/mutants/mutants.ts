@@ -595,7 +595,7 @@ export const ofReplicatedLogs: readonly Mutant[] = [
   },
   {
     name: "no-lease",
-    file: "driver/driver.js",
+    file: "driver/effect-performer.js",
     invariant: "K1",
     find: "ownership === undefined || ownership.isOurs",
     replace: "true",

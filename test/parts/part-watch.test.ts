@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MaceKenError } from "maceken";
-import { PartContact } from "#maceken/driver/part-contact.js";
+import { PartContact } from "#maceken/driver/parts/part-contact.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { diagnose, type Evidence, type PartOwner } from "#maceken/node/parts/diagnosis.js";
 import { checkEveryMs, PartWatch } from "#maceken/node/parts/part-watch.js";

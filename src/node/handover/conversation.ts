@@ -23,7 +23,12 @@
 import type { Outcome } from "../../base/rejection.ts";
 import { ExcessError, Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
-import { type OutsideRequest, type ReceivedRequest, readRequest, writeRequest } from "../../driver/forwarded-frames.ts";
+import {
+  type OutsideRequest,
+  type ReceivedRequest,
+  readRequest,
+  writeRequest,
+} from "../../driver/parts/forwarded-frames.ts";
 import { backpressureOutcome } from "../../kernel/contract/kernel-input.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { AcceptsAnswer } from "../../turn/contract/turn-input.ts";

@@ -15,7 +15,7 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
-import type { OutsideRequest } from "../../driver/forwarded-frames.ts";
+import type { OutsideRequest } from "../../driver/parts/forwarded-frames.ts";
 import type { ProgramServer } from "../server/program-server.ts";
 import { endedAfterFirstTurn } from "./new-process.ts";
 import { wouldUpgradeAgain } from "./way-back.ts";

@@ -10,7 +10,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { clearInterval, setInterval, wallMs } from "../../base/timers-node.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
 import type { Driver } from "../../driver/driver.ts";
-import type { PartProcess } from "../../driver/part-contact.ts";
+import type { PartProcess } from "../../driver/parts/part-contact.ts";
 import type { PartPorts } from "../../driver/ports.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";

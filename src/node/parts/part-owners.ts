@@ -10,7 +10,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart, type NodePart } from "../../base/part.ts";
 import { hostName } from "../../database/claim.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
-import type { PartProcess } from "../../driver/part-contact.ts";
+import type { PartProcess } from "../../driver/parts/part-contact.ts";
 import { lockOwner, nameOfOwner } from "../../log/disk/directory-lock-node.ts";
 import { partDirectory } from "../discovery/parts-directory.ts";
 import { exchangeViews, type OwnerRow, type OwnersAndViews, type PublishedView } from "../discovery/views-table.ts";

@@ -5,7 +5,7 @@
  */
 import type { NodePart } from "../../base/part.ts";
 import { span } from "../../base/span.ts";
-import { type PartContact, suspectAfterChecks } from "../../driver/part-contact.ts";
+import { type PartContact, suspectAfterChecks } from "../../driver/parts/part-contact.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Reach } from "../../kernel/kernel-view.ts";
 import { causeTexts, type MissingPart, mixedVersions, type PartView } from "../../observe/state/missing-parts.ts";

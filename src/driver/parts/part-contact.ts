@@ -3,8 +3,8 @@
  * detector counts checks and not time, so a process that was suspended itself does not blame the others when it wakes
  * up. It only observes; node/parts/part-watch.ts runs the checks and reports the result.
  */
-import type { Reader } from "../codec/reader.ts";
-import type { Writer } from "../codec/writer.ts";
+import type { Reader } from "../../codec/reader.ts";
+import type { Writer } from "../../codec/writer.ts";
 
 /** After this many failed checks in a row, a part is suspected. */
 export const suspectAfterChecks = 3;

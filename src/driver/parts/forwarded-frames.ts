@@ -2,19 +2,19 @@
  * Encodes the frames in which the parts of a node forward requests from outside and answer them (forwarded-requests.ts).
  * The layout is in docs/internals/parts.md.
  */
-import { MaceKenError } from "../base/error.ts";
-import type { Outcome } from "../base/rejection.ts";
-import { isPathName } from "../base/service-key.ts";
-import { readArguments, readMessageValue } from "../codec/message-reader.ts";
-import { writeArguments, writeMessageValue } from "../codec/message-writer.ts";
-import type { Reader } from "../codec/reader.ts";
-import type { Writer } from "../codec/writer.ts";
-import type { Caller, ExternalRequest, Repetition } from "../kernel/contract/kernel-input.ts";
-import { frameType, forwardedFrame } from "../protocol/frame.ts";
-import type { AppDefinition } from "../service/app.ts";
-import type { AcceptsAnswer } from "../turn/contract/turn-input.ts";
-import { LiveRead } from "../turn/state/live-reads.ts";
-import { byteOf, outcomeFrom } from "../codec/outcome-bytes.ts";
+import { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { isPathName } from "../../base/service-key.ts";
+import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
+import { writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
+import type { Reader } from "../../codec/reader.ts";
+import type { Writer } from "../../codec/writer.ts";
+import type { Caller, ExternalRequest, Repetition } from "../../kernel/contract/kernel-input.ts";
+import { frameType, forwardedFrame } from "../../protocol/frame.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { AcceptsAnswer } from "../../turn/contract/turn-input.ts";
+import { LiveRead } from "../../turn/state/live-reads.ts";
+import { byteOf, outcomeFrom } from "../../codec/outcome-bytes.ts";
 
 export type OutsideRequest = Omit<ExternalRequest, "kind" | "request">;
 

@@ -2,7 +2,7 @@
  * The live queries that two parts have forwarded to each other (forwarded-requests.ts), by the numbers of their
  * requests. The part that has run a query watches what it has read, and sends one frame when that changes.
  */
-import type { LiveRead } from "../turn/state/live-reads.ts";
+import type { LiveRead } from "../../turn/state/live-reads.ts";
 import { forwardedKinds } from "./forwarded-frames.ts";
 
 /** In a frame `changed`, this number stands for all queries. */
