@@ -135,6 +135,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "dividing",
     "dividing-entries",
     "earlier-images",
+    "effect-entries",
     "erasures",
     "exclusive",
     "executor",

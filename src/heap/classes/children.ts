@@ -33,3 +33,15 @@ export function visitChildren(given: object, visit: (child: unknown) => void): v
   }
   for (const { info } of record?.withPrivates ?? []) for (const value of info!.privates!.get(object)) visit(value);
 }
+
+/** The objects among `roots` and those that they reach, breadth first. An object is listed even if `enters` keeps the search out of it. */
+export function reachedObjects(roots: Iterable<unknown>, enters: (object: object) => boolean): ReadonlySet<object> {
+  const reached = new Set<object>();
+  const add = (value: unknown): void => {
+    if (canHaveChildren(value)) reached.add(value);
+  };
+  for (const root of roots) add(root);
+  // The loop also visits the objects that it adds.
+  for (const object of reached) if (enters(object)) visitChildren(object, add);
+  return reached;
+}

@@ -1,5 +1,5 @@
 /** Describes the queues of effects and their runs for operators. It changes nothing in them. */
-import { countSleepingEffects, findEffectOfSleeper, placeOfEffect } from "../../turn/sleep/sleeper-work.ts";
+import { countSleepingEffects, findEffectOfSleeper, placeOfEffect } from "../../turn/sorted/effect-entries.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { EffectPause } from "../contract/kernel-input.ts";

@@ -5,7 +5,7 @@
 import { hash53 } from "../../base/hash.ts";
 import { topOfName } from "../../base/service-key.ts";
 import { Writer } from "../../codec/writer.ts";
-import type { LastTry, SleepingEffect } from "../../turn/sleep/sleeper-work.ts";
+import type { LastTry, SleepingEffect } from "../../turn/sorted/effect-entries.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
 import { type Due, DueHeap } from "../collections/due-heap.ts";
 import { type Linked, LinkedList } from "../../turn/collections/linked-list.ts";

@@ -10,7 +10,7 @@ import { messageOf } from "../../base/error.ts";
 import type { NodePart } from "../../base/part.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { EffectPolicy, Rate } from "../../service/effect.ts";
-import { laneOfKey, laneOfOwner, ownerOfLane, type QueuePlace, queueEntryKey } from "../../turn/sleep/sleeper-work.ts";
+import { laneOfKey, laneOfOwner, ownerOfLane, type QueuePlace, queueEntryKey } from "../../turn/sorted/effect-entries.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
 import { DueHeap } from "../collections/due-heap.ts";
 import { EffectLane, hashOfLane, ownerOfEffect, Run } from "./effect-lane.ts";

@@ -12,7 +12,7 @@ import { topOfName } from "../../base/service-key.ts";
 import { type EffectPolicy, policyIn, withoutLimits } from "../../service/effect.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { effectsAbove } from "../../turn/contract/who-waits.ts";
-import { type QueuePlace, type SleepingEffect, sleepingEffectGroups } from "../../turn/sleep/sleeper-work.ts";
+import { type QueuePlace, type SleepingEffect, sleepingEffectGroups } from "../../turn/sorted/effect-entries.ts";
 import { type EffectState, isPausedFor } from "../../turn/state/node-state.ts";
 import { yieldPositionOf } from "../../turn/state/yielded-values.ts";
 import { runOf } from "../contract/crash-note.ts";

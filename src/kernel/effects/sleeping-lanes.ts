@@ -13,7 +13,7 @@ import {
   queueRange,
   type SleepingEffect,
   sleepingEffectsIn,
-} from "../../turn/sleep/sleeper-work.ts";
+} from "../../turn/sorted/effect-entries.ts";
 import type { OnDamage, SortedStore } from "../../turn/sorted/sorted-store.ts";
 import type { EffectLane, LaneWindow } from "./effect-lane.ts";
 

@@ -4,7 +4,7 @@
  */
 import { span } from "../../base/span.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { type LastTry, ownerOfLane } from "../../turn/sleep/sleeper-work.ts";
+import { type LastTry, ownerOfLane } from "../../turn/sorted/effect-entries.ts";
 import { deleteExpiredPauses, isPauseOfLane } from "../../turn/state/node-state.ts";
 import type { EffectPause, TryFailure } from "../contract/kernel-input.ts";
 import { hashOfLane, type Run } from "./effect-lane.ts";

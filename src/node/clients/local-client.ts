@@ -7,11 +7,7 @@ import "../../base/async-context-node.ts";
 import { type AsyncContext, callInContext, enterContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { keyNotAString } from "../../base/service-key.ts";
-import { readMessageValue } from "../../codec/message-reader.ts";
-import { writeMessageValue } from "../../codec/message-writer.ts";
 import { isImmutable } from "../../codec/primitive.ts";
-import { Reader } from "../../codec/reader.ts";
-import { Writer } from "../../codec/writer.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { ExternalRequest } from "../../kernel/contract/kernel-input.ts";
 import { callingEffects } from "../effects/effect-context.ts";
@@ -20,9 +16,7 @@ import type { StatusChooser } from "../http/chosen-status.ts";
 import { forCaller } from "./call-errors.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { callerOf } from "../http/user.ts";
-import { notPlain, PlainCopy } from "../../heap/plain-copy.ts";
-
-const scratch = new Writer(1024);
+import { copyArguments } from "../../turn/state/payload.ts";
 
 /**
  * For whom, and with which key, `node.client(…)` calls.
@@ -37,15 +31,6 @@ export interface CallOptions<U = unknown> {
   readonly idempotencyKey?: string | undefined;
   /** The user for whom the program calls: the handler's `this.turn.sender.user`. The key belongs to this user. */
   readonly user?: U | undefined;
-}
-
-/** Errors: MK_VALUE_NOT_SENDABLE. */
-function copyOf(args: readonly unknown[], name: string): readonly unknown[] {
-  const plain = new PlainCopy().copyElements(args);
-  if (plain !== notPlain) return plain;
-  scratch.reset();
-  writeMessageValue(scratch, args, name);
-  return readMessageValue(new Reader(scratch.view())) as unknown[];
 }
 
 /** Errors: MK_USAGE if an option is invalid. */
@@ -90,7 +75,7 @@ export function localClient(
     try {
       // An exception in a step of the kernel would end the process.
       if (typeof service !== "string") throw keyNotAString(service);
-      const copy = args.every(isImmutable) ? args : copyOf(args, `${service}.${method}: arguments`);
+      const copy = args.every(isImmutable) ? args : copyArguments(args, `${service}.${method}`);
       // The state of the node may keep both the user, with the call, and the answer to a key.
       const caller = typeof known?.user === "object" ? { ...known, user: ownCopy(known.user) } : known;
       const trace = activeTrace?.();

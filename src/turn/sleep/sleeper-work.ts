@@ -8,24 +8,6 @@ import { TimedPromise } from "../state/timed-promises.ts";
 import { isForwardedEvent } from "../work/open-answers.ts";
 import { effectTagOf, forgottenEffectTag } from "../sorted/effect-entries.ts";
 
-// The kernel's queues read the entries of sleeping effects.
-export {
-  countSleepingEffects,
-  findEffectOfSleeper,
-  laneOfKey,
-  laneOfOwner,
-  laneRange,
-  type LastTry,
-  ownerOfLane,
-  placeOfEffect,
-  queueEntryKey,
-  type QueuePlace,
-  queueRange,
-  type SleepingEffect,
-  sleepingEffectGroups,
-  sleepingEffectsIn,
-} from "../sorted/effect-entries.ts";
-
 /** The tags of a key that has other work than the timers of `schedule` and `every`. */
 export const tagsOfWork: ReadonlySet<string> = new Set([
   ...[sleeperTag.calls, sleeperTag.suspended, sleeperTag.unfinishedRequest, sleeperTag.callers, sleeperTag.work],

@@ -4,7 +4,7 @@
  * the letter is about and refers to nothing of the key. So limits, counts, and the choice of letters by an operator read no file.
  */
 import { framesBelow, outermost } from "../../async/suspended-calls.ts";
-import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
+import { reachedObjects } from "../../heap/classes/children.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { returnLetter } from "../state/dead-letters.ts";
@@ -37,16 +37,13 @@ export function lettersToSleep(state: NodeState, work: KeyWork, name: string): L
 
 /** Refs and the constants of the program have no IDs. They tie nothing, because each image has its own copies. */
 function reachesAny(root: object, targets: ReadonlySet<object>): boolean {
-  const objects = new Set([root]);
-  const add = (child: unknown): void => {
-    if (canHaveChildren(child) && idOf(child) !== 0) objects.add(child);
-  };
-  // The loop also visits the objects that it adds.
-  for (const object of objects) {
-    if (targets.has(object)) return true;
-    visitChildren(object, add);
-  }
-  return false;
+  let isFound = false;
+  reachedObjects([root], (object) => {
+    if (object !== root && idOf(object) === 0) return false;
+    isFound ||= targets.has(object);
+    return !isFound;
+  });
+  return isFound;
 }
 
 /** In the turn in which the key falls asleep. A stub counts as much against the limits as its letter. */

@@ -13,7 +13,7 @@ import { type NodePart, partsDiffer } from "../../base/part.ts";
 import { isTemporalName, temporalRemedy } from "../../codec/temporal.ts";
 import { callOfContent, isContentName, shortTypeName } from "../../codec/value-codec.ts";
 import { findPaths } from "../../codec/value-path.ts";
-import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
+import { reachedObjects } from "../../heap/classes/children.ts";
 import { classOfInstance, requireProgramClasses, StandInRecord } from "../../heap/classes/class-registry.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
@@ -260,7 +260,9 @@ function checkClasses({ state, missing, sleepers }: StoredData, staying: Readonl
   const isGone = (object: object): boolean => leaving.has((object as { $this?: unknown }).$this);
   const found = new Map<StandInRecord, { readonly first: object; objects: number }>();
   const frames: object[] = [];
-  for (const object of reachedObjects(whatStays(state, staying), isGone)) {
+  const roots = Array.from(whatStays(state, staying), ([, root]) => root);
+  // Requests wait for this search, so it leaves the paths to a refusal.
+  for (const object of reachedObjects(roots, (each) => !isGone(each))) {
     const record = classOfInstance(object);
     if (!(record instanceof StandInRecord)) continue;
     if (isFrameClass(record.compiledName)) {
@@ -308,17 +310,6 @@ function checkClasses({ state, missing, sleepers }: StoredData, staying: Readonl
         : remedyFor(details)),
     },
   );
-}
-
-/** The objects that the roots reach, breadth first. Requests wait for this search, so it leaves the paths to a refusal. */
-function reachedObjects(roots: Iterable<[string, unknown]>, isLeaf: (object: object) => boolean): Set<object> {
-  const reached = new Set<object>();
-  const add = (value: unknown): void => {
-    if (canHaveChildren(value)) reached.add(value);
-  };
-  for (const [, root] of roots) add(root);
-  for (const object of reached) if (!isLeaf(object)) visitChildren(object, add);
-  return reached;
 }
 
 /** Returns a remedy if classes are missing because there is no Temporal, or no call of `persistent` for them. */

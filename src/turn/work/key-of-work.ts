@@ -10,7 +10,7 @@ import { DurablePromise, pending, waitersOf } from "../../async/durable-promise.
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { childrenOf } from "../../async/suspended-calls.ts";
 import { splitHandler, upkeepService } from "../../base/service-key.ts";
-import { visitChildren, canHaveChildren } from "../../heap/classes/children.ts";
+import { reachedObjects } from "../../heap/classes/children.ts";
 import { shapeIn } from "../../heap/objects/mark.ts";
 import { promiseOfLetter, unawaitedEffectOf } from "./letter-view.ts";
 import { requestOf, type TurnInput } from "../contract/turn-input.ts";
@@ -232,13 +232,6 @@ function* storedPromises({ timers, calls, dead }: NodeState): Iterable<DurablePr
 
 /** The roots, and the objects that they reach. Services other than `own`, and constants of the program, are listed but not entered. */
 export function reachableFrom(state: NodeState, roots: readonly object[], own?: object): ReadonlySet<object> {
-  const objects = new Set(roots);
-  const add = (child: unknown): void => {
-    if (canHaveChildren(child)) objects.add(child);
-  };
-  // The loop also visits the objects that it adds.
-  for (const object of objects)
-    if (object === own || !(isService(state, object) || shapeIn(object)?.constant !== undefined))
-      visitChildren(object, add);
-  return objects;
+  const isLeaf = (object: object): boolean => isService(state, object) || shapeIn(object)?.constant !== undefined;
+  return reachedObjects(roots, (object) => object === own || !isLeaf(object));
 }
