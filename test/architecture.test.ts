@@ -32,6 +32,7 @@ import {
   roomOf,
   roomsRule,
   sharedNameRule,
+  turnFieldsRule,
   wholeRunRule,
   wordRule,
   type Rule,
@@ -246,6 +247,16 @@ describe("rooms and imports", () => {
     const small = Object.entries(circle(5, "import")).map(([path, text]) => ({ path, text }));
     assert.deepEqual(knotRule(5)(small), []);
     assert.deepEqual(knotRule(5)([{ path: "src/log/a.ts", text: 'import "./b.ts";' }, ...small]), []);
+  });
+
+  test("no field of the running turn escapes its table of rules", () => {
+    holds(turnFieldsRule);
+    const withField = (field: string) => ({
+      "src/turn/a.ts": `import "./field-rules.ts";\nclass ActiveTurn {\n  ${field};\n}`,
+    });
+    finds(turnFieldsRule, withField("#count = 0"), /count of ActiveTurn has no rule/);
+    finds(turnFieldsRule, withField("readonly #seen = new Set()"), /seen of ActiveTurn has no rule/);
+    finds(turnFieldsRule, withField("count = 0"), /can assign the field count/);
   });
 
   test("no two rooms export the same name", () => {

@@ -5,7 +5,7 @@
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { Writer } from "../codec/writer.ts";
-import { failureOutcome } from "../turn/executor.ts";
+import { failureOutcome } from "../turn/parked-inputs.ts";
 import type { TurnInput } from "../turn/contract/turn-input.ts";
 import type { ExternalRequest } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";
@@ -44,45 +44,35 @@ export class StandbyReads {
     const failure = this.renew(wallMs);
     if (failure !== undefined) return failure;
     const failedReads = executor.sorted.failures.counts.read;
-    executor.changesNothing = true;
-    try {
-      const { method, args, via, caller, accepts } = request;
-      const sender = caller === undefined ? { kind: via } : { kind: via, user: caller.user };
-      const origin = { kind: "external", request: 0, key: null } as const;
-      const message = { service, method, args, origin, sender };
-      const result = this.#run({ kind: "request", request: message, accepts, mustRead: request.mustRead || true }, now);
-      if (request.mustRead instanceof LiveRead) this.#changes.subscribeToContent(request.mustRead, service);
-      // The program may have caught the error, and answered as if there were no such data.
-      if (executor.sorted.failures.counts.read > failedReads) return undefined;
-      if (result.kind === "waiting") return undefined;
-      if (result.kind === "failed") return failureOutcome(result.error);
-      const outcome = result.outputs.answers[0]?.outcome;
-      return outcome !== undefined && !outcome.ok && mayWrite(outcome.error) ? undefined : outcome;
-    } finally {
-      executor.changesNothing = false;
-    }
+    const { method, args, via, caller, accepts } = request;
+    const sender = caller === undefined ? { kind: via } : { kind: via, user: caller.user };
+    const origin = { kind: "external", request: 0, key: null } as const;
+    const message = { service, method, args, origin, sender };
+    const result = this.#run({ kind: "request", request: message, accepts, mustRead: request.mustRead || true }, now);
+    if (request.mustRead instanceof LiveRead) this.#changes.subscribeToContent(request.mustRead, service);
+    // The program may have caught the error, and answered as if there were no such data.
+    if (executor.sorted.failures.counts.read > failedReads) return undefined;
+    if (result.kind === "waiting") return undefined;
+    if (result.kind === "failed") return failureOutcome(result.error);
+    const outcome = result.outputs.answers[0]?.outcome;
+    return outcome !== undefined && !outcome.ok && mayWrite(outcome.error) ? undefined : outcome;
   }
 
   /** Brings volatile fields up to date. Returns the error as an outcome if that fails. */
   renew(wallMs: number): Outcome<unknown> | undefined {
-    const { executor, executed } = this.#kernel;
+    const { executed } = this.#kernel;
     if (this.#turn === executed) return undefined;
-    executor.changesNothing = true;
-    try {
-      const run = (): void => this.#loader.renewVolatiles();
-      const made = this.#run({ kind: "system", what: "volatile fields", run }, this.#loader.nowAt(wallMs));
-      if (made.kind === "failed") return failureOutcome(made.error);
-      if (made.kind === "waiting") return isDiskNeed(made.need) ? undefined : failureOutcome(made.need.error);
-      this.#turn = executed;
-      return undefined;
-    } finally {
-      executor.changesNothing = false;
-    }
+    const run = (): void => this.#loader.renewVolatiles();
+    const made = this.#run({ kind: "system", what: "volatile fields", run }, this.#loader.nowAt(wallMs));
+    if (made.kind === "failed") return failureOutcome(made.error);
+    if (made.kind === "waiting") return isDiskNeed(made.need) ? undefined : failureOutcome(made.need.error);
+    this.#turn = executed;
+    return undefined;
   }
 
   #run(input: TurnInput, now: number): TurnResult {
     const { executor, executed, lastId } = this.#kernel;
-    return executor.run(input, this.#writer, { now, turnNumber: executed, lastId }, { mustRecord: false });
+    return executor.runOnStandby(input, this.#writer, { now, turnNumber: executed, lastId });
   }
 }
 

@@ -22,7 +22,7 @@ import type { Timeline } from "../sim/time/timeline.ts";
 import type { Member } from "../sim/world/members.ts";
 import { type WorldDefinition, noHandlerThrows } from "../sim/world/world-definition.ts";
 import { handlerOf } from "../turn/contract/turn-input.ts";
-import { Routes } from "../turn/running/routes.ts";
+import { Routes } from "../turn/current/routes.ts";
 import { readPayload } from "../turn/state/payload.ts";
 import { FakedEffects, type NodeFakes } from "./faked-effects.ts";
 import type { LivelockWatch } from "./livelock-watch.ts";

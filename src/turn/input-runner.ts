@@ -51,19 +51,15 @@ import type { WaitingReplies } from "./running/waiting-replies.ts";
 import type { TurnPorts } from "./contract/turn-ports.ts";
 import { findService, nameOfService } from "./state/service-table.ts";
 import type { AppDefinition } from "../service/app.ts";
-
-/** What becomes of a failure (held-calls.ts). */
-interface FailureRules {
-  holdsFailure(input: TurnInput): boolean;
-  isToBeHeld(what: string): boolean;
-}
+import { hasWaitingCaller, sendOutcome } from "./current/answers.ts";
+import type { InputFacts } from "./input-facts.ts";
 
 export class InputRunner {
   readonly #heap: Heap;
   readonly #ports: TurnPorts;
   readonly #replies: WaitingReplies;
   readonly #keyed: KeyedServices | undefined;
-  readonly #rules: FailureRules;
+  readonly #facts: InputFacts;
   readonly #app: AppDefinition;
   /** The methods that have tried to suspend while the node is draining. Peers' messages for them are deferred. */
   readonly #late = new Set<string>();
@@ -73,14 +69,14 @@ export class InputRunner {
     ports: TurnPorts,
     replies: WaitingReplies,
     keyed: KeyedServices | undefined,
-    rules: FailureRules,
+    facts: InputFacts,
     app: AppDefinition,
   ) {
     this.#heap = heap;
     this.#ports = ports;
     this.#replies = replies;
     this.#keyed = keyed;
-    this.#rules = rules;
+    this.#facts = facts;
     this.#app = app;
   }
 
@@ -93,9 +89,8 @@ export class InputRunner {
     if (input.kind !== "system") this.#keyed?.opener.requireOwedRoom(turn);
     switch (input.kind) {
       case "request":
-        turn.accepts = input.accepts;
-        turn.mustRead = input.mustRead ?? false;
-        if (turn.mustRead instanceof LiveRead) subscribeToService(turn, turn.mustRead, input.request.service);
+        turn.request.restrict(input.accepts, input.mustRead ?? false);
+        if (input.mustRead instanceof LiveRead) subscribeToService(turn, input.mustRead, input.request.service);
         if (this.#isUnstoredRead(turn, input.request)) return this.#read(turn, input);
         return this.#request(turn, this.#withOwnArguments(turn, consume(turn, input, settledCall)!));
       case "deferred":
@@ -112,7 +107,7 @@ export class InputRunner {
         return this.#fire(turn, timer);
       }
       case "system":
-        turn.isHousekeeping = true;
+        turn.code.noteHousekeeping();
         return void input.run();
       case "unusable":
         return undefined;
@@ -135,7 +130,7 @@ export class InputRunner {
   /** The read takes its idempotency key only if its handler does not run now, so that repetitions wait with it. */
   #read(turn: ActiveTurn, input: TurnInput & { kind: "request" }): Rejection | MaceKenError | undefined {
     const refusal = this.#request(turn, this.#withOwnArguments(turn, consumeRead(turn, input)));
-    if (refusal === undefined && !turn.onlyReads) takeIdempotencyKey(turn, input);
+    if (refusal === undefined && !turn.request.onlyReads) takeIdempotencyKey(turn, input);
     return refusal;
   }
 
@@ -176,7 +171,7 @@ export class InputRunner {
     const reply = this.#replies.to(settledCall);
     const effect = input.kind === "effect" ? turn.state.effects.get(input.key) : undefined;
     const failed = effect !== undefined && hasFailed(outcome) ? effect : undefined;
-    const holds = failed !== undefined && this.#rules.holdsFailure(input);
+    const holds = failed !== undefined && this.#facts.holdsFailure(input);
     const isBatch = effect?.yielded !== undefined && outcome.ok;
     if (isBatch && reply === undefined) noteUnread(turn, effect);
     consume(turn, input, settledCall, isBatch && reply !== undefined && !(outcome.value as Batch).isLast);
@@ -204,7 +199,7 @@ export class InputRunner {
     }
     const request = keyed === undefined ? given : keyed.withStoredName(given);
     const what = handlerName(request.service, request.method);
-    turn.origin = request.origin;
+    turn.request.begin(request.origin);
     const onward = turn.onwardAddress(request.service);
     if (onward !== undefined) return this.#passOn(turn, request, onward);
     this.#ports.watch?.begins(request.service, request.method);
@@ -224,8 +219,8 @@ export class InputRunner {
       return this.#defer(turn, request, deferredId);
     if (this.#ports.keepsSpares !== false) keepUnusedValues(request.args);
     const { handler, service, args, isReadOnly } = dispatched;
-    turn.onlyReads = isReadOnly;
-    if (turn.mustRead && !isReadOnly)
+    turn.request.noteHandler(isReadOnly);
+    if (turn.request.mustRead && !isReadOnly)
       return new MaceKenError("MK_HTTP_METHOD", `${formatRequest(request)} is not declared readOnly`);
     const run = (): HandlerResult => callHandler(turn, handler, service, args);
     const result = isReadOnly ? whileReading(what, run) : run();
@@ -253,7 +248,7 @@ export class InputRunner {
     dispatched: Exclude<Dispatch, { kind: "run" }>,
     deferredId: number | undefined,
   ): MaceKenError | undefined {
-    if (!(turn.mustRead instanceof LiveRead)) {
+    if (!(turn.request.mustRead instanceof LiveRead)) {
       if (dispatched.kind === "drop") return undefined;
       const deadlock = "isLocked" in dispatched ? deadlockOf(turn.state, request) : undefined;
       return deadlock ?? this.#defer(turn, request, deferredId);
@@ -279,12 +274,12 @@ export class InputRunner {
   /** The service is in another part, or behind this one in another node (routes.ts). The answer comes back the same way. */
   #passOn(turn: ActiveTurn, request: RequestMessage, address: Address): MaceKenError | undefined {
     const { method, args, sender, origin } = request;
-    if (turn.mustRead) return new MaceKenError("MK_HTTP_METHOD", `${address} is in another part`);
+    if (turn.request.mustRead) return new MaceKenError("MK_HTTP_METHOD", `${address} is in another part`);
     try {
       requireReadable(request);
       const to = new MethodAddress(address, method);
-      const reply = turn.send(to, args, sender.kind === "self" ? undefined : sender);
-      if (turn.isAnswered(origin)) this.#answer(turn, origin, reply, to.what, false);
+      const reply = turn.sends.send(to, args, sender.kind === "self" ? undefined : sender);
+      if (hasWaitingCaller(turn, origin)) this.#answer(turn, origin, reply, to.what, false);
       return undefined;
     } catch (error) {
       // A full outbox makes the message wait.
@@ -296,7 +291,7 @@ export class InputRunner {
   /** Whether the handler has done nothing except make the call whose reply it returns. */
   #onlyPassesOn(turn: ActiveTurn, reply: ReplyState, changes: number): boolean {
     const { hasRemovals, hasWritingCalls, newborn } = turn.entered;
-    if (changes > Number(turn.hasAskedFor(reply)) || hasRemovals || hasWritingCalls) return false;
+    if (changes > Number(turn.sends.hasAskedFor(reply)) || hasRemovals || hasWritingCalls) return false;
     // A function that the handler has started may still run in this turn.
     if (hasReadyJobs()) return false;
     return newborn === undefined || newborn.isChanged() === false;
@@ -326,7 +321,7 @@ export class InputRunner {
   #waitForDrain(turn: ActiveTurn, { service, method, origin }: RequestMessage): MaceKenError {
     if (origin.kind === "node") {
       this.#late.add(`${service}.${method}`);
-      turn.runsAgain = true;
+      turn.runs.runAgain();
     }
     return new MaceKenError("MK_HELD_BACK", "the node is finishing its suspended calls and starts no new ones");
   }
@@ -353,8 +348,8 @@ export class InputRunner {
       );
     const call = new SuspendedCall(origin, turn.sender, what, turn.now, promise);
     // Only while somebody waits: a call may take months, and the context of a request can be large.
-    if (turn.isAnswered(origin)) keepContext(call, contextToKeep());
-    if (args.length > 0 && (!turn.isAnswered(origin) || this.#rules.isToBeHeld(what))) call.args = args;
+    if (hasWaitingCaller(turn, origin)) keepContext(call, contextToKeep());
+    if (args.length > 0 && (!hasWaitingCaller(turn, origin) || this.#facts.isToBeHeld(what))) call.args = args;
     calls.add(call);
     subscribe(promise, call);
     if (isFinalCall(origin)) turn.cleanCalls.begins(call);
@@ -377,7 +372,7 @@ export class InputRunner {
       return;
     }
     refuseThenable(value, what);
-    turn.answer(origin, { ok: true, value }, what);
+    sendOutcome(turn, origin, { ok: true, value }, what);
   }
 
   #outcome(
@@ -410,7 +405,7 @@ export class InputRunner {
       return undefined;
     }
     if (reply.forward !== null) {
-      turn.answer(reply.forward, reply.isPart === true ? mayHaveRun(outcome) : outcome, reply.what);
+      sendOutcome(turn, reply.forward, reply.isPart === true ? mayHaveRun(outcome) : outcome, reply.what);
       return undefined;
     }
     const service = reply.service!;

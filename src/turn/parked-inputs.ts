@@ -4,7 +4,8 @@
  */
 import { MaceKenError, messageOf, stackOf } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
-import { failureOutcome, type ParkOptions } from "./executor.ts";
+import type { ParkOptions } from "./contract/turn-options.ts";
+import { publicError } from "./state/payload.ts";
 import { heldOutcome } from "./state/kept-answers.ts";
 
 /** How to consume an input that does not run any more. */
@@ -38,4 +39,9 @@ export function parkingOf(
     outcome,
     options: { mustRecord: true, letter: { error: stackOf(error) ?? message, attempts, holds } },
   };
+}
+
+/** An error as the caller of a failed handler sees it. */
+export function failureOutcome(error: unknown): Outcome<unknown> {
+  return { ok: false, error: publicError(error) };
 }

@@ -180,6 +180,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "suspended-fates",
     "timetable",
     "turn-input",
+    "turn-options",
     "turn-outputs",
     "turn-ports",
     "turn-result",

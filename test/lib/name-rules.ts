@@ -50,7 +50,6 @@ export const keptNames: Readonly<Record<string, string>> = {
   "mostMs in src/database/": "the same",
   "lack in src/": reachable,
   "demandAnswers in src/": behindSimulate,
-  "demandCaught in src/": reachable,
   "isDeadly in src/": reachable,
   "parkDeadly in src/": reachable,
   "longestAlarmMs in src/": behindSimulate,

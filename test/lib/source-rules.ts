@@ -428,3 +428,17 @@ export const deadFileRule =
     }
     return files.filter(({ path }) => !named.has(path)).map(({ path }) => `${path} is imported by nothing`);
   };
+
+/** The compiler asks for a rule for each public field of a turn's state, but cannot see private ones. Nor may `ActiveTurn` have an open field. */
+export const turnFieldsRule: Rule = (files) =>
+  files.flatMap(({ path, text }) => {
+    if (!text.includes('/field-rules.ts"')) return [];
+    return [...text.matchAll(/^(?:export )?class (\w+)[^]*?^\}/gm)].flatMap(([body, type]) => {
+      const hidden = [...body.matchAll(/^ {2}(?:#|private |protected |readonly #(?=\w+ =))(\w+)(?:[?!]?:| =)/gm)];
+      const open = type === "ActiveTurn" ? [...body.matchAll(/^ {2}(\w+)(?:[?!]?:| =)/gm)] : [];
+      return [
+        ...hidden.map(([, name]) => `${path}: the private field ${name} of ${type} has no rule for rollbacks`),
+        ...open.map(([, name]) => `${path}: other files can assign the field ${name} of ${type}`),
+      ];
+    });
+  });

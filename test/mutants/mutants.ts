@@ -167,10 +167,10 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "effect-key-of-last-durable",
-    file: "turn/running/active-turn.js",
+    file: "turn/current/turn-sends.js",
     invariant: "K10",
-    find: "`${this.state.incarnation}.${this.turnNumber}.${++this.#effectIndex}`",
-    replace: "`${this.state.incarnation}.${this.turnNumber >>> 2}.${++this.#effectIndex}`",
+    find: "`${turn.state.incarnation}.${turn.turnNumber}.${this.effectCount}`",
+    replace: "`${turn.state.incarnation}.${turn.turnNumber >>> 2}.${this.effectCount}`",
     why: "effects of different turns share a key",
   },
   {
@@ -330,7 +330,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "letter-lost",
-    file: "turn/executor.js",
+    file: "turn/input-consumer.js",
     invariant: "K6",
     find: "this.#keepLetter(turn, kept, letter, timer);",
     replace: ";",
@@ -338,7 +338,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "letter-twice",
-    file: "turn/executor.js",
+    file: "turn/input-consumer.js",
     invariant: "K3",
     find: "this.#keepLetter(turn, kept, letter, timer);",
     replace: "this.#keepLetter(turn, kept, letter, timer), this.#keepLetter(turn, kept, letter, timer);",
@@ -346,7 +346,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "held-call-ends",
-    file: "turn/executor.js",
+    file: "turn/input-facts.js",
     invariant: "K1",
     find: "!== undefined && this.holdsFailure(input);",
     replace: "!== undefined && false;",
@@ -386,7 +386,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "aspects-not-undone",
-    file: "turn/executor.js",
+    file: "turn/lifecycle.js",
     invariant: "K1",
     find: "this.#aspects.undone();",
     replace: "",
@@ -396,9 +396,9 @@ const turns: readonly Mutant[] = [
     name: "refusal-keeps-outputs",
     file: "turn/executor.js",
     invariant: "K1",
-    find: "if (refusal !== undefined)\n                return this.#refused(turn, input, refusal, writer, clock, options);",
+    find: "if (refusal !== undefined)\n                return this.#consumer.refuse(turn, input, refusal, writer, clock, options);",
     replace:
-      'if (refusal !== undefined && (refusal !== failure || turn.effects.length > 99))\n                return this.#refused(turn, input, refusal, writer, clock, options);\n            if (failure !== undefined)\n                turn.answer(turn.origin, { ok: false, error: failure }, "");',
+      "if (refusal !== undefined && (refusal !== failure || turn.sends.count > 99))\n                return this.#consumer.refuse(turn, input, refusal, writer, clock, options);\n            if (failure !== undefined)\n                turn.settleDeferred(turn.deferReply(), { ok: false, error: failure });",
     why: "a rejection does not undo what its handler did",
   },
   {
@@ -647,7 +647,7 @@ export const ofReplicatedLogs: readonly Mutant[] = [
 export const ofParts: readonly Mutant[] = [
   {
     name: "sender-changes-its-way",
-    file: "turn/running/routes.js",
+    file: "turn/current/routes.js",
     invariant: "K4",
     find: "if (node === own)",
     replace: "if (node === own && (index === 0 || (this.isDirect = !this.isDirect)))",

@@ -44,7 +44,7 @@ export const ofSleepingCrashPoints: readonly Mutant[] = [
   },
   {
     name: "failed-direct-call-kept",
-    file: "turn/running/turn-savepoints.js",
+    file: "turn/current/turn-savepoints.js",
     invariant: "K1",
     find: "let isKept = false;",
     replace: "let isKept = true;",

@@ -153,7 +153,8 @@ export class LoadedNode {
   private constructor(ports: NodePorts) {
     const { name, app, part, chance, turn, orders } = ports;
     this.#ports = ports;
-    if (app.fair) this.#ownerOfTimer = ({ id }) => topOfName(this.#executor.receiverOf({ kind: "timer", id }) ?? "");
+    if (app.fair)
+      this.#ownerOfTimer = ({ id }) => topOfName(this.#executor.facts.receiverOf({ kind: "timer", id }) ?? "");
     const commit = this.#heap.commit.bind(this.#heap);
     this.#heap.commit = (writer) => {
       turn.releaseTimers();
@@ -324,7 +325,7 @@ export class LoadedNode {
   /** For each message of the node to itself, the service that it is for, if that is known. */
   receiversOfLocal(moment: NodeMoment): (string | undefined)[] {
     this.open(moment);
-    return Array.from(this.state.local.keys(), (id) => this.#executor.receiverOf({ kind: "local", id }));
+    return Array.from(this.state.local.keys(), (id) => this.#executor.facts.receiverOf({ kind: "local", id }));
   }
 
   /** Describes the first key whose rows differ from the function of a list in this state. */
@@ -421,7 +422,7 @@ export class LoadedNode {
     const error = result.kind === "failed" ? result.error : result.kind === "committed" ? result.threw : undefined;
     if (result.kind === "failed") {
       const rule = { retries: isRetried, attempts: defaultLimits.retryAttempts };
-      const { outcome, options } = parkingOf(rule, error, this.#executor.holdsFailure(input), true);
+      const { outcome, options } = parkingOf(rule, error, this.#executor.facts.holdsFailure(input), true);
       writer.reset();
       result = this.#executor.park(input, outcome, writer, clock, options);
     }

@@ -62,8 +62,12 @@ export type Admission =
   | { readonly kind: "wait"; readonly need: Need };
 
 /** A read of the sorted files leaves its need here, as it would in a turn. */
-interface Lookup {
+class Lookup {
   need: Need | undefined;
+
+  noteNeed(need: Need): void {
+    this.need ??= need;
+  }
 }
 
 const waitForRoom: Admission = { kind: "wait", need: { kind: "room" } };
@@ -142,7 +146,7 @@ export class ClientRequests {
       if (acknowledged >= number || number - known > sessionWindow)
         return refuse("MK_KEY_REUSED", "the numbers of the session's requests are out of order or too far apart");
     }
-    const lookup: Lookup = { need: undefined };
+    const lookup = new Lookup();
     let known: KnownKey | undefined;
     try {
       known = state.keys.get(key) ?? this.#onDisk.find(lookup, key);

@@ -211,7 +211,7 @@ class ReferenceNode {
 
   #mayReadAgain({ client, number }: Extract<Consumed, { kind: "call" }>): boolean {
     const { service, method } = this.#calls.get(client)![number - 1]!;
-    return !this.#app.defaults.storesReads && this.#executor.onlyReads(service, method);
+    return !this.#app.defaults.storesReads && this.#executor.facts.onlyReads(service, method);
   }
 
   #noteAnswer(key: string, { error }: Outcome<unknown>, now: number): void {

@@ -15,7 +15,7 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { settleAspects } from "../running/aspects.ts";
 import { callHook } from "../running/call-handler.ts";
 import { dispatch, guarded } from "../running/dispatch.ts";
-import type { EnteredKey } from "../running/entered-keys.ts";
+import type { EnteredKey } from "../current/entered-keys.ts";
 import { hasWork } from "../sleep/visits.ts";
 import type { Sleeper } from "../state/key-tables.ts";
 import type { RequestMessage } from "../state/node-state.ts";
@@ -63,7 +63,8 @@ export class CalleeRunner {
   /** The callee is the current key while its code runs. */
   #asCallee(name: string, run: () => unknown): unknown {
     const turn = this.#turn;
-    const { entered, lastFacadeService } = turn;
+    const { entered } = turn;
+    const { lastFacadeService } = turn.code;
     const { currentKey: caller, calleeName } = entered;
     entered.currentKey = undefined;
     entered.calleeName = name;
@@ -74,7 +75,7 @@ export class CalleeRunner {
       turn.savepoints.callers.pop();
       entered.currentKey = caller;
       entered.calleeName = calleeName;
-      turn.lastFacadeService = lastFacadeService;
+      turn.code.noteFacade(lastFacadeService);
     }
   }
 

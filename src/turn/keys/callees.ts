@@ -4,7 +4,7 @@ import type { Rejection } from "../../base/rejection.ts";
 import { formatName } from "../../base/service-key.ts";
 import type { MessageEntry } from "../../service/messages.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { EnteredKey } from "../running/entered-keys.ts";
+import type { EnteredKey } from "../current/entered-keys.ts";
 import { waitFor } from "../running/needs.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import { erasureOf, formatErasure } from "../state/erasures.ts";
@@ -49,16 +49,11 @@ export class Callees implements LoadLimit {
   /** Makes a key that `open` has not found. Call it under a savepoint. */
   make(name: string): EnteredKey {
     const turn = this.#turn;
-    const { constructing } = turn;
     this.#called.set(name, "made");
-    try {
-      return this.#opener.make(turn, name, false, (key) => {
-        turn.savepoints.onRollback(() => turn.entered.remove(key));
-        addKey(turn, name, key.service);
-      });
-    } finally {
-      turn.constructing = constructing;
-    }
+    return this.#opener.make(turn, name, false, (key) => {
+      turn.savepoints.onRollback(() => turn.entered.remove(key));
+      addKey(turn, name, key.service);
+    });
   }
 
   /** Whether the key did not exist before the turn. */

@@ -28,7 +28,8 @@ const outcomes = new WeakMap<ActiveTurn, Outcome<unknown>>();
 
 /** Call it after the waiting callers of the key were answered. Returns the number of entries. */
 export function eraseAnswers(turn: ActiveTurn, work: KeyWork, name: string): number {
-  const { state, origin } = turn;
+  const { state } = turn;
+  const { origin } = turn.request;
   const entries = work.answersOf(name);
   for (const [key, entry] of entries) {
     const tombstone = new KeyState(erasedFingerprint(entry.fingerprint, name), entry.at);

@@ -45,6 +45,7 @@ import { openAnswersAmong } from "../work/open-answers.ts";
 import { requireRestorable, restoreKey } from "../sleep/waking.ts";
 import { mayHaveWork } from "../sleep/sleeper-work.ts";
 import { keyOfInput, serviceOfInput } from "../work/key-of-work.ts";
+import { hasWaitingCaller, sendOutcome } from "../current/answers.ts";
 
 /** Searching this many objects of a key takes as long as removing one entry from a table. */
 const objectsPerEntry = 4;
@@ -289,7 +290,7 @@ class KeyErasure {
   #abortEffects(): void {
     const { outputs } = this.#turn;
     const { work } = this.#indexes;
-    markLastEffects(work, this.#name, this.#turn.effects);
+    markLastEffects(work, this.#name, this.#turn.sends.effects);
     const earlier = work.effects.of(this.#name);
     for (const [key, { call }] of this.#counted(earlier).sort(([, a], [, b]) => a.call - b.call)) {
       this.#state.effects.delete(key);
@@ -333,8 +334,8 @@ class KeyErasure {
 
   #refuse(origin: Origin, what: string): void {
     // The reply of a message that this turn has sent may be stored, and would then wait for ever.
-    if (origin.kind === "local" && !this.#turn.isAnswered(origin)) this.#turn.dropReply(origin.call);
-    else this.#turn.answer(origin, { ok: false, error: this.#failure() }, what);
+    if (origin.kind === "local" && !hasWaitingCaller(this.#turn, origin)) this.#turn.dropReply(origin.call);
+    else sendOutcome(this.#turn, origin, { ok: false, error: this.#failure() }, what);
   }
 
   /** Made on first use: most keys have no callers, and making an error costs more than erasing them. */
@@ -356,6 +357,7 @@ export function dropSuspended(turn: ActiveTurn, calls: readonly SuspendedCall[],
   for (const call of calls.toSorted((a, b) => a.since - b.since || numberOf(a) - numberOf(b))) {
     if (!turn.state.suspended!.delete(call)) continue;
     releaseGroup(turn.state, call, turn.outputs);
-    if (turn.isAnswered(call.origin)) turn.answer(call.origin!, mayHaveRun({ ok: false, error }), call.what);
+    if (hasWaitingCaller(turn, call.origin))
+      sendOutcome(turn, call.origin!, mayHaveRun({ ok: false, error }), call.what);
   }
 }

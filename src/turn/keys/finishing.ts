@@ -5,7 +5,7 @@ import type { Heap } from "../../heap/heap.ts";
 import { hasUnstoredObjects, UnstoredImage } from "../../heap/images/unstored-image.ts";
 import { listFailed } from "../rows/row-format.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { EnteredKey } from "../running/entered-keys.ts";
+import type { EnteredKey } from "../current/entered-keys.ts";
 import { nameOfService } from "../state/service-table.ts";
 import { settleEnded } from "./ending.ts";
 import { beginErasure, eraseKey } from "./erasing.ts";

@@ -16,7 +16,7 @@ import type { AwakeServices } from "../contract/turn-ports.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { watchedBy } from "../running/aspects.ts";
 import { callHook } from "../running/call-handler.ts";
-import type { EnteredKey, KeyCopy } from "../running/entered-keys.ts";
+import type { EnteredKey, KeyCopy } from "../current/entered-keys.ts";
 import { mustWait, waitForDisk } from "../running/needs.ts";
 import { makeCopy } from "../sleep/key-copies.ts";
 import { hasWork } from "../sleep/visits.ts";
@@ -65,7 +65,7 @@ export class KeyOpener {
     if (known?.mayHaveChanged === true || state.sleep === undefined) return known;
 
     // A live query does not count as a use of its key, so listening keeps no key in memory.
-    const kept = known?.copy ?? cache.open(name, !(turn.mustRead instanceof LiveRead));
+    const kept = known?.copy ?? cache.open(name, !(turn.request.mustRead instanceof LiveRead));
     const sleeper = kept?.sleeper ?? this.#ports.sleepers.find(name, turn);
     if (sleeper === undefined) return undefined;
     limit?.count(sleeper, method);
@@ -143,8 +143,8 @@ export class KeyOpener {
 
   /** Constructs a key, makes it the current one, and runs `born()`. `admit` runs before `born()`. */
   make(turn: ActiveTurn, name: string, isOwn: boolean, admit: (key: EnteredKey) => void): EnteredKey {
-    turn.constructing = name;
-    const key = turn.entered.construct(() => this.#construct(name), isOwn);
+    const construct = (): object => turn.code.within("constructing", name, () => this.#construct(name));
+    const key = turn.entered.construct(construct, isOwn);
     key.isNew = true;
     key.hasStarted = true;
     admit(key);

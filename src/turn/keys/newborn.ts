@@ -8,7 +8,7 @@ import { UnstoredImage } from "../../heap/images/unstored-image.ts";
 import { entryOf, requireEntry } from "../../service/message-table.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { EnteredKey, NewKey } from "../running/entered-keys.ts";
+import type { EnteredKey, NewKey } from "../current/entered-keys.ts";
 import type { RequestMessage } from "../state/node-state.ts";
 import { shellWord } from "../../base/visible-text.ts";
 
@@ -67,7 +67,7 @@ export class Newborn implements NewKey {
     this.#content =
       entry?.creates === true && !this.#isReadOnly ? undefined : new UnstoredImage(heap, key.service, firstDirty);
     this.key = key;
-    this.#hasSent = turn.sends.length + turn.effects.length > 0;
+    this.#hasSent = turn.sends.count > 0;
     this.isSelfContained = heap.dirty.count === firstDirty && turn.startedCount === 0 && turn.outputs.isEmpty;
     this.#changeCount = turn.countOwnChanges();
   }

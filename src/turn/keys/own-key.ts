@@ -9,7 +9,7 @@ import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { callHook } from "../running/call-handler.ts";
-import type { EnteredKey, NewKey } from "../running/entered-keys.ts";
+import type { EnteredKey, NewKey } from "../current/entered-keys.ts";
 import { waitFor, waitForDisk } from "../running/needs.ts";
 import { hasWork } from "../sleep/visits.ts";
 import { erasureOf, formatErasure } from "../state/erasures.ts";
@@ -108,7 +108,7 @@ export class OwnKeys {
     if (isReadCopy && hasDoneMore(turn, first)) this.#wakeReader(turn, first);
     const { lists, isLive } = this.#indexes();
     if (restartedReader === undefined || !isLive || !lists.mayEnterOccupied(turn, restartedReader)) return true;
-    if (turn.givenOutcome !== undefined) return false;
+    if (turn.request.outcome !== undefined) return false;
     // A request that has to wait must be stored, so its key is checked like one that a handler has changed.
     restartedReader.changedBy = "handler";
     return true;
@@ -130,7 +130,7 @@ export class OwnKeys {
 
 /** A read may be deferred, end its key, or leave a function behind that writes. */
 function hasDoneMore(turn: ActiveTurn, { fate, state, copy }: EnteredKey): boolean {
-  if (fate !== "kept" || state !== "asleep" || turn.givenOutcome === undefined) return true;
+  if (fate !== "kept" || state !== "asleep" || turn.request.outcome === undefined) return true;
   return turn.hasWork && (turn.startedCount > 0 || copy!.group.objects.some((object) => stateOf(object) < 0));
 }
 

@@ -25,7 +25,7 @@ export function runUpkeep(
   replies: WaitingReplies,
   { method, args }: RequestMessage,
 ): void {
-  turn.isHousekeeping = true;
+  turn.code.noteHousekeeping();
   if (method === "erase") {
     turn.ports.watch?.begins(upkeepService, method);
     continueErasure(turn, indexes);

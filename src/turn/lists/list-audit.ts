@@ -2,7 +2,7 @@
  * Audits the redundant forms of the rows of lists against each other: the rows stored with each key, the index in memory, the ordered entries
  * and counts on disk, and part 0's copies. It reads no sorted file. The simulator says what the files hold, from its own record of all writes.
  */
-import type { RowSource } from "../running/turn-keys.ts";
+import type { RowSource } from "../current/turn-keys.ts";
 import { decodeTexts } from "../sorted/sleeper-format.ts";
 import type { NumberedRows, RowTable, Sleeper, StoredList, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";

@@ -11,7 +11,7 @@ import { registerClass } from "../../heap/classes/class-registry.ts";
 import type { Bounds, Group, Pageable } from "../../service/list.ts";
 import { activeTurn } from "../running/active-turn.ts";
 import { startSleep } from "../running/turn-facade.ts";
-import { listsOf, type RowSource } from "../running/turn-keys.ts";
+import { listsOf, type RowSource } from "../current/turn-keys.ts";
 import {
   currentGeneration,
   generationOf,

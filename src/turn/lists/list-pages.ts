@@ -6,7 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
 import { escapeText, unescapeText } from "../../base/service-key.ts";
 import type { Bounds } from "../../service/list.ts";
-import type { RowSource } from "../running/turn-keys.ts";
+import type { RowSource } from "../current/turn-keys.ts";
 import type { RowRange } from "../state/live-reads.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import { olderAge, type PositionAge, provisionalAge } from "../rows/generations.ts";

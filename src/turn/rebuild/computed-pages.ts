@@ -8,7 +8,7 @@ import { groupOfRow, type ListedKey, positionOfRow, rowsIn, splitPosition, witho
 import { RowIndex } from "../rows/row-index.ts";
 import { awaitsRebuild, storedList } from "../rows/stored-lists.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { PageQuery, PageSources, RowSource } from "../running/turn-keys.ts";
+import type { PageQuery, PageSources, RowSource } from "../current/turn-keys.ts";
 import type { StoredList } from "../state/key-tables.ts";
 import { LiveRead, topics } from "../state/live-reads.ts";
 import { afterAll } from "../state/sorted-texts.ts";
@@ -105,7 +105,8 @@ export class ComputedPage {
 
   /** The rows of those keys that the rebuild has yet to reach, by their names. */
   #compute(keys: Iterable<KeyOfRow>): Map<string, FreshKey> | undefined {
-    const { mustRead, liveReads } = this.#turn;
+    const { liveReads } = this.#turn;
+    const { mustRead } = this.#turn.request;
     const computed = new Map<string, FreshKey>();
     for (const key of keys) {
       if (computed.has(key.name) || !awaitsRebuild(this.#list, this.#stored, key)) continue;

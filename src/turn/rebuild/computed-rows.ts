@@ -2,7 +2,7 @@
  * The rows of a list that is being rebuilt, for a turn that cannot wait for that: the first one of a process, or one that upgrades a waking
  * key. They are computed from the keys. If they do not fit into an index, each read computes them again, which is slow but needs no memory.
  */
-import type { RowSource } from "../running/turn-keys.ts";
+import type { RowSource } from "../current/turn-keys.ts";
 import type { StoredRows } from "../state/key-tables.ts";
 import { rowsIn } from "../rows/row-format.ts";
 import { RowIndex } from "../rows/row-index.ts";

@@ -8,7 +8,7 @@ import type { DeclaredList } from "../../service/kinds.ts";
 import { rowsOfSleeper } from "../rows/sleeper-rows.ts";
 import { storedList, type StoredLists, tryComputeRows } from "../rows/stored-lists.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { EnteredKey } from "../running/entered-keys.ts";
+import type { EnteredKey } from "../current/entered-keys.ts";
 import type { Sleeper, StoredRows } from "../state/key-tables.ts";
 import type { RebuiltRows } from "./moved-rows.ts";
 
@@ -102,7 +102,7 @@ export class FreshRows {
     const { maxLoadedBytes = Infinity } = this.#turn.ports;
     this.upgradeCount++;
     this.#upgradedBytes += sleeper.image.length;
-    return this.#upgradedBytes <= maxLoadedBytes && this.#turn.keys!.directCallsOf(this.#turn).tryUpgrade(sleeper);
+    return this.#upgradedBytes <= maxLoadedBytes && this.#turn.directCalls.tryUpgrade(sleeper);
   }
 
   #compute(list: DeclaredList, name: string, service: object, before: StoredRows | undefined): FreshKey | undefined {

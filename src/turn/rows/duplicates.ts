@@ -7,7 +7,7 @@ import { isDamage } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { RowSource } from "../running/turn-keys.ts";
+import type { RowSource } from "../current/turn-keys.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { StoredList, StoredRows } from "../state/key-tables.ts";
 import { afterAll } from "../state/sorted-texts.ts";

@@ -5,7 +5,12 @@ import { LiveRead, type RowRange, topics } from "../state/live-reads.ts";
 import { groupOfRow, rowsIn } from "./row-format.ts";
 
 /** Without a range, the turn has read the number of rows in the group. */
-export function noteRowsRead({ mustRead, liveReads }: ActiveTurn, list: string, group: string, range?: RowRange): void {
+export function noteRowsRead(
+  { request: { mustRead }, liveReads }: ActiveTurn,
+  list: string,
+  group: string,
+  range?: RowRange,
+): void {
   if (!(mustRead instanceof LiveRead)) return;
   liveReads.subscribe(mustRead, topics.lists);
   liveReads.subscribe(mustRead, range === undefined ? topics.count(list, group) : topics.rows(list, group), range);

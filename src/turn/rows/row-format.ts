@@ -22,7 +22,7 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { refuseThenable } from "../running/call-handler.ts";
 import type { StoredRows } from "../state/key-tables.ts";
 import { decodeSequence, encodeSortable, endOfSequence, terminator } from "./sortable.ts";
-import { listFunction } from "../running/turn-keys.ts";
+import { listFunction } from "../current/turn-keys.ts";
 
 const maxRowBytes = 4096;
 export const maxRowsPerKey = 1_000;
@@ -41,15 +41,12 @@ const rowBytes = new Uint8Array(maxRowBytes);
 
 /** The key's rows in a list; undefined if it has none. Errors: MK_LIST_FAILED. */
 export function computeRows(turn: ActiveTurn, list: DeclaredList, key: ListedKey): StoredRows | undefined {
-  const { pureCode } = turn;
-  turn.pureCode = listFunction;
+  const compute = (): StoredRows | undefined => encodeRows(list, key.params, list.definition.entry(key.service));
   try {
-    return whileReading(list.id, () => encodeRows(list, key.params, list.definition.entry(key.service)));
+    return turn.code.within("pureCode", listFunction, () => whileReading(list.id, compute));
   } catch (error) {
     if (error instanceof AssertionFailure) throw error;
     throw listFailure(list, key.name, error);
-  } finally {
-    turn.pureCode = pureCode;
   }
 }
 

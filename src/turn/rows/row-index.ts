@@ -1,5 +1,5 @@
 /** The rows of one table in order, with the size of each group. It is an index in memory, which each start builds from the stored rows. */
-import type { RowSource } from "../running/turn-keys.ts";
+import type { RowSource } from "../current/turn-keys.ts";
 import type { StoredRows } from "../state/key-tables.ts";
 import { SortedTexts } from "../state/sorted-texts.ts";
 import type { TableIndex } from "../state/table-watcher.ts";

@@ -4,7 +4,7 @@
  */
 import type { KeyRange } from "../../base/sorted-files.ts";
 import type { MayWait } from "../running/needs.ts";
-import type { RowSource } from "../running/turn-keys.ts";
+import type { RowSource } from "../current/turn-keys.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { NumberedRows } from "../state/key-tables.ts";
 import type { RowCounts } from "./row-counts.ts";

@@ -6,7 +6,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import { type DeclaredList, type Kinds, prefixBelow } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { mustWait } from "../running/needs.ts";
-import type { RowSource } from "../running/turn-keys.ts";
+import type { RowSource } from "../current/turn-keys.ts";
 import type { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";

@@ -10,7 +10,7 @@ import { currentTurn } from "../../service/turn-context.ts";
 import type { TurnPorts } from "../contract/turn-ports.ts";
 import { withoutDirectCalls } from "./call-handler.ts";
 import { withoutWrites } from "./dispatch.ts";
-import type { WatchedValue } from "./entered-keys.ts";
+import type { WatchedValue } from "../current/entered-keys.ts";
 
 const maxRounds = 100;
 const selector = "an aspect's selector";

@@ -22,7 +22,7 @@ export function callHandler(
   service: object,
   args: readonly unknown[],
 ): HandlerResult {
-  turn.hasCalledHandler = true;
+  turn.code.noteHandler();
   try {
     const value: unknown = handler.apply(service, args as unknown[]);
     return { value: value instanceof DurablePromise ? turn.work.begun(reopenIfClosed(value)) : value };
@@ -53,14 +53,7 @@ export function callHook(service: object, name: HookName, ...args: unknown[]): v
 /** Runs code that may not call other keys. `what` names it for people. */
 export function withoutDirectCalls<T>(what: string, run: () => T): T {
   const turn = currentTurn() as ActiveTurn | undefined;
-  if (turn === undefined) return run();
-  const outer = turn.hook;
-  turn.hook = what;
-  try {
-    return run();
-  } finally {
-    turn.hook = outer;
-  }
+  return turn === undefined ? run() : turn.code.within("hook", what, run);
 }
 
 const isPrototypeOf = Object.prototype.isPrototypeOf;

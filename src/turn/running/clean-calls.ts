@@ -18,7 +18,8 @@ import { withCertainty } from "../../codec/outcome-bytes.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import type { ActiveTurn } from "./active-turn.ts";
-import type { NewKey } from "./entered-keys.ts";
+import type { NewKey } from "../current/entered-keys.ts";
+import { sendOutcome } from "../current/answers.ts";
 
 /** How many objects in a call's variables are tracked. A change of any further one counts as a change of the service. */
 const maxLocals = 1_000;
@@ -80,7 +81,7 @@ export class CleanCalls {
       const isClean = isTurnClean && runsNothingElse(call, watched);
       if (watched.failure !== undefined) {
         const { origin, error } = watched.failure;
-        turn.answer(origin, { ok: false, error: withCertainty(error, isClean) }, call.what);
+        sendOutcome(turn, origin, { ok: false, error: withCertainty(error, isClean) }, call.what);
       } else if (call.promise.state !== pending) continue;
       else if (isClean) noteClean(call, watched, newborn?.objects ?? []);
       else if (call.clean !== undefined) touch(call).clean = undefined;
@@ -92,7 +93,7 @@ export class CleanCalls {
     const turn = this.#turn;
     const { state, outputs } = turn;
     const { hasRemovals, hasWritingCalls } = turn.entered;
-    if (turn.hasOutgoing || hasRemovals || hasWritingCalls || outputs.localIds.length > 0) return false;
+    if (turn.sends.hasOutgoing || hasRemovals || hasWritingCalls || outputs.localIds.length > 0) return false;
     const tables = [state.calls, state.local, state.deferred, state.suspended, state.holds, state.keyed, state.dead];
     const own = new Set<unknown>([state, ...tables]);
     for (const [call, { objects }] of this.#watched) {

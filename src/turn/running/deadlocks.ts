@@ -8,7 +8,6 @@ import { DurablePromise, pending } from "../../async/durable-promise.ts";
 import { childrenOf } from "../../async/suspended-calls.ts";
 import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import { MaceKenError } from "../../base/error.ts";
-import type { Outcome } from "../../base/rejection.ts";
 import { formatHandler, splitHandler } from "../../base/service-key.ts";
 import { isInGroup } from "../../service/message-table.ts";
 import { classOfService } from "../../service/service-class.ts";
@@ -17,11 +16,7 @@ import { EventState, type NodeState, type Origin, ReplyState, type RequestMessag
 import { findService } from "../state/service-table.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
 import { Sleep, TimedPromise } from "../state/timed-promises.ts";
-
-interface AnsweringTurn {
-  readonly state: NodeState;
-  answer(origin: Origin, outcome: Outcome<unknown>, what: string): void;
-}
+import { sendOutcome, type AnsweringTurn } from "../current/answers.ts";
 
 /** A search gives up after this many promises, so that a large `Promise.all` is not searched again for each of its answers. */
 const maxSteps = 2_000;
@@ -54,7 +49,7 @@ export function endDeadlocks(turn: AnsweringTurn, promises: Iterable<DurableProm
       for (const wait of search.confirmed(search.ofPromise(call.promise)).slice(0, 1)) {
         const [id, request] = search.deferredOf(wait.reply)!;
         state.deferred.delete(id);
-        turn.answer(request.origin, { ok: false, error: deadlockError(wait) }, wait.reply.what);
+        sendOutcome(turn, request.origin, { ok: false, error: deadlockError(wait) }, wait.reply.what);
       }
     }
 }

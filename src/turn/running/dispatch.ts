@@ -14,6 +14,7 @@ import { isLockedOut } from "./exclusive.ts";
 import type { NodeState, RequestMessage } from "../state/node-state.ts";
 import { formatName } from "../../base/service-key.ts";
 import { currentTurn } from "../../service/turn-context.ts";
+import type { RunningCode } from "../current/running-code.ts";
 
 export type Dispatch =
   | {
@@ -137,13 +138,8 @@ function formatIssue({ path, message }: { readonly path: readonly string[]; read
 /** Runs code that may only read; a write in it is an error. */
 export function withoutWrites<T>(heap: Heap, read: () => T, what: string): T {
   const before = heap.dirtyCount;
-  const turn = currentTurn() as { pureCode?: string | undefined } | undefined;
-  if (turn !== undefined) turn.pureCode = what;
-  try {
-    const value = read();
-    if (heap.dirtyCount !== before) throw new MaceKenError("MK_GUARD_WROTE", `${what} wrote to the heap`);
-    return value;
-  } finally {
-    if (turn !== undefined) turn.pureCode = undefined;
-  }
+  const turn = currentTurn() as { readonly code: Readonly<RunningCode> } | undefined;
+  const value = turn === undefined ? read() : turn.code.within("pureCode", what, read);
+  if (heap.dirtyCount !== before) throw new MaceKenError("MK_GUARD_WROTE", `${what} wrote to the heap`);
+  return value;
 }

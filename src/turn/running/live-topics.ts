@@ -12,7 +12,8 @@ export function subscribeToService({ liveReads, keys }: ActiveTurn, read: LiveRe
 
 /** Call it for a turn that commits. */
 export function publishServices(turn: ActiveTurn): void {
-  const { liveReads, isHousekeeping } = turn;
+  const { liveReads } = turn;
+  const { isHousekeeping } = turn.code;
   // A start, and an operator's command that lets suspended calls go on, may run code of any service.
   if (turn.sender.kind === "birth" || (isHousekeeping && turn.hasWork)) return liveReads.publish(topics.all);
   const { all, currentKey } = turn.entered;

@@ -12,7 +12,7 @@ import { isStored } from "../../heap/objects/mark.ts";
 import { methodOf } from "../../service/service-class.ts";
 import { Counts } from "../collections/churn-map.ts";
 import { bytesOfRows } from "../rows/sleeper-rows.ts";
-import type { KeyCopy } from "../running/entered-keys.ts";
+import type { KeyCopy } from "../current/entered-keys.ts";
 import { eraOf } from "../sorted/code-tags.ts";
 import { type Sleeper, spaceOf } from "../sorted/sleeper-format.ts";
 import type { NodeState } from "../state/node-state.ts";

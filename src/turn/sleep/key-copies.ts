@@ -1,7 +1,7 @@
 /** Decodes copies of sleepers, on which code of the program can run. A copy is in no table, and the log knows nothing of it. */
 import { whileReading } from "../../heap/changes/barrier.ts";
 import { type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
-import type { KeyCopy } from "../running/entered-keys.ts";
+import type { KeyCopy } from "../current/entered-keys.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import type { NodeState } from "../state/node-state.ts";

@@ -154,7 +154,7 @@ export function runRestart(
 }
 
 function callNamedHook(turn: ActiveTurn, name: string, hook: "born" | "restarted"): void {
-  turn.runsFor = name;
+  turn.code.runFor(name);
   callHook(turn.state.services.get(name)!, hook);
 }
 
@@ -174,7 +174,7 @@ function callUpgraded(turn: ActiveTurn, keys: KeyedServices | undefined, from: n
       callHook(service, "upgraded", from),
     );
   for (const [name, service] of turn.state.services) {
-    turn.runsFor = name;
+    turn.code.runFor(name);
     upgrade(name, service);
   }
   for (const [name, service] of turn.state.keyed ?? [])
@@ -212,10 +212,8 @@ function runStartStep(code: "MK_UPGRADE_FAILED" | "MK_START_FAILED", what: strin
 
 function construct(turn: ActiveTurn, app: AppDefinition, name: string): void {
   const { services } = turn.state;
-  turn.constructing = name;
-  turn.runsFor = name;
-  const service = app.factories.get(name)!(Object.fromEntries(services));
-  turn.constructing = undefined;
+  turn.code.runFor(name);
+  const service = turn.code.within("constructing", name, () => app.factories.get(name)!(Object.fromEntries(services)));
   validateService(() => name, service, app);
   services.set(name, service);
 }

@@ -12,8 +12,6 @@ import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import { copyOfUniform } from "../../heap/loading/uniform-fields.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
 import type { ArgumentProblem } from "../work/outdated-arguments.ts";
-import type { WakingWatch } from "../running/entered-keys.ts";
-import type { TurnOutputs } from "../contract/turn-outputs.ts";
 import type { TurnClock } from "../contract/turn-ports.ts";
 import { awaitsUpgrade, methodTagOf, serviceTagOf } from "../sorted/code-tags.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
@@ -24,14 +22,10 @@ import { reachableFrom } from "../work/key-of-work.ts";
 import type { UpgradeWarning } from "./upgrade-facts.ts";
 import { fieldWarning, requireNoCertainHarm, workWarning } from "./upgrade-harm.ts";
 import { effectTagOf } from "../sorted/effect-entries.ts";
+import type { WakingTrial } from "./waking-trial.ts";
 
 /** A start tries this many keys for each shape, timer or callback that it may have to warn of. */
 const maxExamples = 20;
-
-export interface WakingTrial extends WakingWatch {
-  /** Called before the turn is undone, unless it has failed or the key is being erased. */
-  done(group: StoredGroup, outputs: TurnOutputs): void;
-}
 
 export interface TrialPorts {
   readonly executor: {

@@ -368,7 +368,7 @@ export type Origin =
   | { readonly kind: "external"; readonly request: number; readonly key: string | null; readonly effects?: string };
 
 export interface RequestMessage {
-  /** In part 0 also the address of another node's service, to which it forwards the request (running/routes.ts). */
+  /** In part 0 also the address of another node's service, to which it forwards the request (current/routes.ts). */
   readonly service: string;
   readonly method: string;
   readonly args: readonly unknown[];
@@ -559,7 +559,7 @@ export interface StateTurn {
   readonly state: NodeState;
   readonly work: { ended(call: SuspendedCall, ok: boolean, value: unknown): void };
   readonly outputs: { dropEffect(effect: EffectState): void };
-  effects: readonly PendingEffect[];
+  readonly sends: { addEffect(effect: PendingEffect): void; removeEffect(effect: EffectState): void };
   startTimer(service: object, method: string, args: readonly unknown[], dueAt: number, periodMs: number): TimerState;
   cancelTimer(timer: TimerState): void;
   awaitReply(reply: ReplyState): DurablePromise;

@@ -11,7 +11,6 @@ import { leftPromises } from "../../async/left-promises.ts";
 import { isCancellationPending } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { appended } from "../../base/short-list.ts";
 import { describeAs } from "../../codec/value-path.ts";
 import { touch, touchArray } from "../../heap/changes/barrier.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
@@ -82,7 +81,7 @@ export class YieldedValues {
     const written = touch(reply);
     written.promise = undefined;
     written.outcome = null;
-    turn.effects = appended(turn.effects, { state: effect, reply });
+    turn.sends.addEffect({ state: effect, reply });
     return turn.awaitReply(reply);
   }
 
@@ -94,7 +93,7 @@ export class YieldedValues {
     written.left = null;
     if (effect === null) return this.take();
     const turn = turnOf(what);
-    turn.effects = turn.effects.filter(({ state }) => state !== effect);
+    turn.sends.removeEffect(effect);
     turn.state.effects.delete(effect.key);
     turn.state.calls.delete(effect.call);
     turn.outputs.dropEffect(effect);

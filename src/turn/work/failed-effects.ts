@@ -10,6 +10,7 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { requireRoomForLetter } from "../state/dead-letters.ts";
 import type { EffectState, NodeState } from "../state/node-state.ts";
 import { triesOf } from "./letter-view.ts";
+import { sendOutcome } from "../current/answers.ts";
 
 /** A rejection is an answer, and no failure. */
 export function hasFailed(outcome: Outcome<unknown>): boolean {
@@ -69,5 +70,5 @@ export function dropEffect(turn: ActiveTurn, key: string): void {
   state.effects.delete(key);
   outputs.abandonedKeys = appended(outputs.abandonedKeys, key);
   const error = new MaceKenError("MK_CANCELLED", `an operator has given up the effect ${effect.name}`);
-  turn.answer({ kind: "local", call: effect.call }, { ok: false, error }, `outside ${effect.name}`);
+  sendOutcome(turn, { kind: "local", call: effect.call }, { ok: false, error }, `outside ${effect.name}`);
 }

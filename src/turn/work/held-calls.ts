@@ -33,6 +33,7 @@ import { waitingFunction, whoWaitsFor } from "../contract/who-waits.ts";
 import { outdatedFramesOf } from "./letter-view.ts";
 import { appended } from "../../base/short-list.ts";
 import { setOpenOutcome } from "../state/kept-answers.ts";
+import { hasWaitingCaller, sendOutcome } from "../current/answers.ts";
 
 /** Finds the class of a key by its name, because a key whose first message fails does not exist. */
 type TypeOfKey = (name: string) => ServiceClass | undefined;
@@ -118,7 +119,7 @@ export function askClientsToRetry(
         remedy: goesOnAlone,
         certainlyDidNotRun: false,
       });
-      turn.answer(origin, { ok: false, error }, call.what);
+      sendOutcome(turn, origin, { ok: false, error }, call.what);
       touch(call).origin = null;
     }
   }
@@ -152,13 +153,13 @@ export function dropHeld(turn: ActiveTurn, letter: DeadLetter, input: HeldReques
   if (input.kind === "request") {
     // Each of its tries was undone.
     const undone = new MaceKenError("MK_PARKED", message, { certainlyDidNotRun: true });
-    return turn.answer(input.origin, { ok: false, error: undone }, what);
+    return sendOutcome(turn, input.origin, { ok: false, error: undone }, what);
   }
   if (turn.keys?.resumeCall(turn, input.promise) === false) return;
   const error = new MaceKenError("MK_PARKED", message);
   const hasCode = outdatedFramesOf(letter).length === 0;
   // Where nobody waits for the answer, the call ends without another letter.
-  const hasCaller = callsAbove(input.promise).some(({ origin }) => turn.isAnswered(origin));
+  const hasCaller = callsAbove(input.promise).some(({ origin }) => hasWaitingCaller(turn, origin));
   const reason = hasCaller ? error : new MaceKenError("MK_CANCELLED", error.message);
   watchCallsAbove(turn, input.promise);
   for (const call of outermost(input.promise)) {

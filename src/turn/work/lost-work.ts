@@ -17,6 +17,7 @@ import { findService, isNamed, lastNameOf } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import { serviceName } from "../contract/turn-input.ts";
+import { sendOutcome } from "../current/answers.ts";
 
 export interface LostWork {
   /** For people: `timer bank.tick`. */
@@ -212,7 +213,8 @@ function parkRequest(
   table.delete(id);
   const { service, method, args, sender } = request;
   addLetter(turn, { kind: "request", service, method, args, sender: { ...sender } }, what);
-  turn.answer(
+  sendOutcome(
+    turn,
     request.origin,
     {
       ok: false,

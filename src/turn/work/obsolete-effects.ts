@@ -41,14 +41,14 @@ function drop(turn: ActiveTurn, app: AppDefinition, promise: DurablePromise, dro
 function end(turn: ActiveTurn, app: AppDefinition, promise: DurablePromise, call: number): void {
   const { state, outputs } = turn;
   // An effect of this turn is not in the table yet.
-  const unstarted = turn.effects.find((each) => each.state.call === call);
+  const unstarted = turn.sends.effects.find((each) => each.state.call === call);
   const effect = unstarted?.state ?? effectOfCall(state, call);
   if (effect === undefined || !isCancellable(app.defaults, app.effects[effect.name])) return;
   if (unstarted === undefined) {
     state.effects.delete(effect.key);
     state.calls.delete(call);
     outputs.dropEffect(effect);
-  } else turn.effects = turn.effects.filter((each) => each !== unstarted);
+  } else turn.sends.removeEffect(effect);
   const message = `the effect ${effect.name} was ended, because nobody waited for it`;
   settle(promise, false, new MaceKenError("MK_CANCELLED", message));
   noteHandled(promise);

@@ -10,6 +10,7 @@ import { hasRoomForLetter } from "../state/dead-letters.ts";
 import type { RefusedShare } from "../state/letter-inputs.ts";
 import { lengthOfArguments } from "../state/payload.ts";
 import { type TurnInput, requestOf } from "../contract/turn-input.ts";
+import { hasWaitingCaller } from "../current/answers.ts";
 
 /** The quota of each peer. All peers that are not configured share one quota. */
 const max = { letters: 1_000, bytes: 4 * 1024 * 1024 };
@@ -26,7 +27,7 @@ export function refusedLetter(
   const request = requestOf(input, turn.state);
   if (request === undefined || !(failure instanceof MaceKenError) || decisions.has(failure.code)) return undefined;
   const { origin, sender, service, method, args, unread } = request;
-  if (origin.kind === "external" || turn.isAnswered(origin)) return undefined;
+  if (origin.kind === "external" || hasWaitingCaller(turn, origin)) return undefined;
   const { isListed } = turn.ports;
   const peer = sender.kind === "node" ? (sender.name ?? "") : "";
   const share = peer === "" || isListed === undefined || isListed(peer) ? peer : "?";

@@ -113,7 +113,7 @@ export function resumeAfterStart(turn: ActiveTurn): void {
     if (isOfUnloadedClass(waiter)) resumeByMessage(turn, job);
     else notify(waiter, ok, value, promise);
   }
-  turn.work.demandCaught();
+  turn.work.requireCaught();
 }
 
 function resumeByMessage(turn: ActiveTurn, { waiter, ok, value, promise }: Job): void {

@@ -184,7 +184,9 @@ export class DrivenKernels {
 
   /** Empty without `fair`. The services of these programs are their own owners. */
   ownerOfTimer(name: string, id: number): string {
-    return this.#program.isFair === true ? (this.kernel(name).executor.receiverOf({ kind: "timer", id }) ?? "") : "";
+    return this.#program.isFair === true
+      ? (this.kernel(name).executor.facts.receiverOf({ kind: "timer", id }) ?? "")
+      : "";
   }
 
   /** What had arrived and not run has to arrive again. */

@@ -9,6 +9,7 @@ import type { Watch } from "../../service/aspect.ts";
 import type { DeclaredList, KindKey, Kinds } from "../../service/kinds.ts";
 import type { Sleeper, StoredRows } from "../state/key-tables.ts";
 import { lastNameOf } from "../state/service-table.ts";
+import { type Rollback, saverOf } from "../contract/field-rules.ts";
 
 /**
  * Where a key is during a turn. The turn has a copy of a key that is "asleep". A "waking" key and its work are in the node's tables, but
@@ -127,23 +128,37 @@ export class EnteredKey {
   }
 
   /** Returns a function that takes back what the key's own code changes here from now on. */
-  save(): () => void {
-    const { changedBy, fate, isErasedByCall, isPrepared, hasStarted, watched } = this;
-    const values = watched.length === 0 ? none : watched.map((value) => ({ ...value }));
+  save(): Rollback {
+    const rollBackFields = saveKeyFields(this);
+    const values = this.watched.length === 0 ? none : this.watched.map((value) => ({ ...value }));
     return () => {
-      Object.assign(this, {
-        changedBy,
-        fate,
-        isErasedByCall,
-        isPrepared,
-        hasStarted,
-        watched,
-        computedRows: undefined,
-      });
-      for (const [at, value] of values.entries()) Object.assign(watched[at]!, value);
+      rollBackFields();
+      this.computedRows = undefined;
+      for (const [at, value] of values.entries()) Object.assign(this.watched[at]!, value);
     };
   }
 }
+
+const saveKeyFields = saverOf<EnteredKey>({
+  service: "fixed",
+  isOwn: "fixed",
+  isNew: "fixed",
+  copy: "fixed",
+  visit: "fixed",
+  changedBy: "restored",
+  watched: "restored",
+  fate: "restored",
+  isErasedByCall: "restored",
+  isPrepared: "restored",
+  hasStarted: "restored",
+  state: "custom",
+  computedRows: "custom",
+  depth: "scoped",
+  knownPath: "kept",
+  name: "derived",
+  mayHaveChanged: "derived",
+  isCalledBack: "derived",
+});
 
 export class EnteredKeys {
   /** In the order of entering. */
@@ -173,13 +188,13 @@ export class EnteredKeys {
   /** Given if the turn only tries a waking. */
   trial: WakingWatch | undefined;
   /** Made for the second key. Most turns have one, and the first turn of a process may end thousands. */
-  #byService: Map<object, EnteredKey> | undefined;
+  byService: Map<object, EnteredKey> | undefined;
   /** The callees that slept when the turn began, by their names. */
-  #copiedCallees: Map<string, EnteredKey> | undefined;
+  copiedCallees: Map<string, EnteredKey> | undefined;
   /** The names in `erasedNames`, in order. */
-  #erased: readonly string[] = none;
+  erasedInOrder: readonly string[] = none;
   /** While a constructor runs: the work that it has started, before there is a service to which that could belong. */
-  #unowned: Owned[] | undefined;
+  unowned: Owned[] | undefined;
 
   get currentName(): string | undefined {
     return this.currentKey && lastNameOf(this.currentKey);
@@ -190,8 +205,14 @@ export class EnteredKeys {
     return name === undefined ? undefined : (this.find(this.currentKey!)?.path(kinds) ?? kinds.keyOf(name));
   }
 
+  /** The name of the key that the turn makes for its own request, once its constructor has returned. */
+  get nameOfNewKey(): string | undefined {
+    const [first] = this.all;
+    return first?.isOwn === true && first.isNew ? first.name : undefined;
+  }
+
   get isConstructing(): boolean {
-    return this.#unowned !== undefined;
+    return this.unowned !== undefined;
   }
 
   /** The values that are watched until the end of the turn. The aspects of a callee run when its call returns. */
@@ -208,7 +229,7 @@ export class EnteredKeys {
   }
 
   find(service: object): EnteredKey | undefined {
-    if (this.#byService !== undefined) return this.#byService.get(service);
+    if (this.byService !== undefined) return this.byService.get(service);
     return this.all[0]?.service === service ? this.all[0] : undefined;
   }
 
@@ -217,8 +238,8 @@ export class EnteredKeys {
     const known = this.find(service);
     if (known !== undefined) return known;
     const key = new EnteredKey(service, isOwn);
-    if (this.all.length === 1) this.#byService = new Map([[this.all[0]!.service, this.all[0]!]]);
-    this.#byService?.set(service, key);
+    if (this.all.length === 1) this.byService = new Map([[this.all[0]!.service, this.all[0]!]]);
+    this.byService?.set(service, key);
     this.all = appended(this.all, key);
     return key;
   }
@@ -228,8 +249,8 @@ export class EnteredKeys {
     key.state = "asleep";
     key.copy = copy;
     if (isOwn) return key;
-    this.#copiedCallees ??= new Map();
-    this.#copiedCallees.set(copy.name, key);
+    this.copiedCallees ??= new Map();
+    this.copiedCallees.set(copy.name, key);
     return key;
   }
 
@@ -237,7 +258,7 @@ export class EnteredKeys {
   findOutsideTable(name: string): EnteredKey | undefined {
     const [first] = this.all;
     const isOutside = first !== undefined && (first.copy !== undefined || this.newborn !== undefined);
-    return isOutside && first.name === name ? first : this.#copiedCallees?.get(name);
+    return isOutside && first.name === name ? first : this.copiedCallees?.get(name);
   }
 
   findByName(name: string, awakeKeys: ReadonlyMap<string, object>): EnteredKey | undefined {
@@ -248,17 +269,17 @@ export class EnteredKeys {
   /** Takes out a callee whose birth or upgrade is rolled back. */
   remove(key: EnteredKey): void {
     (this.all as EnteredKey[]).splice(this.all.lastIndexOf(key), 1);
-    this.#byService?.delete(key.service);
-    this.#copiedCallees?.delete(key.name!);
+    this.byService?.delete(key.service);
+    this.copiedCallees?.delete(key.name!);
   }
 
   /** Returns a function that takes back the writing calls and removals from now on. */
-  save(): () => void {
-    const { hasWritingCalls, hasRemovals, erasedNames } = this;
-    const erasedCount = this.#erased.length;
+  save(): Rollback {
+    const rollBackFields = saveFields(this);
+    const erasedCount = this.erasedInOrder.length;
     return () => {
-      for (const name of (this.#erased as string[]).splice(erasedCount)) erasedNames?.delete(name);
-      Object.assign(this, { hasWritingCalls, hasRemovals, erasedNames });
+      for (const name of this.erasedInOrder.slice(erasedCount)) this.erasedNames!.delete(name);
+      rollBackFields();
     };
   }
 
@@ -282,11 +303,11 @@ export class EnteredKeys {
   /** Enters the service that `make` constructs, and gives it the work that the constructor has started. */
   construct(make: () => object, isOwn: boolean): EnteredKey {
     const unowned: Owned[] = [];
-    this.#unowned = unowned;
+    this.unowned = unowned;
     try {
       this.currentKey = make();
     } finally {
-      this.#unowned = undefined;
+      this.unowned = undefined;
     }
     for (const work of unowned) work.owner = this.currentKey;
     return this.getOrAdd(this.currentKey, isOwn);
@@ -294,7 +315,7 @@ export class EnteredKeys {
 
   /** Stores in a new promise or deferred reply which key it belongs to. Where that is unknown, work/key-of-work.ts finds it later. */
   assignOwner(work: Owned): void {
-    if (this.#unowned !== undefined) this.#unowned.push(work);
+    if (this.unowned !== undefined) this.unowned.push(work);
     else if (this.currentKey !== undefined || !this.runsUnknownCode) work.owner = this.currentKey ?? null;
   }
 
@@ -312,8 +333,33 @@ export class EnteredKeys {
   erase(service: object, name: string): void {
     this.getOrAdd(service).fate = "erased";
     this.erasedNames ??= new Set();
-    if (!this.erasedNames.has(name)) this.#erased = appended(this.#erased, name);
+    if (!this.erasedNames.has(name)) this.erasedInOrder = appended(this.erasedInOrder, name);
     this.erasedNames.add(name);
     this.hasRemovals = true;
   }
 }
+
+const saveFields = saverOf<EnteredKeys>({
+  hasWritingCalls: "restored",
+  hasRemovals: "restored",
+  erasedNames: "restored",
+  erasedInOrder: "truncated",
+  // A callee stays entered, unless its birth or upgrade is rolled back.
+  all: "custom",
+  byService: "custom",
+  copiedCallees: "custom",
+  currentKey: "scoped",
+  calleeName: "scoped",
+  isUpgrading: "scoped",
+  unowned: "scoped",
+  hasRoom: "kept",
+  wokenCalls: "kept",
+  newborn: "fixed",
+  restartedReader: "fixed",
+  runsUnknownCode: "fixed",
+  trial: "fixed",
+  currentName: "derived",
+  nameOfNewKey: "derived",
+  isConstructing: "derived",
+  watched: "derived",
+});

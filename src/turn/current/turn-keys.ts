@@ -18,8 +18,8 @@ export interface TurnKeys<Turn> {
   /** Whether the app has `parts: false`. */
   readonly isUndivided: boolean;
   isKeyed(name: string): boolean;
-  /** Returns what runs the direct calls of this turn. */
-  directCallsOf(turn: Turn): TurnCalls;
+  /** Makes the object that runs the direct calls of this turn. */
+  makeDirectCalls(turn: Turn): TurnCalls;
   /** The committed timers of a key, or those with a name of a named service. Undefined on a standby, which has no index of them. */
   timersOf(name: string): readonly TimerState[] | undefined;
   /** Has the turn undone and run again with this key awake, if the key sleeps. */

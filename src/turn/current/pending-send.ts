@@ -1,4 +1,4 @@
-/** A message that the running turn has sent, until the end of that turn (active-turn.ts). */
+/** A message that the running turn has sent, until the end of that turn (turn-sends.ts). */
 import type { AsyncContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Sender } from "../../service/turn-context.ts";

@@ -1,0 +1,23 @@
+/** How the executor is to run an input, or to consume one without running it. */
+import type { RefusedShare } from "../state/letter-inputs.ts";
+
+export interface TurnOptions {
+  /** True for a peer's message and for keyed requests: the log must say that they were consumed, even if nothing changed. */
+  readonly mustRecord: boolean;
+}
+
+export interface ParkOptions extends TurnOptions {
+  /** A handler that is declared `readOnly` has refused the input. */
+  readonly onlyReads?: boolean;
+  /** A dead letter to keep. */
+  readonly letter?: {
+    readonly error: string;
+    readonly attempts: number;
+    /** A timer with a period does not fire again. */
+    readonly endsTimer?: boolean;
+    /** The caller is not answered: the call stays where it is (held-calls.ts). */
+    readonly holds?: boolean;
+    /** The message was refused, and did not fail. */
+    readonly refused?: RefusedShare;
+  };
+}

@@ -1,0 +1,74 @@
+/** The request that the running turn handles, and what has become of its answer. A turn for any other input has no `origin`. */
+import type { MaceKenError } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { type Rollback, saverOf } from "../contract/field-rules.ts";
+import type { AcceptsAnswer, MustRead } from "../contract/turn-input.ts";
+import type { Origin } from "../state/node-state.ts";
+
+export class TurnRequest {
+  /** Where the answer goes. */
+  origin: Origin | undefined;
+  /** Checks the answer, if the caller cannot take every value. */
+  accepts: AcceptsAnswer | undefined;
+  /** The request may only read. */
+  mustRead: MustRead = false;
+  /** The handler is declared `readOnly`. */
+  onlyReads = false;
+  /** The program has read `this.turn.sender`. */
+  sawSender = false;
+  /** A deferred reply has taken over the origin. */
+  hasDeferredReply = false;
+  /** The outcome that the request has got in this turn. */
+  outcome: Outcome<unknown> | undefined;
+  /** Why the caller cannot be given the answer. If this is set, the turn is undone. */
+  unacceptable: MaceKenError | undefined;
+
+  save(): Rollback {
+    return saveFields(this);
+  }
+
+  /** Notes the conditions of a caller from outside. */
+  restrict(accepts: AcceptsAnswer | undefined, mustRead: MustRead): void {
+    this.accepts = accepts;
+    this.mustRead = mustRead;
+  }
+
+  begin(origin: Origin): void {
+    this.origin = origin;
+  }
+
+  noteHandler(isReadOnly: boolean): void {
+    this.onlyReads = isReadOnly;
+  }
+
+  noteSenderRead(): void {
+    this.sawSender = true;
+  }
+
+  /** Gives the origin to a deferred reply. Undefined if there is no request, or another deferred reply has the origin. */
+  takeOrigin(): Origin | undefined {
+    if (this.origin === undefined || this.hasDeferredReply) return undefined;
+    this.hasDeferredReply = true;
+    return this.origin;
+  }
+
+  noteOutcome(outcome: Outcome<unknown>): void {
+    this.outcome = outcome;
+  }
+
+  checkAnswer(value: unknown): void {
+    this.unacceptable ??= this.accepts?.(value, this.sawSender);
+  }
+}
+
+const saveFields = saverOf<TurnRequest>({
+  origin: "fixed",
+  accepts: "fixed",
+  mustRead: "fixed",
+  onlyReads: "fixed",
+  // The error of a failed call may depend on the sender.
+  sawSender: "kept",
+  hasDeferredReply: "restored",
+  outcome: "restored",
+  unacceptable: "restored",
+});

@@ -1,0 +1,110 @@
+/**
+ * Begins a turn, and commits or undoes it, in the heap and in all that follows the heap: aspects, indexes and waiting replies. Each turn
+ * goes through here, whatever runs in it. K1.
+ */
+import { keepUnusedValues } from "../async/unused-values.ts";
+import { none } from "../base/short-list.ts";
+import type { Writer } from "../codec/writer.ts";
+import type { Heap } from "../heap/heap.ts";
+import { requireNothingShared } from "../heap/objects/shared-prototypes.ts";
+import { setRunningTurn, type Sender } from "../service/turn-context.ts";
+import { AspectWatcher } from "./running/aspects.ts";
+import type { LostCalls } from "./running/async-turn.ts";
+import { KeyedServices } from "./keys/keyed-services.ts";
+import { flushToFirstPart } from "./rows/global-rows.ts";
+import type { DoneTurn } from "./contract/turn-result.ts";
+import { type NodeState, raiseFormat } from "./state/node-state.ts";
+import { publishServices } from "./running/live-topics.ts";
+import { ActiveTurn } from "./running/active-turn.ts";
+import type { TurnHost } from "./current/turn-host.ts";
+import { WaitingReplies } from "./running/waiting-replies.ts";
+import type { TurnClock } from "./contract/turn-ports.ts";
+import { InputRuns } from "./current/input-runs.ts";
+
+export class TurnLifecycle {
+  /** Whether all that turns change is undone when they end: the state belongs to another process. */
+  changesNothing = false;
+  readonly #host: TurnHost<ActiveTurn>;
+  readonly #heap: Heap;
+  readonly #aspects: AspectWatcher;
+  readonly #keyed: KeyedServices | undefined;
+  readonly #replies: WaitingReplies;
+
+  constructor(
+    host: TurnHost<ActiveTurn>,
+    aspects: AspectWatcher,
+    keyed: KeyedServices | undefined,
+    replies: WaitingReplies,
+  ) {
+    this.#host = host;
+    this.#heap = host.heap;
+    this.#aspects = aspects;
+    this.#keyed = keyed;
+    this.#replies = replies;
+  }
+
+  begin(state: NodeState, sender: Sender, clock: TurnClock, lost?: LostCalls, runs = new InputRuns()): ActiveTurn {
+    const turn = new ActiveTurn(this.#host, state, sender, clock, runs, lost);
+    this.#heap.begin(sender.kind === "birth");
+    setRunningTurn(turn);
+    if (turn.ports.keepsSpares === false) keepUnusedValues(undefined);
+    return turn;
+  }
+
+  /** Runs `run` in a turn of the node's own, which is then undone. */
+  inUndoneTurn<T>(clock: TurnClock, run: (turn: ActiveTurn) => T): T {
+    const turn = this.begin(this.#heap.root as NodeState, { kind: "self" }, clock);
+    try {
+      return run(turn);
+    } finally {
+      this.undo();
+      this.end();
+    }
+  }
+
+  undo(): void {
+    this.#heap.undo();
+    this.#aspects.undone();
+    this.#keyed?.indexes.forgetTurn(true);
+  }
+
+  /** Call it after the commit or the undo. */
+  end(): void {
+    this.#heap.growth.room = undefined;
+    setRunningTurn(undefined);
+    keepUnusedValues(none);
+  }
+
+  /** Appends the patch to the record. If this throws, the caller must undo the turn. */
+  commit(turn: ActiveTurn, writer: Writer, mustRecord: boolean, settledCall = 0): DoneTurn {
+    if (this.changesNothing) {
+      this.undo();
+      return { kind: "read", outputs: turn.outputs };
+    }
+    if (turn.state.part !== undefined) flushToFirstPart(turn);
+    if (!mustRecord && this.#heap.dirtyCount === 0 && !turn.sends.hasOutgoing && turn.outputs.isEmpty) {
+      requireNothingShared();
+      this.#heap.undo();
+      this.#noteEnd(turn);
+      return { kind: "read", outputs: turn.outputs };
+    }
+    if (!turn.outputs.isEmpty) turn.outputs.dropRemoved(turn.state);
+    this.#keyed?.indexes.watcher.willCommit();
+    this.#heap.commit(writer, raiseFormat);
+    this.#replies.settled(settledCall);
+    turn.sends.finish(this.#replies.sent);
+    if (turn.outputs.droppedCalls.length > 0) this.#replies.dropped(turn.outputs.droppedCalls);
+    this.#keyed?.didCommit(turn, this.#replies);
+    if (turn.liveReads.isActive) publishServices(turn);
+    this.#noteEnd(turn);
+    const result = { kind: "committed", outputs: turn.outputs, lastId: turn.lastId } as const;
+    const callFailure = turn.hasWork ? turn.work.failure : undefined;
+    return callFailure === undefined ? result : { ...result, callFailure };
+  }
+
+  #noteEnd(turn: ActiveTurn): void {
+    this.#aspects.committed();
+    this.#keyed?.done(turn);
+    this.#keyed?.indexes.forgetTurn(false);
+  }
+}
