@@ -1,5 +1,6 @@
 // Installs the dependencies and builds dist/, if either is missing or outdated, and says so on standard error. `npm run dev`,
-// `npm test` and run.mjs begin with it, so each works as the first command in a clone. Until the installation, it can import no package.
+// `npm test`, `npm pack` and run.mjs begin with it, so each works as the first command in a clone. Until the installation, it can import no package.
+// The arguments are those of build.mjs.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,8 +8,9 @@ import { fileURLToPath } from "node:url";
 import { waitForLock } from "./lock-file.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-// The options override settings such as NODE_ENV=production. No dependency needs its scripts, and the build follows below.
-const installCommand = "npm ci --include=dev --include=optional --ignore-scripts --loglevel=error";
+// The options override settings such as NODE_ENV=production, and those that `npm pack --dry-run` passes on.
+// No dependency needs its scripts, and the build follows below.
+const installCommand = "npm ci --include=dev --include=optional --ignore-scripts --no-dry-run --loglevel=error";
 
 // The supported versions are those that can `require` an ES module.
 if (process.features.require_module !== true)

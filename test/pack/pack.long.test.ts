@@ -86,7 +86,11 @@ describe("the tarball", () => {
       (JSON.parse(parser) as typeof manifest).engines,
       "it runs where its compiler does",
     );
-    assert.match(manifest.scripts["prepack"] ?? "", /build/, "npm pack builds by itself");
+    assert.match(
+      manifest.scripts["prepack"] ?? "",
+      /set-up\.mjs --from-scratch/,
+      "npm pack installs and builds by itself",
+    );
     for (const [name, target] of Object.entries(manifest.exports)) {
       if (typeof target === "string") {
         assert.ok(existsSync(join(packageDirectory, target)), name);
