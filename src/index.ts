@@ -62,9 +62,8 @@ export type {
 } from "./service/turn-context.ts";
 export { startNode } from "./node/start-node.ts";
 export { sharedNode, type SharedNode } from "./node/shared-node.ts";
-export type { MaceNode } from "./node/clients/mace-node.ts";
+export type { CallOptions, MaceNode } from "./node/clients/mace-node.ts";
 export type { NodeOptions, ServerOptions } from "./node/running/node-options.ts";
 export { client, type ClientOptions } from "./node/clients/client.ts";
 export { keyUrl } from "./node/clients/service-url.ts";
 export { errorMiddleware, errorResponse } from "./node/clients/call-errors.ts";
-export type { CallOptions } from "./node/clients/local-client.ts";

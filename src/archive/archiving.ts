@@ -4,7 +4,7 @@
  * (log/disk/kept-for-archive.ts).
  */
 import { Worker } from "node:worker_threads";
-import { type Duration, type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
+import { type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { nameOfPart } from "../base/part.ts";
 import type { SortedFileId } from "../base/sorted-files.ts";
@@ -15,21 +15,7 @@ import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { KeptForArchive } from "../log/disk/kept-for-archive.ts";
 import { openStore } from "./archive-location.ts";
 import type { FromThread, ThreadData, ToThread } from "./archive-thread.ts";
-
-export interface ArchiveOptions<Time extends DurationLike = Duration> {
-  /**
-   * Keeps the log and snapshots in an archive too, from which any turn can be restored: a directory, or `s3://BUCKET/PREFIX`, which needs the
-   * package `@aws-sdk/client-s3`. Turns arrive there within some seconds, and never wait for it.
-   * @example await startNode({ app, name: "shop", data: "./data", archive: "/mnt/backups" });
-   */
-  readonly archive?: string | undefined;
-  /**
-   * How long every turn can be restored from the archive. Objects that only older turns need are removed, once
-   * the turns after them are known to be restorable. The newest state is never removed. Default: for ever.
-   * @example await startNode({ app, name: "shop", data: "./data", archive: "s3://backups/nodes", keepArchive: "30 d" });
-   */
-  readonly keepArchive?: Time | undefined;
-}
+import type { ArchiveOptions } from "./archive-options.ts";
 
 /** The shortest retention period. A snapshot is taken eight times per period, so a shorter one would be too costly. */
 const minKeepMs = 3_600_000;

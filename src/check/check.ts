@@ -8,10 +8,9 @@ import type { CheckGap, Verdict } from "./verdict/gaps.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
 import { explore } from "./explore.ts";
-import type { StoredNode } from "./node/stored-node.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
 import type { WalkOptions } from "./search/random-walk.ts";
-import type { LossKind } from "./world/model-losses.ts";
+import type { LossKind } from "./world/loss-kind.ts";
 
 export type { PropertyViolation, SentMessage, TraceStep } from "./trace/counterexample.ts";
 export type { CheckGap, GapKind, Verdict } from "./verdict/gaps.ts";
@@ -87,9 +86,9 @@ export interface CheckOptions<Time extends DurationLike = number> {
   readonly firings?: number | undefined;
   /**
    * Nodes that start with the state in their data directories, which are read but not run (`maceken check --from DIR`).
-   * The other nodes start as new ones.
+   * The other nodes start as new ones. `kernel` is an internal object, whose members no release promises.
    */
-  readonly from?: ReadonlyMap<string, StoredNode> | undefined;
+  readonly from?: ReadonlyMap<string, { readonly kernel: any; readonly nowMs: number }> | undefined;
   /** An AbortSignal that stops the search. The result is then what was found so far. */
   readonly signal?: { readonly aborted: boolean } | undefined;
   /** Called several times a second. */

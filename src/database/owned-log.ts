@@ -280,7 +280,7 @@ export class OwnedLog implements Ownership {
    * Why requests are refused (backpressure). Every request reads this, so the clocks are only sampled while the
    * database answers.
    */
-  get lack(): string | undefined {
+  get unavailableReason(): string | undefined {
     if (this.#cause !== undefined) this.#cause = this.#findCause();
     return this.#cause?.text;
   }

@@ -200,7 +200,9 @@ export class Driver {
   /** Why requests from outside are refused at the moment; undefined when they are accepted. */
   get heldBack(): string | undefined {
     if (!this.#begun) return "the node is not ready";
-    return this.#ports.ownership?.lack ?? this.#node.log?.lack ?? this.#node.kernel.view.heldBack;
+    return (
+      this.#ports.ownership?.unavailableReason ?? this.#node.log?.unavailableReason ?? this.#node.kernel.view.heldBack
+    );
   }
 
   /**

@@ -200,7 +200,7 @@ export class EffectPerformer {
   }
 
   #setAlarm(afterMs: number): void {
-    const { scheduler, longestAlarmMs: maxAlarmMs = defaultMaxAlarmMs } = this.#ports;
+    const { scheduler, maxAlarmMs = defaultMaxAlarmMs } = this.#ports;
     scheduler.cancel(this.#alarm);
     // An early tick only sets the next alarm. It also notices that the machine was suspended, which Node's timers do
     // not count.

@@ -117,7 +117,7 @@ export class KernelFollower {
     assert(kernel.view.executed === found.lastTurn, "the log ends with the last turn that was read");
     const effects = this.loader.finish(time);
     found.requireSorted(kernel.view.state.sorted?.files);
-    found.demandAnswers(kernel.view.state.answers?.files.keys() ?? []);
+    found.requireAnswers(kernel.view.state.answers?.files.keys() ?? []);
     return effects;
   }
 }

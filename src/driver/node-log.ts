@@ -29,7 +29,7 @@ export interface FoundLog {
    * Checks that the files exist in which the state keeps long answers for idempotency keys. Errors: MK_LOG_DAMAGED when
    * one is missing.
    */
-  demandAnswers(numbers: Iterable<number>): void;
+  requireAnswers(numbers: Iterable<number>): void;
   /** Runs the half of recovery that writes to the disk. Call it once. */
   readonly begin: ExaminedLog["begin"];
 }
@@ -56,7 +56,7 @@ export function findLog(
     directory,
     requireSorted: (files) => requireSortedFiles(disk, where.path, files ?? []),
     begin,
-    demandAnswers: (numbers) => requireAnswerFiles(disk, where.path, numbers),
+    requireAnswers: (numbers) => requireAnswerFiles(disk, where.path, numbers),
     load(loader) {
       for (const chunk of snapshot?.chunks() ?? []) loader.snapshotChunk(chunk);
       for (const entry of records) loader.records(entry.bytes);
@@ -74,6 +74,6 @@ export function recover(kernel: Kernel, found: FoundLog | undefined, time: TimeO
   found.load(loader);
   const effects = loader.finish(time);
   found.requireSorted(kernel.view.state.sorted?.files);
-  found.demandAnswers(kernel.view.state.answers?.files.keys() ?? []);
+  found.requireAnswers(kernel.view.state.answers?.files.keys() ?? []);
   return effects;
 }

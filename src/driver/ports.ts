@@ -60,7 +60,7 @@ export interface Ownership {
   /** Runs the action once it is certain that nobody had taken over when this was called: now, later, or never. */
   whenOurs(action: () => void): void;
   /** Why requests are refused at the moment; undefined when they are accepted. */
-  readonly lack: string | undefined;
+  readonly unavailableReason: string | undefined;
 }
 
 /** What a part of a node does for the other parts, beside running their requests. */
@@ -93,7 +93,7 @@ export interface DriverPorts {
   /** The addresses of peers. They are looked up at each dial, because a peer may move. */
   readonly peers: Pick<ReadonlyMap<string, HostPort>, "get">;
   /** An alarm rings after this time at the latest, to notice that the machine was suspended. Default 10,000. */
-  readonly longestAlarmMs?: number | undefined;
+  readonly maxAlarmMs?: number | undefined;
   /** When snapshots are taken; default as in production. */
   readonly snapshots?: SnapshotPolicy;
   /** Returns a number from 0 to 1. The driver calls it once. */

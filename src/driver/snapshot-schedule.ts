@@ -108,7 +108,7 @@ export class SnapshotSchedule {
     const waiting = this.#waiting!;
     this.#waiting = undefined;
     this.omitsNames = false;
-    this.#noSnapshotBelowBytes = error === null ? 0 : log.liveBytes + this.#ports.policy.atLeastBytes / 4;
+    this.#noSnapshotBelowBytes = error === null ? 0 : log.liveBytes + this.#ports.policy.minLogBytes / 4;
     if (error === null) {
       // With `keepsSegments`, the snapshot may have been aborted, and the older files are still there.
       if (!this.#ports.keepsSegments()) node.kernel.forgetFormerNames();

@@ -40,7 +40,7 @@ export class SpaceWatch {
         : {
             level: "warn",
             code: "MK_HELD_BACK",
-            message: `${log.lack} (${log.reserveErrorCode}); requests are refused (503) until that changes`,
+            message: `${log.unavailableReason} (${log.reserveErrorCode}); requests are refused (503) until that changes`,
           },
     );
   }

@@ -80,7 +80,7 @@ export class StoppedNode {
     const loader = new KernelLoader(kernel);
     log.load(loader);
     loader.finishForInspection();
-    log.demandAnswers(kernel.view.state.answers?.files.keys() ?? []);
+    log.requireAnswers(kernel.view.state.answers?.files.keys() ?? []);
     const stopped = new StoppedKernel(kernel, loader);
     this.#kernel = stopped;
     this.#executed = () => kernel.view.executed;

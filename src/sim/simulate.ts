@@ -4,6 +4,7 @@
  */
 import { type DurationLike, optionMs } from "../base/duration.ts";
 import type { Outcome } from "../base/rejection.ts";
+import type { AppDefinition } from "../service/app.ts";
 import type { Widened } from "../service/widened.ts";
 import { SeededChoices } from "./time/choices.ts";
 import {
@@ -15,10 +16,9 @@ import {
   type FaultKind,
   type PlannedFault,
 } from "./faults/fault-plan.ts";
-import type { ReplicatedLogs } from "./machines/replicated-logs.ts";
-import type { Tampering } from "./machines/simulated-process.ts";
+import type { Violation } from "./judges/violation.ts";
 import type { TraceLine } from "./time/timeline.ts";
-import { World, type Seen, type Violation, type WorldOptions } from "./world.ts";
+import { World, type Seen, type WorldOptions } from "./world.ts";
 import { drawSettings, type WorldSettings } from "./machines/world-settings.ts";
 import { membersOf } from "./world/members.ts";
 import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/world-definition.ts";
@@ -191,13 +191,24 @@ interface RunPlan {
   readonly calls: ReadonlyMap<string, readonly ClientCall[]>;
 }
 
+/** Options for MaceKen's own tests. The internal objects that they pass have loose types, because no release promises their members. */
 export interface InternalOptions<Time extends DurationLike = number> extends SimulateOptions<Time> {
-  /** For tests that plant a bug in the kernel. */
-  readonly tampering?: Tampering;
+  /** For tests that plant a bug in the kernel (machines/simulated-process.ts). */
+  readonly tampering?: {
+    isDeadly?(effect: string, args: readonly unknown[]): boolean;
+    deployed?(name: string, app: AppDefinition): AppDefinition;
+    kernel?(kernel: any): void;
+    started?(kernel: any, driver: any, log: any): void;
+  };
   /** For tests of a node whose memory is tight. */
-  readonly limits?: WorldSettings["limits"];
+  readonly limits?: { readonly [limit: string]: any };
   /** For tests of logs that are not on the disks of the machines. Called for each run. */
-  readonly logs?: (seed: number) => ReplicatedLogs;
+  readonly logs?: (seed: number) => {
+    begin(world: any, faultyMs: number): void;
+    heal(): void;
+    deployed(node: string, app: AppDefinition): AppDefinition;
+    open(process: any): any;
+  };
   /** Called now and then while a seed runs, also when it runs again with fewer faults. */
   readonly atWork?: (seed: number) => void;
 }
@@ -286,7 +297,7 @@ function settingsOf(seed: number, options: InternalOptions<DurationLike>): World
   // memory.
   const unread =
     options.faults?.length === 0 && options.schedule === undefined
-      ? { areLogsRead: false, snapshots: { ...settings.snapshots, atLeastBytes: Infinity, spareSegments: Infinity } }
+      ? { areLogsRead: false, snapshots: { ...settings.snapshots, minLogBytes: Infinity, spareSegments: Infinity } }
       : {};
   return {
     ...settings,

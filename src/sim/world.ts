@@ -44,13 +44,7 @@ import { type ClientCall, everythingEnds, type WorldDefinition } from "./world/w
 import { ListWatch } from "./judges/list-watch.ts";
 import { askedName } from "./world/keys-of-kinds.ts";
 import { listsAreRight } from "./judges/list-rules.ts";
-
-export interface Violation {
-  /** The property, or the guarantee of MaceKen, that was violated. */
-  readonly property: string;
-  readonly what: string;
-  readonly atMs: number;
-}
+import type { Violation } from "./judges/violation.ts";
 
 export interface WorldOptions {
   readonly choices: ChoiceSource;
@@ -214,8 +208,8 @@ export class World {
       isLogRead: settings.areLogsRead ?? true,
       network: this.network,
       clockSetting: () => drawClock(choices),
-      syncLeastMs: settings.syncLeastMs,
-      syncMostMs: settings.syncMostMs,
+      minSyncMs: settings.minSyncMs,
+      maxSyncMs: settings.maxSyncMs,
       peering: this.network.peeringOf(
         name,
         nodes.get(node)!.dials,

@@ -128,8 +128,8 @@ export class PartUnderTest {
       network,
       // Whole milliseconds, because a system is idle between them.
       clockSetting: () => ({ rate: 1, offsetMs: 0, epochMs: startedAt, isWhole: true }),
-      syncLeastMs: moment.sync,
-      syncMostMs: 2 * moment.sync,
+      minSyncMs: moment.sync,
+      maxSyncMs: 2 * moment.sync,
       peering,
       // One turn in each step, so that a test can stop between any two. Failed turns are retried without backoff.
       limits: { turnsPerStep: 1, retryDelaysMs: [0], redialDelayMs: 0 },
@@ -140,7 +140,7 @@ export class PartUnderTest {
       snapshots: defaultSnapshotPolicy,
       roundMs: moment.round,
       // The clocks of this machine are right, and it is never suspended.
-      longestAlarmMs: Infinity,
+      maxAlarmMs: Infinity,
       warnsOfMistakes: true,
       sleepsNow: (isIdle) => isIdle && "unlessBusy",
       listener: (machine) => ({

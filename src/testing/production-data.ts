@@ -13,7 +13,7 @@ import { partDirectory, readParts } from "../node/discovery/parts-directory.ts";
 import { MemoryDisk } from "../sim/machines/memory-disk.ts";
 import { dataPath } from "../sim/machines/simulated-process.ts";
 import { restoredDisk } from "../sim/machines/simulated-machine.ts";
-import { assertOneMoment } from "../sim/world/members.ts";
+import { assertOneMoment } from "../sim/world/stored-parts.ts";
 
 export interface ProductionData {
   readonly disk: MemoryDisk;

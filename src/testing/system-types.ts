@@ -2,12 +2,12 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Duration, DurationLike } from "../base/duration.ts";
 import type { Widened } from "../service/widened.ts";
-import type { CallOptions } from "../node/clients/local-client.ts";
 import type { App, NamedOf, OutsideOf, UserOf } from "../service/app.ts";
 import type { PlatformRequest, PlatformResponse } from "../service/http-options.ts";
 import type { ByKey, KindNames, ServiceIn } from "../service/kind-types.ts";
 import type { Client, MethodName } from "../service/messages.ts";
 import type { EffectArgs, EffectContext, Yielded, EffectResult } from "../service/turn-context.ts";
+import type { CallOptions } from "../node/clients/mace-node.ts";
 
 export type AnyApp = App<any, any, any, any>;
 /** The apps of a system, by the names of their nodes. */

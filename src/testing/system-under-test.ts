@@ -10,7 +10,7 @@ import { validatePartCount, partsDiffer } from "../base/part.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { asText, formatGiven } from "../base/visible-text.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
-import { localClient, type CallOptions } from "../node/clients/local-client.ts";
+import { localClient } from "../node/clients/local-client.ts";
 import { methodProxy } from "../node/clients/method-proxy.ts";
 import { statusChooser, type StatusChooser } from "../node/http/chosen-status.ts";
 import { loadRetired } from "../node/running/retired-modules.ts";
@@ -37,6 +37,7 @@ import { ThrownErrors } from "./thrown-errors.ts";
 import { WatchedWorld } from "./watched-world.ts";
 import { type Next, whatIsNext } from "./what-is-next.ts";
 import { formatTarget } from "../sim/world/format-values.ts";
+import type { CallOptions } from "../node/clients/mace-node.ts";
 
 export interface SystemSettings {
   readonly effects?: Readonly<Record<string, NodeFakes | undefined>>;

@@ -12,7 +12,7 @@ import { directory, LoggedHeap } from "./logged-heap.ts";
 
 const segmentBytes = 16 * 1024;
 const policy: SnapshotPolicy = {
-  atLeastBytes: 64 * 1024,
+  minLogBytes: 64 * 1024,
   spareSegments: 16,
   aheadBytes: 32 * 1024,
   droppedBytes: 64 * 1024,
@@ -59,7 +59,7 @@ test("space is bounded by the live heap, however much turns throw away", () => {
   }
   [snapshots, written] = [snapshots + node.log.counters.snapshots, written + node.log.counters.bytesWritten];
   const bound =
-    (5 + interrupted) * largest + policy.atLeastBytes + (1 + interrupted) * policy.aheadBytes + 6 * segmentBytes;
+    (5 + interrupted) * largest + policy.minLogBytes + (1 + interrupted) * policy.aheadBytes + 6 * segmentBytes;
   console.log(
     `# ${interrupted} interrupted; ${written} bytes of log, ${snapshots} snapshots of at most ${largest}; files at most ${highest}, bound ${bound}`,
   );
@@ -104,7 +104,7 @@ function bytesOf(disk: MemoryDisk, name: string): Uint8Array {
   return bytes;
 }
 
-const { atLeastBytes, droppedBytes } = policy;
+const { minLogBytes, droppedBytes } = policy;
 const logs: [
   what: string,
   due: boolean,
@@ -113,10 +113,10 @@ const logs: [
   snapshotBytes: number,
   dropped?: number,
 ][] = [
-  ["a log just below the least size", false, atLeastBytes - 1, 4, 0],
-  ["a log of the least size", true, atLeastBytes, 4, 0],
-  ["a log twice as large as its snapshot", true, 10 * atLeastBytes, 40, 5 * atLeastBytes],
-  ["a smaller one, although a large heap's log has many segments", false, 10 * atLeastBytes - 1, 40, 5 * atLeastBytes],
+  ["a log just below the least size", false, minLogBytes - 1, 4, 0],
+  ["a log of the least size", true, minLogBytes, 4, 0],
+  ["a log twice as large as its snapshot", true, 10 * minLogBytes, 40, 5 * minLogBytes],
+  ["a smaller one, although a large heap's log has many segments", false, 10 * minLogBytes - 1, 40, 5 * minLogBytes],
   ["the many segments that short runs leave", true, 1_000, 16, 0],
   ["many blocks that only the last snapshot keeps", true, 1_000, 1, 0, droppedBytes],
   ["such blocks beside a snapshot that is larger", false, 1_000, 1, droppedBytes + 1, droppedBytes],

@@ -113,6 +113,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "message-table",
     "messages",
     "metric-options",
+    "note",
     "parameters",
     "ref",
     "service",
@@ -369,6 +370,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   archive: [
     "archive-location",
     "archive-names",
+    "archive-options",
     "archiving",
     "check-archive",
     "fetch-moment",
@@ -461,6 +463,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "simulated-machine",
     "simulated-network",
     "simulated-process",
+    "stored-parts",
     "timeline",
     "turn-limit",
     "turn-traps",

@@ -225,7 +225,7 @@ function install({
   process.on("exit", () => tell({ kind: "counts", counts }));
   if (snapshotAtBytes !== undefined) {
     void import("#maceken/log/writing/snapshot-policy.js").then(({ defaultSnapshotPolicy }) => {
-      (defaultSnapshotPolicy as { atLeastBytes: number }).atLeastBytes = snapshotAtBytes;
+      (defaultSnapshotPolicy as { minLogBytes: number }).minLogBytes = snapshotAtBytes;
     });
   }
 }

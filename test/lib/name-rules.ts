@@ -36,24 +36,14 @@ export const usualNamesRule: Rule = (files) =>
       .map((name) => `${name} in ${path}: the usual word is ${usualWordFor(name)}`);
   });
 
-const reachable = "a member of a class that programs can reach through the public types";
-const behindSimulate = "reachable through the options `tampering` and `logs` in the released signature of simulate()";
-
 /** Names that are public, stored or sent, in the form of the exceptions of architecture.test.ts. */
 export const keptNames: Readonly<Record<string, string>> = {
   "violationInWords in src/": "exported by maceken/check",
   "demandMember in src/library/": "a method that programs call in their subclasses of OverlayNode",
   "look in src/library/": "a message of Chord and Pastry, which is stored and sent",
-  "heldBack in src/": `a field of \`status --json\`, and ${reachable}`,
+  "heldBack in src/": "a field of `status --json`",
   "beat in src/database/": "a column of maceken_nodes",
   "setUpBeats in src/database/": "the thread of the heartbeats is a text, and reads it by this name",
   "mostMs in src/database/": "the same",
-  "lack in src/": reachable,
-  "demandAnswers in src/": behindSimulate,
-  "isDeadly in src/": reachable,
-  "parkDeadly in src/": reachable,
-  "longestAlarmMs in src/": behindSimulate,
-  "syncLeastMs in src/": behindSimulate,
-  "syncMostMs in src/": behindSimulate,
-  "atLeastBytes in src/": behindSimulate,
+  "isDeadly in src/": "a member of the option `tampering` of simulate()",
 };

@@ -240,7 +240,7 @@ test("F15: without file descriptors the log holds back, says so, and goes on whe
   disk.fault = (operation) => (operation === "create" || operation === "open" ? "EMFILE" : null);
   work(node, disk, 60);
   assert.equal(node.failure, null);
-  assert.equal(node.log.lack, "the process has no file descriptors left for the log");
+  assert.equal(node.log.unavailableReason, "the process has no file descriptors left for the log");
   assert.deepEqual(
     notes.map(({ level, code, message }) => [level, code, message]),
     [

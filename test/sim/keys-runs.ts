@@ -17,7 +17,7 @@ import {
 } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { drawPlan } from "#maceken/sim/faults/fault-plan.js";
-import { powerOutcomes } from "#maceken/sim/machines/disk-faults.js";
+import { powerOutcomes } from "#maceken/sim/machines/power-outcomes.js";
 import { drawSettings } from "#maceken/sim/machines/world-settings.js";
 import {
   always,
@@ -236,7 +236,7 @@ export async function keysRun(scenario: KeysScenario, parts: number, seed: numbe
     }
     if (!/^turn \d+ {2}(a batch of|\S+\.leave\()/.test(what) || counts.deaths >= maxDeaths) return;
     // Turns take no simulated time, so without this pause all batches would be in one write.
-    run.machines.get(node)!.process!.stall(drawn.syncMostMs);
+    run.machines.get(node)!.process!.stall(drawn.maxSyncMs);
     if (choices.choose(2, "kill") === 0) return;
     counts.deaths++;
     // Now and then the victim is part 0, which is receiving the rows.

@@ -14,7 +14,8 @@
 import { splitHandler } from "../../base/service-key.ts";
 import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
-import { assertOneMoment, type Member, membersOf, namesOfParts } from "../../sim/world/members.ts";
+import { assertOneMoment } from "../../sim/world/stored-parts.ts";
+import { type Member, membersOf, namesOfParts } from "../../sim/world/members.ts";
 import { handlersOf } from "../../sim/world/handlers.ts";
 import { Chance } from "../node/chance.ts";
 import { ClientStates } from "../node/clients.ts";
@@ -33,9 +34,10 @@ import { StateLayout } from "./state-layout.ts";
 import type { Refinements } from "../tables/refinements.ts";
 import { CheckedTurn } from "../node/checked-turn.ts";
 import { TimerOrders } from "../node/timer-order.ts";
-import { ModelLosses, type LossKind } from "./model-losses.ts";
+import { ModelLosses } from "./model-losses.ts";
 import { ModelLists } from "./model-lists.ts";
 import { formatTarget } from "../../sim/world/format-values.ts";
+import type { LossKind } from "./loss-kind.ts";
 
 /** A world with more initial states than this is refused. */
 const maxInitialStates = 100_000;

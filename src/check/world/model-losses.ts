@@ -4,9 +4,6 @@ import type { ModelClients } from "./model-clients.ts";
 import type { Birth, ModelNode } from "./model-node.ts";
 import type { StateLayout } from "./state-layout.ts";
 
-/** After a loss, a node starts again as a new node or with the state of a backup. */
-export type LossKind = "lost disk" | "restored backup";
-
 /** A fault after which a node goes on with other data, or a backup that makes one possible. */
 export interface Loss {
   readonly node: ModelNode;

@@ -8,6 +8,9 @@ import type { AsyncContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { SortedEntry, SortedFileId, SortedMerge, SortedRead } from "../../base/sorted-files.ts";
 import type { YieldPosition } from "../../turn/state/yielded-values.ts";
+import type { Note } from "../../service/note.ts";
+
+export type { Note };
 
 export type KernelEffect =
   /**
@@ -100,16 +103,4 @@ export interface EffectRequest {
   readonly mistake?: string | undefined;
   /** Only for an effect that yields: its loop asks for the values behind this position. */
   readonly position?: YieldPosition | undefined;
-}
-
-/** A message for people and metrics. Nothing depends on it. */
-export interface Note {
-  readonly level: "info" | "warn" | "error";
-  readonly message: string;
-  readonly code?: string;
-  /** The service that wrote the note with `this.turn.log`. */
-  readonly service?: string;
-  readonly fields?: object;
-  /** Identifies a likely mistake in the program, of which this note warns. A test system prints one note for each mistake. */
-  readonly mistake?: string;
 }

@@ -51,7 +51,7 @@ export interface PoisonInputPorts {
     /** Writes a record that contains only this event. */
     noteRun(event: RunEvent): void;
     /** Consumes the input without running it, and keeps it as a dead letter. */
-    parkDeadly(next: NextTurn, attempt: Attempt, deaths: number): void;
+    parkPoison(next: NextTurn, attempt: Attempt, deaths: number): void;
   };
   /** The active filter. It removes itself once no input has to be written down any more. */
   filter: InputFilter | undefined;
@@ -122,7 +122,7 @@ export class PoisonInputs implements InputFilter {
       const attempt = { input: suspect, handler: handlerOf(next.input, state) };
       const deaths = ledger.deaths.get(suspect);
       if (deaths !== undefined && deaths >= limits.deathsBeforeParked) {
-        this.#ports.turns.parkDeadly(next, attempt, deaths);
+        this.#ports.turns.parkPoison(next, attempt, deaths);
         queue.done(next);
         continue;
       }

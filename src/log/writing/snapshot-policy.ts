@@ -6,7 +6,7 @@
  */
 export interface SnapshotPolicy {
   /** A shorter log is not worth a snapshot. */
-  readonly atLeastBytes: number;
+  readonly minLogBytes: number;
   /**
    * Each run of the process begins a new segment, so many short runs leave many segments. A snapshot is due when there
    * are this many more than the log's bytes need.
@@ -19,7 +19,7 @@ export interface SnapshotPolicy {
 }
 
 export const defaultSnapshotPolicy: SnapshotPolicy = {
-  atLeastBytes: 16 * 1024 * 1024,
+  minLogBytes: 16 * 1024 * 1024,
   spareSegments: 16,
   aheadBytes: 32 * 1024 * 1024,
   droppedBytes: 64 * 1024 * 1024,
@@ -37,7 +37,7 @@ export function isSnapshotDue(
   { liveBytes, liveSegments, segmentBytes, snapshotBytes, blocks }: LogSize,
   policy: SnapshotPolicy,
 ): boolean {
-  if (liveBytes >= Math.max(policy.atLeastBytes, 2 * snapshotBytes)) return true;
+  if (liveBytes >= Math.max(policy.minLogBytes, 2 * snapshotBytes)) return true;
   if (blocks.droppedBytes >= Math.max(policy.droppedBytes, snapshotBytes)) return true;
   return liveSegments - Math.floor(liveBytes / segmentBytes) >= policy.spareSegments;
 }

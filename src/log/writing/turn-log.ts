@@ -201,7 +201,7 @@ export class TurnLog {
   }
 
   /** A description of the shortage; null if there is none. */
-  get lack(): string | null {
+  get unavailableReason(): string | null {
     return this.reserved ? null : formatShortage(this.#firstShortage!);
   }
 

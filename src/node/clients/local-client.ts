@@ -17,21 +17,7 @@ import { forCaller } from "./call-errors.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { callerOf } from "../http/user.ts";
 import { copyArguments } from "../../turn/state/payload.ts";
-
-/**
- * For whom, and with which key, `node.client(…)` calls.
- * @example
- * const options: CallOptions = { idempotencyKey: "event 17", user: "ann" };
- */
-export interface CallOptions<U = unknown> {
-  /**
-   * A key of your own, such as the id of a webhook's event. For one call: the same call with this key gets the same answer and does not run again, and
-   * a different one throws MK_KEY_REUSED. At most 255 printable ASCII characters.
-   */
-  readonly idempotencyKey?: string | undefined;
-  /** The user for whom the program calls: the handler's `this.turn.sender.user`. The key belongs to this user. */
-  readonly user?: U | undefined;
-}
+import type { CallOptions } from "./mace-node.ts";
 
 /** Errors: MK_USAGE if an option is invalid. */
 export function localClient(

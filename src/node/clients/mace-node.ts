@@ -5,7 +5,21 @@ import type { PlatformRequest, PlatformResponse } from "../../service/http-optio
 import type { ByKey, ServiceIn, UserOf } from "../../service/kind-types.ts";
 import type { Client } from "../../service/messages.ts";
 import type { HostPort } from "../../transport/transport.ts";
-import type { CallOptions } from "./local-client.ts";
+
+/**
+ * For whom, and with which key, `node.client(…)` calls.
+ * @example
+ * const options: CallOptions = { idempotencyKey: "event 17", user: "ann" };
+ */
+export interface CallOptions<U = unknown> {
+  /**
+   * A key of your own, such as the id of a webhook's event. For one call: the same call with this key gets the same answer and does not run again, and
+   * a different one throws MK_KEY_REUSED. At most 255 printable ASCII characters.
+   */
+  readonly idempotencyKey?: string | undefined;
+  /** The user for whom the program calls: the handler's `this.turn.sender.user`. The key belongs to this user. */
+  readonly user?: U | undefined;
+}
 
 /** What `node:http` and frameworks built on it pass to a middleware. Programs may be compiled without the types of Node. */
 export interface NodeRequest {

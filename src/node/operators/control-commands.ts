@@ -31,7 +31,7 @@ export interface ControlTarget extends PartTarget {
   snapshot(): Promise<void>;
   purge(node: NodeWriter): Promise<PurgedFiles>;
   /** Only in a running node. */
-  log?(): Pick<TurnLog, "lack" | "isStalled" | "protectSegments"> | null;
+  log?(): Pick<TurnLog, "unavailableReason" | "isStalled" | "protectSegments"> | null;
   /** Only in a running node whose log is in PostgreSQL. */
   readonly names?: BackupNames | undefined;
   /** Whether turns that a snapshot replaces are kept. */
@@ -63,7 +63,7 @@ export function controlHandler(target: ControlTarget): (request: unknown) => Pro
     operate: (operation) => operateDurably(target, operation),
     snapshot: sharedSnapshot(target, () => target.snapshot()),
     purge: () => target.purge(node),
-    shortage: () => target.log?.()?.lack ?? undefined,
+    shortage: () => target.log?.()?.unavailableReason ?? undefined,
     protectSegments: () => target.log?.()?.protectSegments(),
     names: names && { search: sharedSnapshot(target, () => names.search()), blanks: () => blanksOf(names) },
     isStopped: target.isStopped === true,
@@ -83,7 +83,7 @@ function unlessStalled(target: ControlTarget, answer: unknown): Promise<unknown>
       if (log?.isStalled !== true) return;
       const remedy = "The node goes on by itself when the log can grow, and then finishes the command. Do not kill it.";
       const details = { pid: process.pid, ended: false };
-      reject(new MaceKenError("MK_NODE_SILENT", `the node runs, but ${log.lack}`, { details, remedy }));
+      reject(new MaceKenError("MK_NODE_SILENT", `the node runs, but ${log.unavailableReason}`, { details, remedy }));
     };
     const timer = setTimeout(check, stalledAnswerMs).unref();
     void Promise.resolve(answer)
@@ -126,7 +126,7 @@ function sharedSnapshot(target: ControlTarget, take: () => Promise<void>): NodeW
     }
     const done = await Promise.race([running, delay(snapshotAnswerMs, false, { ref: false })]);
     if (done) running = undefined;
-    const shortage = done ? undefined : target.log?.()?.lack;
+    const shortage = done ? undefined : target.log?.()?.unavailableReason;
     return { done, keepsHistory: target.keepsHistory === true, ...(shortage && { shortage }) };
   };
 }

@@ -1,9 +1,9 @@
 /** The options of `startNode`. They are validated in checked-options.ts. */
-import type { ArchiveOptions } from "../../archive/archiving.ts";
+import type { ArchiveOptions } from "../../archive/archive-options.ts";
 import type { Duration, DurationLike } from "../../base/duration.ts";
 import type { Part } from "../../base/part.ts";
 import type { Widened } from "../../service/widened.ts";
-import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { Note } from "../../service/note.ts";
 import type { App } from "../../service/app.ts";
 import type { Size } from "../../service/size.ts";
 

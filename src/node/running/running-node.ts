@@ -22,7 +22,7 @@ import { identityName } from "../../transport/identity-node.ts";
 import type { TcpTransport } from "../../transport/tcp-transport.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { CheckedOptions } from "./checked-options.ts";
-import { type CallOptions, localClient } from "../clients/local-client.ts";
+import { localClient } from "../clients/local-client.ts";
 import { type StatusChooser, statusChooser } from "../http/chosen-status.ts";
 import type { SubmittedRequest } from "../http/http-edge.ts";
 import { LazyHttp } from "./lazy-http.ts";
@@ -39,6 +39,7 @@ import type { ProgramServer } from "../server/program-server.ts";
 import { hasParent } from "../server/parent-ports.ts";
 import { KeepAlive } from "../process/keep-alive.ts";
 import { waitUntil } from "../process/node-time.ts";
+import type { CallOptions } from "../clients/mace-node.ts";
 
 const maxShrinkMs = 60_000;
 /** How long a stop waits for the open requests of the program's server. */

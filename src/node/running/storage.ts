@@ -4,7 +4,8 @@
  */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import type { ArchiveOptions, Archiving } from "../../archive/archiving.ts";
+import type { ArchiveOptions } from "../../archive/archive-options.ts";
+import type { Archiving } from "../../archive/archiving.ts";
 import type { DurationLike } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { type NodePart, partsDiffer } from "../../base/part.ts";

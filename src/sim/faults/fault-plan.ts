@@ -3,7 +3,7 @@
  * with fewer faults. Only data; fault-injection.ts carries it out.
  */
 import { between, chance, oneOf, type ChoiceSource } from "../time/choices.ts";
-import { powerOutcomes, type PowerOutcome } from "../machines/disk-faults.ts";
+import { powerOutcomes, type PowerOutcome } from "../machines/power-outcomes.ts";
 
 /**
  * `operations`: how many more operations the process performs before it dies; default 0. `again`: the same for each of

@@ -6,18 +6,7 @@ import type { DiskOperation } from "../../log/disk/disk.ts";
 import { between, type ChoiceSource } from "../time/choices.ts";
 import type { Fault } from "./memory-disk.ts";
 import type { Kept, UnsyncedOperation } from "./unsynced-operations.ts";
-
-/** Which operations that no sync has covered survive a power loss. "torn": only some sectors of the writes. */
-export type PowerOutcome = "none" | "all" | "prefix" | "one missing" | "one kept" | "some" | "torn";
-export const powerOutcomes: readonly PowerOutcome[] = [
-  "none",
-  "all",
-  "prefix",
-  "one missing",
-  "one kept",
-  "some",
-  "torn",
-];
+import type { PowerOutcome } from "./power-outcomes.ts";
 
 /** The longest time that a sync takes. A slower disk would be a broken one. */
 const maxDelayMs = 5_000;

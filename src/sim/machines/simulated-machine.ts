@@ -5,7 +5,7 @@
 import { AssertionFailure } from "../../base/assert.ts";
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
-import { keepAfterPowerLoss, DiskFaults, type PowerOutcome } from "./disk-faults.ts";
+import { keepAfterPowerLoss, DiskFaults } from "./disk-faults.ts";
 import type { TapListener } from "./kernel-tap.ts";
 import { MemoryDisk, SimulatedCrash } from "./memory-disk.ts";
 import { endsForLog, listenToLatest, type ReplicatedLogs } from "./replicated-logs.ts";
@@ -13,6 +13,7 @@ import { SimulatedClock, type ClockSetting } from "../time/simulated-clock.ts";
 import { SimulatedCrashNote } from "./simulated-crash-note.ts";
 import { SimulatedProcess, type SimulatedNode, dataPath } from "./simulated-process.ts";
 import { writeManifest, readManifest } from "../../log/disk/data-directory.ts";
+import type { PowerOutcome } from "./power-outcomes.ts";
 
 /** A planned crash. */
 export interface Death {
@@ -26,8 +27,8 @@ export interface Death {
 export interface MachinePorts extends SimulatedNode {
   /** Called for each machine on which the node runs. */
   clockSetting(): ClockSetting;
-  readonly syncLeastMs: number;
-  readonly syncMostMs: number;
+  readonly minSyncMs: number;
+  readonly maxSyncMs: number;
   /** False if no process ever ends, so that no log is ever read. */
   readonly isLogRead: boolean;
   /** Undefined if the log is on the disk of the machine. Otherwise each process has a machine of its own. */
@@ -96,7 +97,7 @@ export class SimulatedMachine {
     this.#ports = ports;
     this.name = ports.name;
     this.clock = this.#makeClock();
-    this.diskFaults = new DiskFaults(ports.timeline.choices, ports.syncLeastMs, ports.syncMostMs);
+    this.diskFaults = new DiskFaults(ports.timeline.choices, ports.minSyncMs, ports.maxSyncMs);
     this.#listener = ports.listener(this);
     if (!ports.isLogRead) this.disk.isUnread = (path) => segment.test(path);
   }

@@ -58,7 +58,7 @@ export interface SimulatedNode {
   readonly snapshots: SnapshotPolicy;
   /** The time until the next round of the event loop. Default 0.005. */
   readonly roundMs?: number;
-  readonly longestAlarmMs?: number;
+  readonly maxAlarmMs?: number;
   readonly warnsOfMistakes?: boolean;
   /** When keys fall asleep (KernelOptions). */
   sleepsNow(isIdle: boolean): boolean | "unlessBusy";
@@ -270,7 +270,7 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
           kernel.view.options.peering.dials.has(peer) ? { host: peer, port: 1 } : undefined,
       },
       snapshots: this.#ports.snapshots,
-      longestAlarmMs: this.#ports.longestAlarmMs,
+      maxAlarmMs: this.#ports.maxAlarmMs,
       onFatal: (error) => this.#fatal(error),
     });
     this.driver = driver;

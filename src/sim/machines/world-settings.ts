@@ -14,8 +14,8 @@ export interface WorldSettings {
   readonly horizonMs: number;
   readonly linkLatencyMs: number;
   readonly linkJitterMs: number;
-  readonly syncLeastMs: number;
-  readonly syncMostMs: number;
+  readonly minSyncMs: number;
+  readonly maxSyncMs: number;
   /** How many bytes may be on their way in a connection before the writer has to wait. */
   readonly windowBytes: number;
   readonly log: LogSizes;
@@ -52,12 +52,12 @@ export function drawSettings(choices: ChoiceSource, horizonMs: number | undefine
     horizonMs: horizonMs ?? oneOf(choices, [300, 3_000, 30_000], what),
     linkLatencyMs: oneOf(choices, [0.02, 0.5, 20], what),
     linkJitterMs: oneOf(choices, [0.01, 1, 50], what),
-    syncLeastMs: maxSyncMs / 5,
-    syncMostMs: maxSyncMs,
+    minSyncMs: maxSyncMs / 5,
+    maxSyncMs,
     windowBytes: oneOf(choices, [200, 64 * 1024], what),
     log: { segmentBytes, firstSegmentBytes: segmentBytes / 4, sliceBytes: 8 * 1024 },
     snapshots: {
-      atLeastBytes: oneOf(choices, [24 * 1024, 200 * 1024], what),
+      minLogBytes: oneOf(choices, [24 * 1024, 200 * 1024], what),
       spareSegments: 6,
       aheadBytes: 64 * 1024,
       droppedBytes: 64 * 1024,

@@ -2,9 +2,7 @@
  * The *members* of a world are what runs as one process: each node that is not sharded, and each part (shard) of the
  * others. The simulator, the model checker and tests run members, but show whole nodes to clients and properties.
  */
-import { MaceKenError } from "../../base/error.ts";
 import { nameOfPart, type NodePart } from "../../base/part.ts";
-import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { AppDefinition } from "../../service/app.ts";
 
 /** A node as a world or a test declares it. */
@@ -76,20 +74,4 @@ export function mistakeInParts(nodes: Nodes): { readonly what: string; readonly 
 /** The names of the parts that other nodes do not know. */
 export function innerParts(members: ReadonlyMap<string, Member>): string[] {
   return [...members.values()].filter(({ name, node }) => name !== node).map(({ name }) => name);
-}
-
-/**
- * Throws MK_PARTS_DIFFER unless the stored parts of one node (`kernels`) agree on the messages between them. A backup
- * of a running node copies the parts one after the other, so one may be ahead of another.
- */
-export function assertOneMoment(node: string, kernels: readonly KernelView[]): void {
-  const isAhead = (one: KernelView, other: KernelView): boolean => {
-    const ours = one.channels.get(other.options.name);
-    const theirs = other.channels.get(one.options.name);
-    return ours !== undefined && (ours.executed > (theirs?.sent ?? 0) || ours.acknowledged > (theirs?.executed ?? 0));
-  };
-  if (kernels.some((one) => kernels.some((other) => isAhead(one, other))))
-    throw new MaceKenError("MK_PARTS_DIFFER", `the data of the parts of ${node} end at different moments`, {
-      remedy: "Run `maceken restore BACKUP DIR`, which finds a moment that all parts have, and use DIR.",
-    });
 }

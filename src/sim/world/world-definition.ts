@@ -12,10 +12,15 @@ import type { IfKnown } from "../../service/kind-types.ts";
 import type { MethodName } from "../../service/messages.ts";
 import type { SequentialModel } from "./linearizability.ts";
 import { type DeclaredNode, type Member, mistakeInParts } from "./members.ts";
-import type { DeclaredTry } from "./yielded-outcomes.ts";
 import { invalidWorld, namedProperty, namedReader, runDeclared } from "./world-mistakes.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import { aNumber, type OrEarlier, screenOptions } from "../../service/foreign-options.ts";
+
+/** The `this` of the function that declares the outcomes of an effect. */
+export interface DeclaredTry {
+  /** In a later try of an effect that yields: the last value that the loop has got. */
+  readonly last?: unknown;
+}
 
 // biome-ignore lint: any app, whatever its services.
 type AnyApp = App<any, any>;

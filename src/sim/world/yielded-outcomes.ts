@@ -9,17 +9,12 @@ import type { Outcome } from "../../base/rejection.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { Batch, YieldPosition } from "../../turn/state/yielded-values.ts";
 import { invalidWorld } from "./world-mistakes.ts";
+import type { DeclaredTry } from "./world-definition.ts";
 
 interface Plan {
   readonly values: readonly unknown[];
   /** Tries are limited to two, because a loop that counts them would otherwise have endless states. */
   readonly isSecondTry: boolean;
-}
-
-/** The `this` of the function that declares the outcomes of an effect. */
-export interface DeclaredTry {
-  /** In a later try of an effect that yields: the last value that the loop has got. */
-  readonly last?: unknown;
 }
 
 export type OutcomesOfTry = (context: DeclaredTry) => readonly Outcome<unknown>[];

@@ -104,8 +104,8 @@ export class LogOfProcess implements ReplicatedLog {
     return this.#process.isOwner;
   }
 
-  get lack(): string | undefined {
-    return this.#log.lack;
+  get unavailableReason(): string | undefined {
+    return this.#log.unavailableReason;
   }
 
   get isOurs(): boolean {
