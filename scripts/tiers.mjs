@@ -130,6 +130,7 @@ export const tiers = [
       "compatibility/defaults.",
       "compatibility/erased-names.",
       "compatibility/parts.",
+      "compatibility/rates.",
       "compatibility/throttling.",
       "compatibility/parts-deployments.",
       "database/backup-names.",

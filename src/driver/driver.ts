@@ -185,6 +185,9 @@ export class Driver {
       answered: (request, outcome) => this.answer(request, outcome),
       changed: () => this.onDurable?.(),
       throttled: (pause) => this.step({ kind: "throttled", pause }),
+      rate: (event) => {
+        if (kernel.view.effects.hasGrantedRates) this.step({ kind: "rate", event });
+      },
       wantsFlush: () => this.#queueRound(),
     });
   }

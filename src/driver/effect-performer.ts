@@ -148,6 +148,9 @@ export class EffectPerformer {
       case "throttled":
         this.#forwarded!.announce(effect.pause);
         break;
+      case "rate":
+        this.#forwarded!.sendRate(effect.connection, effect.message);
+        break;
       case "askValues":
         effects.ask?.(effect.key, effect.position);
         break;

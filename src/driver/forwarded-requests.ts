@@ -13,7 +13,13 @@ import { indexOfPart, maxParts, nameOfPart, type NodePart } from "../base/part.t
 import type { Outcome } from "../base/rejection.ts";
 import { DecodeError, ExcessError, Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import { type EffectPause, type ExternalRequest, backpressureOutcome } from "../kernel/contract/kernel-input.ts";
+import {
+  type EffectPause,
+  type ExternalRequest,
+  type RateEvent,
+  type RateMessage,
+  backpressureOutcome,
+} from "../kernel/contract/kernel-input.ts";
 import type { Kernel } from "../kernel/kernel.ts";
 import { forwardedFrame } from "../protocol/frame.ts";
 import { LiveRead } from "../turn/state/live-reads.ts";
@@ -25,9 +31,11 @@ import {
   type OutsideRequest,
   forwardedKinds,
   readOutcome,
+  readRateMessage,
   readRequest,
   writeOutcome,
   writePing,
+  writeRateFrame,
   writeRequest,
 } from "./parts/forwarded-frames.ts";
 import { ForwardedWatches } from "./parts/forwarded-watches.ts";
@@ -60,6 +68,8 @@ export interface ForwardingPorts extends PartPorts {
   changed(): void;
   /** Called when another part has announced a pause. */
   throttled(pause: EffectPause): void;
+  /** Called when a connection has opened or closed, or has brought a message about a granted rate. */
+  rate(event: RateEvent): void;
   /** Called when `flush` has something to write. */
   wantsFlush(): void;
 }
@@ -345,6 +355,18 @@ export class ForwardedRequests {
     this.#sendControl(line, forwardedKinds.confirmsLeaving);
     for (const pause of this.#ports.kernel.view.effects.pauses()) this.#sendPause(line, pause);
     this.#openIntake(line);
+    this.#reportRate(line, "opened");
+  }
+
+  sendRate(connection: number, message: RateMessage): void {
+    const line = this.#lines.get(connection);
+    if (line === undefined) return;
+    writeRateFrame(line.output, message);
+    this.#ports.wantsFlush();
+  }
+
+  #reportRate({ link, connection }: Line, what: RateEvent["what"] | undefined): void {
+    if (what !== undefined) this.#ports.rate({ part: link.index, connection, what });
   }
 
   /** Tells the parts that are connected about the pause of an effect. */
@@ -381,7 +403,13 @@ export class ForwardedRequests {
     this.#lines.delete(connection);
     link.line = undefined;
     link.watches.stopServing();
-    if (phase === "greeting") return;
+    if (phase !== "greeting") this.#recoverFromLoss(line);
+    this.#reportRate(line, "closed");
+  }
+
+  /** Decides what becomes of the requests and answers that were under way on a connection that has closed. */
+  #recoverFromLoss(line: Line): void {
+    const { link, phase } = line;
     link.contact.lost(phase === "ready" ? "away" : "left");
     if (phase === "ready") link.awaySinceMs = this.#ports.scheduler.nowMs();
     else link.answers = link.answers.concat(line.answers);
@@ -447,6 +475,8 @@ export class ForwardedRequests {
         return this.#ports.changed();
       case forwardedKinds.throttled:
         return this.#ports.throttled({ name: reader.string(), lane: reader.string() || undefined, afterMs: number });
+      case forwardedKinds.rate:
+        return this.#reportRate(line, readRateMessage(reader, number));
       case forwardedKinds.unwatch:
         return link.watches.heardUnwatch(number);
       case forwardedKinds.leaving:

@@ -57,7 +57,7 @@ export interface EffectOptions<
   readonly spacingMs?: Time | undefined;
   /**
    * At most `count` tries start within any period of length `per`. Each part of a node gets an equal share, and a restart begins to count
-   * again. If `count` is below the number of parts, they take turns by the clock, so even a single call may wait. Default: no limit.
+   * again. If `count` is below the number of parts, they draw on the whole rate together instead, also across restarts. Default: no limit.
    * @example effect(async (_, card: string) => (await fetch(`https://pay.example/${card}`)).ok, { rate: { count: 100, per: "1 s" } });
    */
   readonly rate?: { readonly count: number; readonly per: Time } | undefined;

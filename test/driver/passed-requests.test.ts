@@ -35,6 +35,7 @@ class Part {
       close: (connection) => this.closed.push(connection),
       changed() {},
       throttled() {},
+      rate() {},
       wantsFlush() {},
     };
     const kernel = {

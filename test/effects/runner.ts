@@ -70,10 +70,12 @@ export function runnerOf(
     limits: defaultLimits,
     ledger: new RunLedger(),
     queue: { addEffectOutcome: consume },
+    turns: { runNow: ({ run }: { run(): void }) => run() },
     executor: {},
     emit: (effect: KernelEffect) => emitted.push(effect),
     note: ({ message }: { message: string }) => notes.push(message),
   } as unknown as EffectQueuePorts);
+  queues.beginRates();
   const outside = new OutsideEffects(
     effects,
     send,
@@ -106,12 +108,14 @@ export function runnerOf(
 
   function step(): void {
     queues.advance();
+    while (queues.rates?.hasReady === true) queues.advance();
     timers.cancel(alarm);
     if (queues.dueAt < Infinity) alarm = timers.after(queues.dueAt - clock.now, step);
     if (emitted.some(({ kind }) => kind === "outside")) moveTo(clock.now + (slowStepsMs.shift() ?? 0));
     for (let effect = emitted.shift(); effect !== undefined; effect = emitted.shift())
       if (effect.kind === "outside" && effect.hasRate && !queues.admit(effect.key, clock.now)) timers.after(0, step);
       else if (effect.kind === "outside") outside.run(effect);
+      else if (effect.kind === "again") timers.after(0, step);
       else if (effect.kind === "askValues") outside.ask(effect.key, effect.position);
       else if (effect.kind === "abandon") outside.abandon(effect.key, effect.isConsumed);
   }

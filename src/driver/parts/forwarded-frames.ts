@@ -9,7 +9,13 @@ import { readArguments, readMessageValue } from "../../codec/message-reader.ts";
 import { writeArguments, writeMessageValue } from "../../codec/message-writer.ts";
 import type { Reader } from "../../codec/reader.ts";
 import type { Writer } from "../../codec/writer.ts";
-import type { Caller, ExternalRequest, Repetition } from "../../kernel/contract/kernel-input.ts";
+import {
+  type Caller,
+  type ExternalRequest,
+  type RateMessage,
+  rateMessageKinds,
+  type Repetition,
+} from "../../kernel/contract/kernel-input.ts";
 import { frameType, forwardedFrame } from "../../protocol/frame.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { AcceptsAnswer } from "../../turn/contract/turn-input.ts";
@@ -56,6 +62,8 @@ export const forwardedKinds = {
    * empty string. Versions up to 0.5.0 ignore it.
    */
   throttled: 12,
+  /** A `RateMessage`. The number is its duration, and its kind and its effect follow. Versions up to 0.6.0 ignore it. */
+  rate: 13,
 } as const;
 
 const flag = {
@@ -97,6 +105,19 @@ export function writePing(writer: Writer): void {
   const at = writer.leaveRoom(4);
   writer.u8(frameType.ping);
   endFrame(writer, at);
+}
+
+export function writeRateFrame(writer: Writer, { effect, kind, ms }: RateMessage): void {
+  const at = beginFrame(writer, forwardedKinds.rate, ms);
+  writer.u8(rateMessageKinds.indexOf(kind));
+  writer.string(effect);
+  endFrame(writer, at);
+}
+
+/** Returns undefined for a kind of a later version. Throws DecodeError. */
+export function readRateMessage(reader: Reader, ms: number): RateMessage | undefined {
+  const kind = rateMessageKinds[reader.u8()];
+  return kind && { effect: reader.string(), kind, ms };
 }
 
 /** Errors: MK_VALUE_NOT_SENDABLE. */

@@ -3,7 +3,7 @@
  * that it depends on are durable (K2). If another process can take the log, `answer` and `dial` still wait for the
  * lease. The bytes of `append` are a view that is valid until the next step.
  */
-import type { EffectPause } from "./kernel-input.ts";
+import type { EffectPause, RateMessage } from "./kernel-input.ts";
 import type { AsyncContext } from "../../base/async-context.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { SortedEntry, SortedFileId, SortedMerge, SortedRead } from "../../base/sorted-files.ts";
@@ -74,6 +74,8 @@ export type KernelEffect =
   | { readonly kind: "abandon"; readonly key: string; readonly isConsumed: boolean }
   /** Tell the other parts about this pause. It is no output of a turn, and may be lost. */
   | { readonly kind: "throttled"; readonly pause: EffectPause }
+  /** Send this to the part on that connection, unless it has closed. */
+  | { readonly kind: "rate"; readonly connection: number; readonly message: RateMessage }
   /** Send a `tick` no later than this many ms from now. */
   | { readonly kind: "alarm"; readonly afterMs: number }
   /** Turns are ready to run: send a `tick` as soon as other inputs have had their chance. */

@@ -54,6 +54,7 @@ export type KernelInput =
   | { readonly kind: "memory"; readonly verdict: MemoryVerdict }
   /** Another part reports a pause. */
   | { readonly kind: "throttled"; readonly pause: EffectPause }
+  | { readonly kind: "rate"; readonly event: RateEvent }
   /** For this long, requests get MK_HELD_BACK instead of waiting for a list, an erasure or the disk. So do those that wait now. */
   | { readonly kind: "refusePostponed"; readonly forMs: number }
   /** The alarm rang, or turns were left over from the last step. */
@@ -108,6 +109,39 @@ export interface EffectPause {
   readonly name: string;
   readonly lane: string | undefined;
   readonly afterMs: number;
+}
+
+/** A frame has the position in this list, so new kinds go to its end. */
+export const rateMessageKinds = [
+  // To part 0, first on each connection: the sender answers `poll`.
+  "join",
+  // To part 0: the sender wants to start one try, and needs `ms` for that once it is granted.
+  "ask",
+  // From part 0: asks for the promise to use no time slice within `ms` and one period after that.
+  "poll",
+  // To part 0: that promise is durable. The sender's last start in a slice counts for another `ms`.
+  "promise",
+  // From part 0: one try may start, at most `ms` after the receiver has sent its `ask`.
+  "grant",
+  // To part 0: the granted try has started.
+  "started",
+  // To part 0: the grant will not be used.
+  "unused",
+] as const;
+
+/** What the parts of a node tell each other about a rate that part 0 grants (kernel/rates/). */
+export interface RateMessage {
+  readonly effect: string;
+  readonly kind: (typeof rateMessageKinds)[number];
+  /** A duration, so that the clocks of the parts need not agree. 0 if the kind has none. */
+  readonly ms: number;
+}
+
+/** Something has happened on the connection to another part. */
+export interface RateEvent {
+  readonly part: number;
+  readonly connection: number;
+  readonly what: RateMessage | "opened" | "closed";
 }
 
 export interface ExternalRequest {

@@ -36,6 +36,8 @@ export interface QueuedEffectsView {
   progressOf(key: string, call?: number): EffectProgress | undefined;
   /** One entry for each effect of the app, and for each other that has had runs in this process. It reads no file. */
   backlog(): EffectBacklog[];
+  /** Whether the kernel wants the input `rate`. */
+  readonly hasGrantedRates: boolean;
   /** The effects that are throttled as a whole. */
   pauses(): EffectPause[];
 }

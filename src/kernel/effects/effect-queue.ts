@@ -10,26 +10,31 @@ import { messageOf } from "../../base/error.ts";
 import type { NodePart } from "../../base/part.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { EffectPolicy, Rate } from "../../service/effect.ts";
-import { laneOfKey, laneOfOwner, ownerOfLane, type QueuePlace, queueEntryKey } from "../../turn/sorted/effect-entries.ts";
+import {
+  laneOfKey,
+  laneOfOwner,
+  ownerOfLane,
+  type QueuePlace,
+  queueEntryKey,
+} from "../../turn/sorted/effect-entries.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
 import { DueHeap } from "../collections/due-heap.ts";
 import { EffectLane, hashOfLane, ownerOfEffect, Run } from "./effect-lane.ts";
 import { Rotation } from "../collections/rotation.ts";
 import { type SleepingLanePorts, SleepingLanes } from "./sleeping-lanes.ts";
 import type { Note } from "../contract/kernel-effect.ts";
-import { shareOfRate, slicesOf, untilSliceMs, unusedSharesNote } from "./rate-shares.ts";
+import { shareOfRate, unusedSharesNote } from "../rates/rate-shares.ts";
+import type { StartPermits } from "../rates/start-permits.ts";
 import { StartGate, type TryStart } from "./start-gate.ts";
 
 /** With fewer waiting runs, the slots could run dry before the turns that ask for further ones are durable. */
 const minBacklog = 128;
-/** After this many missed slices in a row, a try starts late. Otherwise a disk that is slower than a slice would stop marked effects. */
-const maxMissedSlices = 3;
 /** This many waiting runs of a single owner show that the calls are not spread over the parts. */
 const minLoneRuns = 10;
 
 export interface QueuePorts extends SleepingLanePorts {
   readonly part: NodePart | undefined;
-  wallMs(): number;
+  permitsOf(effect: string): StartPermits | undefined;
   hasPausedOwners(): boolean;
 }
 
@@ -37,6 +42,8 @@ export class EffectQueue {
   readonly name: string;
   readonly policy: EffectPolicy;
   readonly gate: StartGate;
+  /** Undefined unless part 0 grants the starts. The gate then leaves the effect's `rate` to these permits. */
+  readonly permits: StartPermits | undefined;
   /** Whether any gate counts the starts. */
   readonly hasRate: boolean;
   readonly sleeping: SleepingLanes;
@@ -53,20 +60,20 @@ export class EffectQueue {
   /** By the hash of a lane that this process has not used yet: until when the last process has throttled it. */
   readonly #throttledHashes = new Map<string, number>();
   #hashesExpireAt = 0;
-  readonly #nextSlice: ((from: number) => number) | undefined;
-  #missedSlices = 0;
+  /** The run that has taken a permit, until the driver has it admitted. */
+  #permitted: Run | undefined;
   #hasNotedShares = false;
 
   constructor(name: string, policy: EffectPolicy, ports: QueuePorts) {
     this.name = name;
     this.policy = policy;
     this.#ports = ports;
-    const rates: Rate[] = policy.rate === undefined ? [] : [shareOfRate(policy.rate, ports.part)];
+    this.permits = ports.permitsOf(name);
+    const rates: Rate[] =
+      policy.rate === undefined || this.permits !== undefined ? [] : [shareOfRate(policy.rate, ports.part)];
     if (policy.spacingMs > 0) rates.push({ count: 1, perMs: policy.spacingMs });
-    const slices = policy.rate && slicesOf(policy.rate, ports.part);
-    this.#nextSlice = slices && ((from) => from + untilSliceMs(slices, ports.wallMs() + from - ports.now()));
-    this.gate = new StartGate(rates, this.#nextSlice);
-    this.hasRate = rates.length > 0 || policy.perKeyRate !== undefined;
+    this.gate = new StartGate(rates);
+    this.hasRate = rates.length > 0 || this.permits !== undefined || policy.perKeyRate !== undefined;
     this.sleeping = new SleepingLanes(name, ports);
   }
 
@@ -132,6 +139,10 @@ export class EffectQueue {
     run.phase = "released";
     this.slots.add(run);
     lane.takenSlots++;
+    if (this.permits !== undefined) {
+      this.permits.take();
+      this.#permitted = run;
+    }
     this.gate.pass(run, now);
     lane.gate?.pass(run, now);
     this.#review(lane);
@@ -145,11 +156,10 @@ export class EffectQueue {
     this.#noteStart(run, activity.start);
   }
 
-  /** Notes when a try really starts. If this part's slice is over by then and the run `mayWait`, queues it again and returns false. */
+  /** Notes when a try really starts. If its permit has expired by then and the run `mayWait`, queues it again and returns false. */
   admit(run: Run, now: number, mayWait: boolean): boolean {
-    const isLate = this.#nextSlice !== undefined && this.#nextSlice(now) > now;
-    const waits = isLate && mayWait && this.#missedSlices < maxMissedSlices;
-    this.#missedSlices = waits ? this.#missedSlices + 1 : 0;
+    this.#permitted = undefined;
+    const waits = this.permits?.admit(now, mayWait) === false;
     run.activity!.start!.at = waits ? -Infinity : now;
     if (!waits) return true;
     this.detach(run);
@@ -180,6 +190,10 @@ export class EffectQueue {
     else this.#timedRuns.remove(run);
     if (phase === "queued" || phase === "delayed" || phase === "paused") this.waitingCount--;
     if (!hasSlot) return;
+    if (run === this.#permitted) {
+      this.#permitted = undefined;
+      this.permits!.giveBack();
+    }
     this.slots.delete(run);
     lane.takenSlots--;
     this.gate.ended(run);
@@ -390,6 +404,7 @@ export class EffectQueue {
     const { part } = this.#ports;
     const { rate, perKey, spacingMs } = this.policy;
     if (part === undefined || rate === undefined || this.#hasNotedShares || this.gate.isClosed) return undefined;
+    if (this.permits !== undefined) return undefined;
     const share = shareOfRate(rate, part);
     if (spacingMs * share.count >= share.perMs) return undefined;
     const isOfService = services.has(this.#lanes.first?.oldest?.effect.service ?? "");

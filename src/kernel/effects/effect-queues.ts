@@ -1,31 +1,31 @@
 /**
  * The kernel's side of outside effects (K10). It follows the table of effects, keeps a queue for each name
  * (effect-queue.ts), and has the driver start one try at a time for each free slot, never before the turn that asked for
- * the effect is durable (K2). A failed try returns to its queue. Tries, backoffs and rates are those of this process:
+ * the effect is durable (K2). A failed try returns to its queue. Tries, backoffs and gates are those of this process:
  * after a restart, every effect of the table is tried again at once, unless its provider still throttles it (throttling.ts).
  *
  * A run that only waits may fall asleep with its key, and then leaves memory. When its turn comes, its key is woken.
  */
 import { type AsyncContext, contextOf, keepContext } from "../../base/async-context.ts";
 import { Queue } from "../../base/queue.ts";
-import { topOfName } from "../../base/service-key.ts";
 import { type EffectPolicy, policyIn, withoutLimits } from "../../service/effect.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { effectsAbove } from "../../turn/contract/who-waits.ts";
-import { type QueuePlace, type SleepingEffect, sleepingEffectGroups } from "../../turn/sorted/effect-entries.ts";
+import { type QueuePlace, sleepingEffectGroups } from "../../turn/sorted/effect-entries.ts";
 import { type EffectState, isPausedFor } from "../../turn/state/node-state.ts";
 import { yieldPositionOf } from "../../turn/state/yielded-values.ts";
 import { runOf } from "../contract/crash-note.ts";
 import type { EffectDone, EffectEvent, EffectPause, TryFailure } from "../contract/kernel-input.ts";
-import { needOfDue } from "../waiting/needs.ts";
+import { GrantedRates } from "../rates/granted-rates.ts";
 import { poisonEffect, poisonNote } from "../waiting/parking.ts";
 import { WorkOnDisk } from "../waiting/work-on-disk.ts";
-import { type EffectLane, ownerOfEffect, type Run } from "./effect-lane.ts";
+import type { Run } from "./effect-lane.ts";
 import { EffectQueue, type QueuePorts } from "./effect-queue.ts";
 import { EffectFigures, type QueuedEffectsView } from "./effect-figures.ts";
 import { type AddedWork, HeldLoops } from "./held-loops.ts";
+import { type RoundBudget, RunPicker } from "./run-picker.ts";
 import { SlotLending } from "./slot-lending.ts";
-import { beginningOfMarks, type LogAtStart, mayHaveRunBefore, PendingMarks } from "./start-marks.ts";
+import { beginningOfMarks, type LogAtStart, mayHaveRunBefore, PendingMarks, turnOnState } from "./start-marks.ts";
 import type { EffectQueuePorts } from "./queue-ports.ts";
 import { Throttling } from "./throttling.ts";
 import { BusyRuns } from "./busy-runs.ts";
@@ -35,13 +35,8 @@ import { BusyRuns } from "./busy-runs.ts";
  * queue is empty, and an effect without a limit may have more runs than their descriptions leave room for.
  */
 const maxReleasesInRow = 256;
-/** What reading a lane counts as in that limit, and what waking a key adds to that. */
-const readCost = 4;
-const wakingCost = 4;
 /** As many steps of the cursor through the sleeping lanes come before a round of the event loop. */
 const maxSeeksInRow = 64;
-/** While memory keeps some lanes from starting a run, a step looks at this many for one that can. */
-const maxSkippedLanes = 64;
 /** The backoff during an outage can be short, because only effects that have a slot retry. */
 const maxOutageBackoffMs = 1_000;
 /** This many sleeping effects keep their asynchronous context in memory. Further ones run without it. */
@@ -62,6 +57,8 @@ type Unsynced =
     };
 
 export class EffectQueues implements QueuedEffectsView {
+  /** Undefined unless part 0 grants the starts of some effect. */
+  rates: GrantedRates | undefined;
   readonly #kernel: EffectQueuePorts;
   readonly #queuePorts: QueuePorts;
   readonly #queues = new Map<string, EffectQueue>();
@@ -87,8 +84,8 @@ export class EffectQueues implements QueuedEffectsView {
   #firstTurn = 0;
   /** Whether something has happened that may let a run start. */
   #hasChanged = false;
-  #releasesLeft = maxReleasesInRow;
-  #seeksLeft = maxSeeksInRow;
+  readonly #budget: RoundBudget = { releases: maxReleasesInRow, seeks: maxSeeksInRow };
+  readonly #picker: RunPicker;
   /** Whether the input of this step has come from an effect. */
   #isReport = false;
   /** When `advance` has to be called although nothing happens, in ms since the start of the process. */
@@ -106,13 +103,17 @@ export class EffectQueues implements QueuedEffectsView {
         this.#hasChanged = true;
       },
     });
+    this.#picker = new RunPicker(kernel, this.#onDisk, this.#budget, {
+      isShort: () => this.#limit !== "all",
+      hasReleased: (name, owner) => this.hasReleased(name, owner),
+    });
     this.#queuePorts = {
       part: kernel.options.part,
       store: kernel.executor.sorted,
       maxLanes: kernel.limits.sleepingEffectLanes,
       process: () => this.#firstTurn,
       now,
-      wallMs: () => kernel.clock.now + kernel.clock.skew,
+      permitsOf: (name) => this.rates?.permitsOf(name),
       isOwnerPaused,
       hasPausedOwners: () => kernel.state.pausedOwners !== undefined,
       damaged: (error) => this.#onDisk.report(error),
@@ -134,6 +135,7 @@ export class EffectQueues implements QueuedEffectsView {
     const { state, ledger, lastId } = this.#kernel;
     this.#firstTurn = turn;
     this.#found = { beganAt: ledger.beganAt, lastId };
+    this.beginRates();
     this.#throttling.restore((name) => this.#queueOf(name));
     // The sleeping effects of earlier processes are due from 0 on too.
     for (const effect of state.effects.values()) this.#queueOf(effect.name).enqueue(this.#add(effect), 0);
@@ -149,6 +151,19 @@ export class EffectQueues implements QueuedEffectsView {
     const turn = beginningOfMarks(state, names, this.#found, ledger.beganAt);
     this.#found = { ...this.#found, beganAt: ledger.beganAt };
     if (turn !== undefined) this.#kernel.turns.runNow(turn);
+  }
+
+  /** Call it before the first queue is made, once the kernel has a state. */
+  beginRates(): void {
+    const kernel = this.#kernel;
+    this.rates = GrantedRates.of(kernel, {
+      rateOf: (name) => this.#policyOf(name).rate,
+      durable: () => this.#durable,
+      runTurn: (what, change) => kernel.turns.runNow(turnOnState(kernel.state, what, change)),
+      changed: () => {
+        this.#hasChanged = true;
+      },
+    });
   }
 
   #policyOf(name: string): EffectPolicy {
@@ -344,7 +359,9 @@ export class EffectQueues implements QueuedEffectsView {
     const run = this.#runs.get(key);
     if (run?.phase !== "running") return true;
     const queue = this.#queueOf(run.effect.name);
-    if (queue.admit(run, now, this.#kernel.mayRunTurns)) return true;
+    // After the last record, a mark cannot be taken back.
+    const mayWait = !this.#kernel.ledger.ended || run.activity!.mayHaveRun || run.effect.wasTried !== true;
+    if (queue.admit(run, now, mayWait)) return true;
     if (!run.activity!.mayHaveRun) this.#marks.takeBack(run);
     this.#setSender(run, run.activity!.start!.hadSender);
     this.#settle(run);
@@ -373,8 +390,8 @@ export class EffectQueues implements QueuedEffectsView {
   /** Call it after the turns of each step. It may run further turns. */
   advance(): void {
     if (!this.#isReport) {
-      this.#releasesLeft = maxReleasesInRow;
-      this.#seeksLeft = maxSeeksInRow;
+      this.#budget.releases = maxReleasesInRow;
+      this.#budget.seeks = maxSeeksInRow;
     }
     this.#isReport = false;
     if (this.#loops.dueAt <= this.#kernel.clock.processMs)
@@ -384,7 +401,12 @@ export class EffectQueues implements QueuedEffectsView {
       this.#marks.writeTakenBack();
       this.#throttling.write();
     }
-    if (!this.#hasChanged && this.#dueAt > this.#kernel.clock.processMs) return;
+    this.rates?.advance();
+    if (this.#hasChanged || this.#dueAt <= this.#kernel.clock.processMs) this.#releaseRuns();
+    this.rates?.write();
+  }
+
+  #releaseRuns(): void {
     this.#dueAt = Infinity;
     this.#hasChanged = true;
     if (this.#limit === "none" || this.#durable < this.#firstTurn) return;
@@ -410,7 +432,7 @@ export class EffectQueues implements QueuedEffectsView {
   }
 
   get #isExhausted(): boolean {
-    return this.#releasesLeft <= 0 || this.#seeksLeft <= 0;
+    return this.#budget.releases <= 0 || this.#budget.seeks <= 0;
   }
 
   /** Without a log, nothing has to wait. */
@@ -427,12 +449,12 @@ export class EffectQueues implements QueuedEffectsView {
 
   /** Whether another step would start more runs. */
   get hasReady(): boolean {
-    return this.#hasChanged && this.#isExhausted;
+    return (this.#hasChanged && this.#isExhausted) || this.rates?.hasReady === true;
   }
 
   /** When a step is needed although nothing happens, in node time. */
   get dueAt(): number {
-    const dueAt = Math.min(this.#dueAt, this.#loops.dueAt);
+    const dueAt = Math.min(this.#dueAt, this.#loops.dueAt, this.rates?.dueAt ?? Infinity);
     if (dueAt === Infinity) return Infinity;
     const { now, processMs } = this.#kernel.clock;
     return now + Math.ceil(dueAt - processMs);
@@ -466,97 +488,53 @@ export class EffectQueues implements QueuedEffectsView {
     const { state, clock, mayRunTurns } = this.#kernel;
     const isPaused = state.paused?.has(queue.name) === true;
     if (!isPaused && !mayRunTurns && queue.waitingCount > 0 && this.#marksStarts(queue.policy)) return false;
-    const isOpen = (): boolean => !isPaused && queue.gate.opensAt(clock.processMs) <= clock.processMs;
+    const isOpen = (): boolean =>
+      !isPaused && queue.permits?.hasPermit !== false && queue.gate.opensAt(clock.processMs) <= clock.processMs;
     for (let rested = queue.takeDue(); rested !== undefined; rested = queue.takeDue()) {
       this.#settle(rested);
       if (isOpen() && queue.mayJump(rested)) this.#release(queue, rested, false);
     }
-    while (this.#seeksLeft > 0 && queue.sleeping.dueAt <= clock.processMs && this.#onDisk.isReadable) {
+    while (this.#budget.seeks > 0 && queue.sleeping.dueAt <= clock.processMs && this.#onDisk.isReadable) {
       this.#onDisk.read(() => queue.seek());
-      if (this.#onDisk.isReadable) this.#seeksLeft--;
+      if (this.#onDisk.isReadable) this.#budget.seeks--;
     }
-    while (this.#releasesLeft > 0 && queue.hasReadyLanes && isOpen()) if (!this.#releaseNext(queue)) break;
+    while (this.#budget.releases > 0 && queue.hasReadyLanes && isOpen()) if (!this.#releaseNext(queue)) break;
     if (this.#lending.hasLenders) this.#lending.noteDeadlock(queue);
     const opensAt = queue.hasReadyLanes && !isPaused ? queue.gate.opensAt(clock.processMs) : 0;
     const note = opensAt > clock.processMs ? queue.takeSharesNote(state.services) : undefined;
     if (note !== undefined) this.#kernel.note(note);
-    for (const at of [queue.dueAt, opensAt]) if (at > clock.processMs) this.#dueAt = Math.min(this.#dueAt, at);
+    const permitAt = queue.permits?.request(!isPaused && opensAt <= clock.processMs && this.#hasSlotFor(queue)) ?? 0;
+    for (const at of [queue.dueAt, opensAt, permitAt])
+      if (at > clock.processMs) this.#dueAt = Math.min(this.#dueAt, at);
     if (queue.sleeping.dueAt <= clock.processMs) {
       // Lanes that have closed make room for the cursor.
-      if (this.#onDisk.isReadable) this.#seeksLeft = 0;
+      if (this.#onDisk.isReadable) this.#budget.seeks = 0;
       return false;
     }
-    return this.#releasesLeft > 0 && (this.#mayWake || !queue.sleeping.hasOpenLanes);
+    return this.#budget.releases > 0 && (this.#picker.mayWake || !queue.sleeping.hasOpenLanes);
+  }
+
+  #hasFreeSlot(queue: EffectQueue): boolean {
+    return this.#lending.takenIn(queue) < (this.#limit === "one" ? 1 : queue.policy.concurrency);
+  }
+
+  /** Whether a run is ready, and could have a free or a borrowed slot. */
+  #hasSlotFor(queue: EffectQueue): boolean {
+    return queue.hasReadyLanes && (this.#hasFreeSlot(queue) || this.#lending.findBorrower(queue) !== undefined);
   }
 
   /** Returns false if no run can have a slot. */
   #releaseNext(queue: EffectQueue): boolean {
-    const max = this.#limit === "one" ? 1 : queue.policy.concurrency;
-    const own = this.#lending.takenIn(queue) < max ? this.#nextOf(queue) : undefined;
+    const own = this.#hasFreeSlot(queue) ? this.#picker.nextOf(queue) : undefined;
     const run = own ?? (this.#lending.hasLenders ? this.#lending.findBorrower(queue) : undefined);
     if (run !== undefined) this.#release(queue, run, own === undefined);
     return run !== undefined;
   }
 
-  #nextOf(queue: EffectQueue): Run | undefined {
-    const mayStart = (owner: string): boolean => this.#limit === "all" || !this.hasReleased(queue.name, owner);
-    for (let skipped = 0; skipped < maxSkippedLanes && this.#releasesLeft > 0; ) {
-      const lane = queue.nextLane();
-      if (lane === undefined) break;
-      const hasSleepers = lane.window !== undefined;
-      const next = hasSleepers ? this.#oldestOf(queue, lane, mayStart) : queue.firstOf(lane);
-      const run = next === "blocked" ? undefined : next;
-      const isSkipped = run === undefined ? next === "blocked" : !mayStart(ownerOfEffect(run.effect));
-      if (isSkipped) {
-        // A skipped lane costs nothing. Otherwise it would exhaust each step, and the next one would follow at once.
-        skipped++;
-        continue;
-      }
-      if (hasSleepers) this.#releasesLeft -= readCost;
-      if (run !== undefined) return run;
-    }
-    return undefined;
-  }
-
-  /**
-   * The oldest run of a lane that has sleeping effects. A younger run goes first if the oldest has to wait for its key, unless the queue
-   * is serial and the node itself is about to end that wait.
-   */
-  #oldestOf(queue: EffectQueue, lane: EffectLane, mayStart: (owner: string) => boolean): Run | "blocked" | undefined {
-    const onDisk = this.#onDisk;
-    while (this.#releasesLeft > 0) {
-      const sleeper = onDisk.read(() => queue.sleeping.first(lane));
-      const awake = queue.firstOf(lane);
-      if (sleeper === undefined) return awake ?? (onDisk.isReadable ? undefined : "blocked");
-      if (!mayStart(topOfName(sleeper.name))) return awake ?? "blocked";
-      if (!this.#mayWake || !this.#requireKey(sleeper)) {
-        const keepsOrder = queue.isSerial && onDisk.isReadable && this.#limit === "all";
-        return awake === undefined || keepsOrder ? "blocked" : awake;
-      }
-      queue.sleeping.take(lane);
-      this.#releasesLeft -= wakingCost;
-      const run = queue.firstOf(lane);
-      // Otherwise the entry was outdated, and the next one may still be older than this run.
-      if (run?.effect.call === sleeper.call) return run;
-    }
-    return undefined;
-  }
-
-  get #mayWake(): boolean {
-    const { mayRunTurns, sleep } = this.#kernel;
-    return mayRunTurns && sleep !== undefined && this.#onDisk.waitsFor === undefined;
-  }
-
-  /** Returns false if the effect has to wait for its key. The key may have woken since the entry was read. */
-  #requireKey(effect: SleepingEffect): boolean {
-    const { state, turns } = this.#kernel;
-    return state.keyed!.has(effect.name) || turns.wakeFor(needOfDue(effect), this.#onDisk);
-  }
-
   #release(queue: EffectQueue, run: Run, isBorrower: boolean): void {
     const { state, ledger, limits } = this.#kernel;
     const { effect } = run;
-    this.#releasesLeft--;
+    this.#budget.releases--;
     if (ledger.deaths.size > 0 && (ledger.deaths.get(runOf(effect).input) ?? 0) >= limits.deathsBeforeParked)
       return this.#parkPoison(effect);
     queue.release(run);
@@ -608,6 +586,8 @@ export class EffectQueues implements QueuedEffectsView {
       trace,
       context: contextOf(effect),
     });
+    // The try is admitted after this step, and the next one reports that.
+    if (queue.permits !== undefined) this.#kernel.emit({ kind: "again" });
   }
 
   // ---- memory
@@ -647,6 +627,10 @@ export class EffectQueues implements QueuedEffectsView {
     this.#throttling.end(queue, run);
     queue.hurry(run);
     this.#hasChanged = true;
+  }
+
+  get hasGrantedRates(): boolean {
+    return this.rates !== undefined;
   }
 
   progressOf: QueuedEffectsView["progressOf"] = (key, call) => this.#figures.progressOf(key, call);

@@ -24,11 +24,8 @@ export class StartGate {
   #probe: object | undefined;
   /** How many more tries have ended without being throttled than were throttled. */
   #balance = 0;
-  readonly #nextSlice: ((from: number) => number) | undefined;
 
-  /** `nextSlice` returns the first time from the given one on at which this part has its turn (rate-shares.ts). */
-  constructor(rates: readonly Rate[], nextSlice?: (from: number) => number) {
-    this.#nextSlice = nextSlice;
+  constructor(rates: readonly Rate[]) {
     this.#windows = rates.map((rate) => ({ ...rate, starts: new Queue<TryStart>() }));
   }
 
@@ -50,7 +47,7 @@ export class StartGate {
       const surplus = starts.length + this.#passed - count;
       if (surplus >= 0) at = Math.max(at, (starts.at(surplus)?.at ?? Infinity) + perMs);
     }
-    return this.#nextSlice === undefined || at === Infinity ? at : this.#nextSlice(Math.max(at, now));
+    return at;
   }
 
   /** From this time on the gate is like a new one, unless it is used again. */

@@ -117,6 +117,8 @@ export class NodeState {
    * (kernel/effects/throttling.ts). Absent until there is a long pause. Releases up to 0.5.0 ignore it.
    */
   declare throttled?: Map<string, number>;
+  /** By effect, for the rates that part 0 grants (kernel/rates/). Absent until there is one. Releases up to 0.6.0 ignore it. */
+  declare rates?: Map<string, StoredRate>;
   /** The new fields that many objects got in the first turn of this run of the process. Absent if there were none. */
   declare grown?: readonly StoredGrowth[];
   /** What the constructors of the program made at the last start, by class. Absent in data of older releases. */
@@ -605,6 +607,17 @@ export function* labelsOfRoot(root: object): Iterable<[label: string, value: unk
   for (const [id, message] of state.local) yield [`message to itself ${id}`, message];
   for (const [key, effect] of state.effects) yield [`effect ${effect.name} (${key})`, effect];
   for (const object of state.sleep?.shared?.objects.values() ?? []) yield ["an object of sleeping keys", object];
+}
+
+/** What binds the next process of a part under a granted rate. The times are node time. */
+export interface StoredRate {
+  /** The part uses no time slice until a period after this. */
+  readonly promisedUntil: number;
+  /** When it has last started a try in a slice. With `isSliceReserved`, it may have started another since. */
+  readonly sliceStartAt: number;
+  readonly isSliceReserved: boolean;
+  /** In part 0: the latest possible start of each granted try that may still count. */
+  readonly grants: readonly number[];
 }
 
 /** Whether this key of `NodeState.throttled` stands for a lane, and not for a whole effect. */

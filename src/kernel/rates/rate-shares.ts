@@ -1,6 +1,7 @@
 /**
  * Divides the rate of an effect among the parts of a node, without any messages between them. Each part gets an equal share of the
- * starts. If there are fewer starts than parts, the parts take turns by the wall clock (time-division multiplexing).
+ * starts. If there are fewer starts than parts, part 0 grants them (granted-rates.ts), and parts that get no grants take turns by
+ * the wall clock (time-division multiplexing).
  */
 import type { NodePart } from "../../base/part.ts";
 import { span } from "../../base/span.ts";
@@ -10,9 +11,9 @@ import type { Note } from "../contract/kernel-effect.ts";
 /** A busy process would miss most slices that are shorter. */
 const minSliceMs = 20;
 
+/** For a rate that is not granted. */
 export function shareOfRate({ count, perMs }: Rate, part: NodePart | undefined): Rate {
   if (part === undefined) return { count, perMs };
-  if (count < part.count) return { count: 1, perMs: Math.ceil((perMs * part.count) / count) };
   return { count: Math.floor(count / part.count) + (part.index < count % part.count ? 1 : 0), perMs };
 }
 
@@ -24,11 +25,10 @@ export interface TimeSlices {
 }
 
 /**
- * Undefined if the shares alone keep the rate. A whole period lies between the end of a slice and the beginning of the one that comes
- * `count` slices later, so the length of the slices costs about a tenth of the rate.
+ * A whole period lies between the end of a slice and the beginning of the one that comes `count` slices later, so the length of the
+ * slices costs about a tenth of the rate. Parts of release 0.6.0 compute the same slices, so they must not change.
  */
-export function slicesOf({ count, perMs }: Rate, part: NodePart | undefined): TimeSlices | undefined {
-  if (part === undefined || count >= part.count) return undefined;
+export function slicesOf({ count, perMs }: Rate, part: NodePart): TimeSlices {
   const lengthMs = Math.ceil(Math.min(perMs, Math.max(perMs / 10, minSliceMs)));
   const apartMs = Math.ceil((perMs + lengthMs) / count);
   return { cycleMs: apartMs * part.count, offsetMs: apartMs * part.index, lengthMs };
@@ -38,6 +38,12 @@ export function slicesOf({ count, perMs }: Rate, part: NodePart | undefined): Ti
 export function untilSliceMs({ cycleMs, offsetMs, lengthMs }: TimeSlices, wallMs: number): number {
   const sinceMs = (wallMs + cycleMs - offsetMs) % cycleMs;
   return sinceMs < lengthMs ? 0 : cycleMs - sinceMs;
+}
+
+/** How long ago the last slice has ended; 0 within a slice. */
+export function sinceSliceMs(slices: TimeSlices, wallMs: number): number {
+  const untilMs = untilSliceMs(slices, wallMs);
+  return untilMs === 0 ? 0 : slices.cycleMs - slices.lengthMs - untilMs;
 }
 
 /** For calls that all come from one part, so that the shares of the others are unused. */
