@@ -1,10 +1,28 @@
 /**
- * Assertions, for bugs of MaceKen itself. This library never catches a failed assertion: it ends the node, because a
- * node that continued after one could break K1-K10 without anybody noticing. Bad input and external faults are
- * MaceKenErrors instead (error.ts).
+ * Assertions, for bugs of MaceKen itself. A failed assertion ends the node, because a node that continued after one could break K1-K10
+ * without anybody noticing. Inside a turn the program could catch it, so the failure also reports itself to that turn, which then never
+ * commits (turn/lifecycle.ts). Bad input and external faults are MaceKenErrors instead (error.ts).
  */
+export interface AssertionWatcher {
+  assertionFailed(failure: AssertionFailure): void;
+}
+
+let watcher: AssertionWatcher | undefined;
+
+/** With `areAlwaysFatal`, a failure inside a turn also ends a node whose `defaults` would let it go on. */
+export const assertionPolicy = { areAlwaysFatal: false };
+
 export class AssertionFailure extends Error {
   override readonly name = "AssertionFailure";
+
+  constructor(message: string) {
+    super(message);
+    watcher?.assertionFailed(this);
+  }
+}
+
+export function watchAssertions(next: AssertionWatcher | undefined): void {
+  watcher = next;
 }
 
 export function assert(condition: unknown, message: string): asserts condition {

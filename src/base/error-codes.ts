@@ -188,6 +188,9 @@ export const errorCodes = {
   MK_HANDLER_FAILED: code(
     "Fix the handler: it threw an error that is not a Rejection, and the turn was undone. See the log output of the receiving node.",
   ),
+  MK_ASSERTION_FAILED: code(
+    "This is a bug in MaceKen, and not in your program. The turn was undone. Restart the node, and report the bug with the node's log output.",
+  ),
   MK_PEER_LOST: code(
     "The peer was removed (`maceken peers forget`) or restarted with other data. It may or may not have handled the message: check before you send it again.",
     false,

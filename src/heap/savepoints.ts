@@ -12,6 +12,7 @@ import { NewObjects } from "./rollback/new-objects.ts";
 import { ReachableCollections } from "./rollback/reachable-collections.ts";
 import type { UndoEntry } from "./rollback/undo-entry.ts";
 import { UndoLog, type Undone } from "./rollback/undo-log.ts";
+import { hasOnlyVolatileWrites } from "./rollback/volatile-writes.ts";
 
 /** The counts are those at the beginning of the savepoint. */
 interface Savepoint {
@@ -74,6 +75,12 @@ export class Savepoints {
   /** Whether a write to the state was announced since the innermost savepoint began, and not rolled back. */
   get hasChanges(): boolean {
     return this.#log.length > this.#innermost.entryCount;
+  }
+
+  /** Like `hasChanges`, but an object does not count if only its volatile fields were assigned. */
+  get hasStoredChanges(): boolean {
+    const { entryCount, dirtyCount } = this.#innermost;
+    return this.#log.objectsFrom(entryCount).some((object) => !hasOnlyVolatileWrites(object, dirtyCount));
   }
 
   /** Returns whether `read` has written to the state, new objects included. All other code under the innermost savepoint must have returned. */

@@ -60,8 +60,9 @@ export class StandbyReads {
 
   /** Brings volatile fields up to date. Returns the error as an outcome if that fails. */
   renew(wallMs: number): Outcome<unknown> | undefined {
-    const { executed } = this.#kernel;
+    const { executor, executed } = this.#kernel;
     if (this.#turn === executed) return undefined;
+    executor.forgetRestarts();
     const run = (): void => this.#loader.renewVolatiles();
     const made = this.#run({ kind: "system", what: "volatile fields", run }, this.#loader.nowAt(wallMs));
     if (made.kind === "failed") return failureOutcome(made.error);

@@ -107,6 +107,17 @@ export const defaultsTable = {
     before: [false, "`app`, `keyed(make)`, `effect`, `messages` and `startNode` ignore unknown options"],
     after: [true, "unknown options are refused"],
   },
+  assertionsEndNode: {
+    since: "0.7",
+    before: [false, "a bug of MaceKen that shows inside a turn fails that turn, and the node goes on"],
+    after: [true, "a bug of MaceKen that shows inside a turn ends the node, which then recovers from its log"],
+  },
+  renewsVolatiles: {
+    since: "0.7",
+    before: [false, "volatile fields keep their changes when the node repeats a handler or a `restarted()`"],
+    after: [true, "a key that may sleep gets new volatile fields before the node repeats a handler or a `restarted()`"],
+    keep: "`sleep: false` in `keyed`",
+  },
 } as const satisfies Record<string, DefaultRow>;
 
 type Table = typeof defaultsTable;

@@ -33,6 +33,7 @@ import { sendOutcome } from "./current/answers.ts";
 import type { TurnLifecycle } from "./lifecycle.ts";
 import type { InputFacts } from "./input-facts.ts";
 import type { ParkOptions } from "./contract/turn-options.ts";
+import { asThrown } from "./state/payload.ts";
 
 interface ConsumingNode {
   readonly state: NodeState;
@@ -129,8 +130,7 @@ export class InputConsumer {
    * request in a turn that only gives the handler's answer.
    */
   onlyAnswer(tried: ActiveTurn, input: TurnInput, writer: Writer, clock: TurnClock, options: ParkOptions): DoneTurn {
-    this.#turns.undo();
-    this.#turns.end();
+    this.#turns.discard(tried);
     const turn = this.#turns.begin(tried.state, tried.sender, clock);
     const { origin, service, method } = this.#inputs.consume(turn, input, 0, tried.request.onlyReads)!;
     if (tried.request.outcome !== undefined) sendOutcome(turn, origin, tried.request.outcome, `${service}.${method}`);
@@ -145,13 +145,15 @@ export class InputConsumer {
   refuse(
     turn: ActiveTurn,
     input: TurnInput,
-    failure: Rejection | MaceKenError,
+    thrown: Rejection | MaceKenError,
     writer: Writer,
     clock: TurnClock,
     options: ParkOptions,
   ): DoneTurn {
-    this.#turns.undo();
-    this.#turns.end();
+    const failure = thrown instanceof Rejection ? asThrown(thrown) : thrown;
+    // Clients repeat a request that the node has refused only for the moment.
+    if (failure instanceof MaceKenError && failure.retriable) turn.runs.expectRepetition();
+    this.#turns.discard(turn);
     if (failure instanceof Rejection && requestOf(input, turn.state) === undefined)
       noteUnheard(turn.outputs, handlerOf(input, turn.state), failure);
     const letter = refusedLetter(turn, input, failure);

@@ -259,10 +259,7 @@ export class InputRunner {
   }
 
   #defer(turn: ActiveTurn, request: RequestMessage, deferredId: number | undefined): MaceKenError | undefined {
-    assert(
-      deferredId === undefined || turn.entered.all.some(({ hasStarted, copy }) => hasStarted || copy !== undefined),
-      "a deferred message is tried when its guard holds, unless `born()` or `restarted()` of its key has run since",
-    );
+    if (deferredId !== undefined) requireChangedGuard(turn, request);
     const { deferred } = turn.state;
     const limit = { entries: this.#ports.maxDeferred, bytes: Infinity };
     if (deferredId === undefined && !hasShare(deferred, 0, limit, request.service, ({ service }) => [service, 0]))
@@ -457,6 +454,22 @@ export class InputRunner {
     } else refuseThenable(result.value, `${name}.${method}`);
     return undefined;
   }
+}
+
+/**
+ * A deferred message is tried when its guard holds. It may be deferred again if its key was made, loaded or restarted since, or if an
+ * earlier run has changed volatile fields. Any other guard that changes its answer would have the message tried for ever.
+ */
+function requireChangedGuard({ entered, runs }: ActiveTurn, request: RequestMessage): void {
+  if (runs.hasUsedVolatiles || entered.all.some(({ hasStarted, copy }) => hasStarted || copy !== undefined)) return;
+  throw new MaceKenError(
+    "MK_HANDLER_FAILED",
+    `the guard of ${formatRequest(request)} has given two answers for the same state`,
+    {
+      remedy:
+        "Let the guard depend only on the fields of its service, and not on this.turn, a clock or a variable of the module.",
+    },
+  );
 }
 
 function noteUnread({ outputs }: ActiveTurn, { name }: EffectState): void {

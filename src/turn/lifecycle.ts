@@ -20,6 +20,8 @@ import type { TurnHost } from "./current/turn-host.ts";
 import { WaitingReplies } from "./running/waiting-replies.ts";
 import type { TurnClock } from "./contract/turn-ports.ts";
 import { InputRuns } from "./current/input-runs.ts";
+import { watchAssertions } from "../base/assert.ts";
+import { StaleVolatiles } from "./keys/stale-volatiles.ts";
 
 export class TurnLifecycle {
   /** Whether all that turns change is undone when they end: the state belongs to another process. */
@@ -29,6 +31,9 @@ export class TurnLifecycle {
   readonly #aspects: AspectWatcher;
   readonly #keyed: KeyedServices | undefined;
   readonly #replies: WaitingReplies;
+  readonly #volatiles: StaleVolatiles;
+  #open: ActiveTurn | undefined;
+  #isUndone = false;
 
   constructor(
     host: TurnHost<ActiveTurn>,
@@ -41,12 +46,16 @@ export class TurnLifecycle {
     this.#aspects = aspects;
     this.#keyed = keyed;
     this.#replies = replies;
+    this.#volatiles = keyed?.volatiles ?? new StaleVolatiles(host.heap);
   }
 
   begin(state: NodeState, sender: Sender, clock: TurnClock, lost?: LostCalls, runs = new InputRuns()): ActiveTurn {
     const turn = new ActiveTurn(this.#host, state, sender, clock, runs, lost);
     this.#heap.begin(sender.kind === "birth");
+    this.#open = turn;
+    this.#isUndone = false;
     setRunningTurn(turn);
+    watchAssertions(runs);
     if (turn.ports.keepsSpares === false) keepUnusedValues(undefined);
     return turn;
   }
@@ -63,20 +72,38 @@ export class TurnLifecycle {
   }
 
   undo(): void {
+    this.#isUndone = true;
     this.#heap.undo();
     this.#aspects.undone();
     this.#keyed?.indexes.forgetTurn(true);
   }
 
-  /** Call it after the commit or the undo. */
+  /**
+   * Call it after the commit or the undo. It does nothing if the turn has ended already. A failed assertion that was not tolerated is
+   * thrown here, and ends the node before the turn gets a record.
+   */
   end(): void {
+    const turn = this.#open;
+    if (turn === undefined) return;
+    this.#open = undefined;
     this.#heap.growth.room = undefined;
     setRunningTurn(undefined);
+    watchAssertions(undefined);
     keepUnusedValues(none);
+    throwFailedAssertion(turn);
+    this.#volatiles.afterTurn(turn, this.#isUndone);
+  }
+
+  /** Undoes and ends a turn, so that another one can consume its input. After a failed assertion it throws, and leaves the turn open. */
+  discard(turn: ActiveTurn): void {
+    throwFailedAssertion(turn);
+    this.undo();
+    this.end();
   }
 
   /** Appends the patch to the record. If this throws, the caller must undo the turn. */
   commit(turn: ActiveTurn, writer: Writer, mustRecord: boolean, settledCall = 0): DoneTurn {
+    throwFailedAssertion(turn);
     if (this.changesNothing) {
       this.undo();
       return { kind: "read", outputs: turn.outputs };
@@ -107,4 +134,8 @@ export class TurnLifecycle {
     this.#keyed?.done(turn);
     this.#keyed?.indexes.forgetTurn(false);
   }
+}
+
+function throwFailedAssertion({ runs }: ActiveTurn): void {
+  if (runs.failedAssertion !== undefined) throw runs.failedAssertion;
 }

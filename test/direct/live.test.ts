@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { browserClient } from "#maceken/browser/browser.js";
-import { app, direct, list, type Messages, Service } from "#maceken/index.js";
+import { app, direct, list, type Messages, Service, volatile } from "#maceken/index.js";
 import { KernelFollower } from "#maceken/driver/kernel-follower.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
@@ -90,21 +90,65 @@ test("a live join follows the lists that its callees have read", async (t) => {
   await shows(count, 2);
 });
 
-test("a standby gives no answer to a join, even if the handler catches the error, so that its caller gets 503", async (t) => {
-  const data = dataFolder();
-  const { node } = await run(t, blog, data);
-  await node.client("posts")("1").set("a");
+function standbyOf(definition: unknown, data: string, key: string) {
   const disk = new NodeDisk();
-  const peering = { ...noPeers, key: node.key };
+  const peering = { ...noPeers, key };
   const options = { name: "shop", peering, random: () => 0, newIncarnation: () => "x", durable: true };
-  const kernel = new Kernel({ ...options, app: blog as never });
+  const kernel = new Kernel({ ...options, app: definition as never });
   const follower = new KernelFollower(kernel, disk, data, readManifest(disk, data)!.salt);
   follower.catchUp();
   follower.prepare();
   assert.ok(follower.loader.show());
   const reads = new StandbyReads(kernel, follower.loader);
+  return { reads, follower };
+}
+
+test("a standby gives no answer to a join, even if the handler catches the error, so that its caller gets 503", async (t) => {
+  const data = dataFolder();
+  const { node } = await run(t, blog, data);
+  await node.client("posts")("1").set("a");
+  const { reads } = standbyOf(blog, data, node.key);
   const show = (service: string, ...args: unknown[]) =>
     reads.answer({ service, method: "show", args, via: "http" }, Date.now());
   assert.deepEqual(show("posts.--1", false), { ok: true, value: "a" });
   assert.equal(show("site", "1", false), undefined);
+});
+
+class Wallet extends Service {
+  static readonly messages = { add: true, show: { readOnly: true } } as const;
+  amounts: number[] = [];
+  sum = volatile(() => 0);
+  restarts = 0;
+  readonly id: string;
+  constructor(id: string) {
+    super();
+    this.id = id;
+  }
+  restarted() {
+    for (const amount of this.amounts) this.sum += amount;
+    if (this.id === "storing") this.restarts++;
+  }
+  add(amount: number) {
+    this.amounts.push(amount);
+  }
+  show() {
+    return this.sum;
+  }
+}
+
+test("each read of a standby sees volatile fields on which `restarted()` has run once", async (t) => {
+  const wallets = app({ version: 1 }).keyed("wallets/:id", Wallet, { sleep: false });
+  const data = dataFolder();
+  const { node } = await run(t, wallets, data);
+  const ids = ["quiet", "storing"];
+  const add = () => Promise.all(ids.map((id) => node.client("wallets")(id).add(100)));
+  await add();
+  const { reads, follower } = standbyOf(wallets, data, node.key);
+  const show = (id: string) =>
+    reads.answer({ service: `wallets.--${id}`, method: "show", args: [], via: "http" }, Date.now())!.value;
+  assert.deepEqual([...ids, ...ids].map(show), [100, 100, 100, 100]);
+  await add();
+  follower.catchUp();
+  assert.ok(follower.loader.show());
+  assert.deepEqual([...ids, ...ids].map(show), [200, 200, 200, 200]);
 });

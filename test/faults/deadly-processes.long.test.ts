@@ -88,3 +88,31 @@ test("F17: a request whose client repeats it under its key gets MK_PARKED in the
     "not a key of a node, nor the client's key itself",
   );
 });
+
+const tripping = `import { app, Service } from "maceken";
+class Shop extends Service {
+  static readonly messages = { add: true, trip: true, tripLater: true };
+  count = 0;
+  add() { return ++this.count; }
+  tripLater() { this.turn.schedule(this.trip, 50); }
+  trip() {
+    this.count += 100;
+    try { globalThis[Symbol.for("maceken.turn.1")].turn.host.heap.begin(); } catch {}
+  }
+}
+export default app({ version: 1, defaults: process.env.DEFAULTS }).service("shop", () => new Shop());
+`;
+
+for (const [method, DEFAULTS, MACEKEN_FATAL_ASSERTIONS] of [
+  ["trip", "0.7", "0"],
+  ["tripLater", "0.6", "1"],
+] as const)
+  test(`F17: an input that trips an assertion ends the process until it is parked: ${method}`, async () => {
+    const node = await Supervised.start(tripping, { DEFAULTS, MACEKEN_FATAL_ASSERTIONS });
+    await node.until("an answer", () => node.ask("k1", method));
+    const letter = await node.until("the dead letter", async () => (await node.letters())[0]);
+    assert.deepEqual([letter.what, letter.attempts], ["shop.trip", 5]);
+    assert.deepEqual(new Set(node.codes), new Set([exitCode.bug]));
+    assert.deepEqual(await node.until("an answer", () => node.ask("k2", "add")), { status: 200, body: 1 });
+    assert.equal((await node.stop()).code, 0);
+  });

@@ -175,6 +175,9 @@ export class LoadedNode {
         add: (service) => {
           this.#asleep = this.#asleep.filter((each) => each !== nameOf(service));
         },
+        delete: (service) => {
+          if (hasRestartHook(service)) this.#asleep = [...new Set([...this.#asleep, nameOf(service)])].sort();
+        },
       },
       maxDeferred,
       maxSuspended,

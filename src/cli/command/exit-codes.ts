@@ -64,6 +64,7 @@ const byCode: Partial<Record<ErrorCode, number>> = {
   MK_VALUE_NOT_PERSISTENT: exitCode.appFailed,
   MK_CODEC_INVALID: exitCode.appFailed,
   MK_ADDRESS_IN_USE: exitCode.addressInUse,
+  MK_ASSERTION_FAILED: exitCode.bug,
   MK_UNCAUGHT: exitCode.uncaught,
   MK_TURN_TOO_LONG: exitCode.turnTooLong,
 };

@@ -58,6 +58,8 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   simulatesCrypto: () => false,
   // An app with such an option does not get as far as this report.
   refusesUnknownOptions: () => false,
+  assertionsEndNode: () => true,
+  renewsVolatiles: (app) => app.hasSleepingKeys,
 };
 
 /** `from`: the setting of the app that ran last. Undefined if the kernel's app has the same. */

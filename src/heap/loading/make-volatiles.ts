@@ -3,8 +3,8 @@ import { setOwn } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { idOf, shapeIn } from "../objects/mark.ts";
 
-export function makeVolatiles(object: object, shape: Shape): void {
-  for (const [name, make] of shape.record!.volatiles) {
+export function makeVolatiles(object: object, { record }: Pick<Shape, "record">): void {
+  for (const [name, make] of record!.volatiles) {
     const value = make.call(object);
     // For a private field, `make` has already set the field.
     if (!name.startsWith("#")) setOwn(object, name, value);

@@ -54,6 +54,11 @@ export class UndoLog implements WriteObserver {
     return this.#entries.length;
   }
 
+  /** The objects of the entries from this one on. */
+  objectsFrom(first: number): object[] {
+    return this.#entries.slice(first).map(({ object }) => object);
+  }
+
   /** Further writes belong to this savepoint, and get new entries. Without a savepoint, nothing is kept. */
   continueWith(savepoint: OpenSavepoint | undefined): void {
     this.#savepoint = savepoint;

@@ -96,6 +96,8 @@ export class EnteredKey {
   isPrepared = false;
   /** The key needs no `restarted()` after this turn. */
   hasStarted = false;
+  /** Its `restarted()` has run in this turn, and has thrown, or has stored or started something. */
+  hasUndoableRestart = false;
   /** Its kind and parameters, once they are known. A direct call knows them without parsing the name. */
   knownPath: KindKey | undefined;
   /** The rows that the functions of its lists have returned, unless it may have changed since. */
@@ -155,6 +157,7 @@ const saveKeyFields = saverOf<EnteredKey>({
   computedRows: "custom",
   depth: "scoped",
   knownPath: "kept",
+  hasUndoableRestart: "kept",
   name: "derived",
   mayHaveChanged: "derived",
   isCalledBack: "derived",

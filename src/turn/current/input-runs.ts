@@ -6,8 +6,10 @@ import { type RerunRules, resetForRerun } from "../contract/field-rules.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
 import type { Need } from "../contract/turn-result.ts";
 import { Reruns } from "./reruns.ts";
+import type { AssertionFailure, AssertionWatcher } from "../../base/assert.ts";
+import { abortTurn } from "../../async/aborted-turn.ts";
 
-export class InputRuns {
+export class InputRuns implements AssertionWatcher {
   /** False for a start, and for the other turns that the executor cannot repeat. */
   readonly mayRunAgain: boolean;
   /** The input keeps its place if the turn fails, and comes again. False for starts, commands and new requests. */
@@ -16,9 +18,13 @@ export class InputRuns {
   need: Need | undefined;
   /** The turn is undone and runs again at once, because a direct call cannot be rolled back, or its message must be deferred. */
   runsAgain = false;
+  /** The turn is undone, and its code will run again for the same input, at once or later. */
+  willBeRepeated = false;
   /** Whether an earlier run has used volatile fields. A wait for the disk would repeat that run too. */
   hasUsedVolatiles = false;
   knownReruns: Reruns | undefined;
+  /** The first assertion that has failed in this run. It ends the node when the turn ends. */
+  failedAssertion: AssertionFailure | undefined;
 
   /** `input` is undefined for a turn that the executor cannot repeat. */
   constructor(input?: TurnInput) {
@@ -39,6 +45,23 @@ export class InputRuns {
 
   runAgain(): void {
     this.runsAgain = true;
+    this.expectRepetition();
+  }
+
+  expectRepetition(): void {
+    this.willBeRepeated = true;
+  }
+
+  /** The turn is aborted, so that no `catch` of the program lets its code go on. */
+  assertionFailed(failure: AssertionFailure): void {
+    this.failedAssertion ??= failure;
+    abortTurn(failure);
+  }
+
+  /** Call it when the turn is undone, if the node goes on. */
+  tolerateFailedAssertion(): void {
+    this.failedAssertion = undefined;
+    this.runsAgain = false;
   }
 
   /** Call it when a run has been undone. Only a run that `runAgain` has asked for comes the same way, and so keeps the log of calls. */
@@ -54,7 +77,9 @@ const rerunRules: RerunRules<InputRuns> = {
   comesAgain: "kept",
   need: { resetTo: undefined },
   runsAgain: { resetTo: false },
+  willBeRepeated: { resetTo: false },
   hasUsedVolatiles: "kept",
   knownReruns: "kept",
+  failedAssertion: "kept",
   reruns: "derived",
 };

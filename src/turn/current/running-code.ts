@@ -14,7 +14,8 @@ export class RunningCode {
   runsFor: string | undefined;
   /** The service that has last read `this.turn`. */
   lastFacadeService: object | undefined;
-  hasCalledHandler = false;
+  /** The service whose handler, timer or continuation the input has called. */
+  handlerService: object | undefined;
   /** The turn is the node's own work, such as a sweep or an operator's command, and not the handling of a service's input. */
   isHousekeeping = false;
 
@@ -41,8 +42,8 @@ export class RunningCode {
     this.lastFacadeService = service;
   }
 
-  noteHandler(): void {
-    this.hasCalledHandler = true;
+  noteHandler(service: object): void {
+    this.handlerService = service;
   }
 
   noteHousekeeping(): void {
@@ -57,5 +58,5 @@ const saveFields = saverOf<RunningCode>({
   lastFacadeService: "scoped",
   runsFor: "fixed",
   isHousekeeping: "fixed",
-  hasCalledHandler: "kept",
+  handlerService: "fixed",
 });

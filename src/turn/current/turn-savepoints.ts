@@ -5,6 +5,7 @@
 import { Savepoints } from "../../heap/savepoints.ts";
 import type { Heap } from "../../heap/heap.ts";
 import type { EnteredKey, EnteredKeys } from "./entered-keys.ts";
+import { assert } from "../../base/assert.ts";
 
 interface SavedTurn {
   readonly entered: EnteredKeys;
@@ -64,9 +65,9 @@ export class TurnSavepoints {
     this.#ofHeap.noteUpgraded(objects);
   }
 
-  /** Whether the heap was written since the innermost savepoint began. */
-  get hasWrites(): boolean {
-    return this.#ofHeap.hasChanges;
+  /** Whether more than volatile fields was written since the innermost savepoint began. */
+  get hasStoredWrites(): boolean {
+    return this.#ofHeap.hasStoredChanges;
   }
 
   /** Returns whether `read` has written to the state. Call it under a savepoint whose other code has returned. */
@@ -83,6 +84,7 @@ export class TurnSavepoints {
 
   /** Runs code whose changes do not count as the handler's. Call it only outside of all savepoints. */
   uncounted<T>(run: () => T): T {
+    assert(this.callers.length === 0, "the changes of a direct call are counted where the outermost one begins");
     this.#stopWatching();
     const before = this.#turn.changeCount;
     try {
@@ -104,7 +106,7 @@ export class TurnSavepoints {
   #stopWatching(): void {
     if (!this.#isWatching) return;
     this.#isWatching = false;
-    this.#hasSeenWrite = this.hasWrites;
+    this.#hasSeenWrite = this.#ofHeap.hasChanges;
     this.#ofHeap.release();
   }
 }

@@ -20,8 +20,10 @@ import { hasWork } from "../sleep/visits.ts";
 import type { Sleeper } from "../state/key-tables.ts";
 import type { RequestMessage } from "../state/node-state.ts";
 import type { Callees } from "./callees.ts";
-import { asRejection, copyResult } from "./direct-rules.ts";
+import { asRejection, copyResult, errorForCaller } from "./direct-rules.ts";
 import type { KeyOpener } from "./key-opener.ts";
+import { throwIfAborted } from "../../async/aborted-turn.ts";
+import type { Rejection } from "../../base/rejection.ts";
 
 const refusals: ReadonlySet<string> = new Set(["MK_ARGUMENTS_INVALID", "MK_GUARDED"]);
 
@@ -35,6 +37,25 @@ export interface CalleeCall {
 
 /** The promises that had failed before a callee's code began. Their errors are not that callee's. */
 type EarlierFailures = ReadonlySet<DurablePromise> | undefined;
+
+/** Carries the error of a callee through its rollback, as the caller gets it. */
+export class CopiedError {
+  readonly error: Rejection | MaceKenError;
+
+  constructor(error: Rejection | MaceKenError) {
+    this.error = error;
+  }
+}
+
+/** Call it under the savepoint, because the details of an error may refer to objects that the rollback changes. */
+function withCopiedError<T>({ what }: CalleeCall, run: () => T): T {
+  try {
+    return run();
+  } catch (thrown) {
+    throwIfAborted();
+    throw new CopiedError(errorForCaller(thrown, what));
+  }
+}
 
 export class CalleeRunner {
   readonly #turn: ActiveTurn;
@@ -81,7 +102,8 @@ export class CalleeRunner {
 
   #openAndRun(call: CalleeCall): unknown {
     const key = this.#callees.open(call.request, call.entry, call.what);
-    if (key === undefined) return this.#turn.savepoints.atomically(undefined, () => this.#makeAndWrite(call));
+    if (key === undefined)
+      return this.#turn.savepoints.atomically(undefined, () => withCopiedError(call, () => this.#makeAndWrite(call)));
     this.#turn.entered.currentKey = key.service;
     key.knownPath = call.path;
     key.computedRows = undefined;
@@ -105,7 +127,7 @@ export class CalleeRunner {
   #handle(call: CalleeCall, key: EnteredKey): unknown {
     const earlier = this.#failuresSoFar();
     if (call.entry.readOnly === true) return this.#read(call, key, earlier);
-    return this.#turn.savepoints.atomically(key, () => this.#write(call, key, earlier));
+    return this.#turn.savepoints.atomically(key, () => withCopiedError(call, () => this.#write(call, key, earlier)));
   }
 
   #write(call: CalleeCall, key: EnteredKey, earlier: EarlierFailures): unknown {
@@ -150,7 +172,7 @@ export class CalleeRunner {
     const turn = this.#turn;
     let hasChanged = false;
     const restart = (): { readonly result: unknown } | undefined => {
-      hasChanged = whileWriting(() => this.#restart(key));
+      hasChanged = whileWriting(() => this.#restart(call, key));
       if (!hasChanged) return undefined;
       if (this.#lists.mayEnterOccupied(turn, key)) return { result: this.#handle(call, key) };
       this.#lists.stageUnchecked(turn, key);
@@ -165,20 +187,17 @@ export class CalleeRunner {
   }
 
   /** Returns whether the hook has changed anything. If it has not, the caller rolls it back, so that a sleeper sleeps on. */
-  #restart(key: EnteredKey): boolean {
+  #restart(call: CalleeCall, key: EnteredKey): boolean {
     const turn = this.#turn;
     // The hook may cancel or answer waiting work, which has to be in the node's tables for that.
     if (key.state === "asleep" && hasWork(key.copy!)) this.#opener.adopt(turn, key);
-    const hasChanged = turn.savepoints.atomically(undefined, () => {
-      const { changeCount } = turn;
-      const earlier = this.#failuresSoFar();
-      this.#opener.prepare(turn, key);
+    const earlier = this.#failuresSoFar();
+    this.#opener.prepare(turn, key);
+    const runHook = (): void => {
       callHook(key.service, "restarted");
-      key.hasStarted = true;
       this.#settle(key, earlier);
-      return turn.savepoints.hasWrites || turn.changeCount !== changeCount || key.fate !== "kept";
-    });
-    if (!hasChanged) return false;
+    };
+    if (!this.#opener.restart(turn, key, () => withCopiedError(call, runHook))) return false;
     if (key.changedBy === "nothing") key.changedBy = "hooks";
     if (key.state !== "awake") this.#opener.requireRoom(turn);
     this.#opener.adopt(turn, key);

@@ -29,6 +29,8 @@ export class KeyIndexes {
   readonly visits: Visits;
   /** False on a standby, whose state changes without turns. Its indexes stay empty. */
   readonly isLive: boolean;
+  /** For the simulator: called when a key in the heap has got new volatile fields (stale-volatiles.ts). */
+  onRenewal: ((name: string) => void) | undefined;
   readonly #heap: Heap;
   /** Follows the table of keys that are awake. */
   readonly #awakeKeys: TableIndex<string, object> = {

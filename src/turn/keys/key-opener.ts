@@ -3,7 +3,6 @@
  * sleeper comes from the cache, or is loaded into it, unless the message needs it in the heap or an upgrade is due: then it wakes. A key that does not exist can be
  * made. No handler has to run twice for any of this.
  */
-import { AssertionFailure } from "../../base/assert.ts";
 import { formatName, keyOfName } from "../../base/service-key.ts";
 import { whileWriting } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
@@ -27,6 +26,8 @@ import { LiveRead } from "../state/live-reads.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { validateService } from "./service-check.ts";
+import { hasReadyJobs, unhandledRejections } from "../../async/ready-jobs.ts";
+import type { StaleVolatiles } from "./stale-volatiles.ts";
 
 /** Limits the sleepers that the direct calls of one turn load. */
 export interface LoadLimit {
@@ -38,6 +39,7 @@ export interface OpenerPorts extends WakingPorts {
   readonly app: AppDefinition;
   /** The services that were made, or have run `restarted()`, since the process began. */
   readonly started: AwakeServices;
+  readonly volatiles: StaleVolatiles;
   indexes(): KeyIndexes;
 }
 
@@ -113,7 +115,7 @@ export class KeyOpener {
     try {
       return makeCopy(state, this.#ports, sleeper);
     } catch (error) {
-      if (throws || error instanceof AssertionFailure) throw error;
+      if (throws) throw error;
       return undefined;
     }
   }
@@ -132,7 +134,7 @@ export class KeyOpener {
     try {
       return whileWriting(() => turn.savepoints.atomically(undefined, wake));
     } catch (error) {
-      throw error instanceof AssertionFailure || mustWait(turn, error) ? error : describeFailure(sleeper.name, error);
+      throw mustWait(turn, error) ? error : describeFailure(sleeper.name, error);
     }
   }
 
@@ -173,6 +175,27 @@ export class KeyOpener {
   /** Whether the key has a `restarted()`, and this is its first use since the process began or the key was loaded. */
   needsRestart({ service, hasStarted }: EnteredKey): boolean {
     return !hasStarted && methodOf(service, "restarted") !== undefined && !this.#ports.started.has(service);
+  }
+
+  /**
+   * Runs the key's `restarted()` through `runHook`, and returns whether it has stored or started anything. If it has not, an undo has
+   * nothing to take back, so the hook counts as done at once. It is then rolled back, which only leaves its objects unwritten.
+   */
+  restart(turn: ActiveTurn, key: EnteredKey, runHook: () => void): boolean {
+    const { savepoints, startedCount } = turn;
+    const rejectionCount = unhandledRejections().length;
+    const run = (): boolean => {
+      if (key.hasUndoableRestart) this.#ports.volatiles.beforeSecondRestart(turn, key);
+      key.hasUndoableRestart = true;
+      runHook();
+      const hasLeftWork = hasReadyJobs() || unhandledRejections().length > rejectionCount;
+      return hasLeftWork || turn.startedCount !== startedCount || key.fate !== "kept" || savepoints.hasStoredWrites;
+    };
+    const hasChanged = savepoints.atomically(undefined, run, (changed) => changed);
+    key.hasStarted = true;
+    key.hasUndoableRestart = hasChanged;
+    if (!hasChanged) this.#ports.started.add(key.service);
+    return hasChanged;
   }
 
   // ---- backpressure

@@ -1,5 +1,5 @@
 /** What only the turn's own key needs after it was opened (key-opener.ts): its birth, its `restarted()`, and waking it if a read does more than read. */
-import { hasAsyncWork, hasReadyJobs } from "../../async/ready-jobs.ts";
+import { hasAsyncWork } from "../../async/ready-jobs.ts";
 import { assert } from "../../base/assert.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { stateOf } from "../../heap/objects/mark.ts";
@@ -85,10 +85,8 @@ export class OwnKeys {
   prepare(turn: ActiveTurn, key: EnteredKey): void {
     this.#opener.prepare(turn, key);
     if (!this.#opener.needsRestart(key)) return;
-    const { changeCount } = turn;
-    turn.savepoints.uncounted(() => callHook(key.service, "restarted"));
-    key.hasStarted = true;
-    if (turn.changeCount === changeCount && key.fate === "kept" && !hasReadyJobs()) return;
+    const runHook = (): void => callHook(key.service, "restarted");
+    if (!turn.savepoints.uncounted(() => this.#opener.restart(turn, key, runHook))) return;
     if (key.changedBy === "nothing") this.#wakeReader(turn, key);
     if (key.changedBy === "hooks") turn.entered.restartedReader = key;
   }

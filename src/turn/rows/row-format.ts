@@ -6,7 +6,6 @@
  * The first sequence is the *group*, and the second the *position* (sortable.ts). The state and the index in memory share these texts,
  * so a row costs no objects, and a changed row is found by comparing texts.
  */
-import { AssertionFailure } from "../../base/assert.ts";
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
 import { formatName } from "../../base/service-key.ts";
@@ -45,7 +44,6 @@ export function computeRows(turn: ActiveTurn, list: DeclaredList, key: ListedKey
   try {
     return turn.code.within("pureCode", listFunction, () => whileReading(list.id, compute));
   } catch (error) {
-    if (error instanceof AssertionFailure) throw error;
     throw listFailure(list, key.name, error);
   }
 }

@@ -1,5 +1,4 @@
 /** The stored rows of a node's lists: writes those of a key, and has the indexes from which they are read. */
-import { AssertionFailure } from "../../base/assert.ts";
 import { MaceKenError, messageOf, stackOf } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -97,7 +96,7 @@ export class StoredLists {
     try {
       return this.listedKey(sleeper.name, turn.keys!.copyOf(sleeper));
     } catch (error) {
-      if (error instanceof AssertionFailure || mustWait(turn, error)) throw error;
+      if (mustWait(turn, error)) throw error;
       const message = `the sleeping key ${formatName(sleeper.name)} cannot be read: ${messageOf(error)}`;
       return new MaceKenError("MK_LIST_FAILED", message, { cause: error });
     }

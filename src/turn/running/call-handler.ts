@@ -22,7 +22,7 @@ export function callHandler(
   service: object,
   args: readonly unknown[],
 ): HandlerResult {
-  turn.code.noteHandler();
+  turn.code.noteHandler(service);
   try {
     const value: unknown = handler.apply(service, args as unknown[]);
     return { value: value instanceof DurablePromise ? turn.work.begun(reopenIfClosed(value)) : value };

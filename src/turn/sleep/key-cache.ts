@@ -17,6 +17,7 @@ import { eraOf } from "../sorted/code-tags.ts";
 import { type Sleeper, spaceOf } from "../sorted/sleeper-format.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { UseLink, UseOrder } from "../state/use-order.ts";
+import { assert } from "../../base/assert.ts";
 
 /** A larger key is cached only for reading, because each write to a copy logs its whole image. */
 export const maxImageBytes = 16 * 1024;
@@ -111,6 +112,7 @@ export class KeyCache {
 
   /** Takes a copy that the running turn has made, of a key that is not cached. */
   add(copy: KeyCopy): CachedKey {
+    assert(!this.#keys.has(copy.name), "a key has at most one cached copy");
     const key = new CachedKey(copy, this.#state().sleep!.shifts.length);
     this.#keys.set(key.name, key);
     this.#countsBySpace.add(spaceOf(key.name), 1);
@@ -123,6 +125,7 @@ export class KeyCache {
 
   /** Call it when a write to the key has committed. */
   update(key: CachedKey, sleeper: Sleeper, group: StoredGroup): void {
+    assert(key.seal === undefined, "only a copy that its turn has opened is written");
     key.sleeper = sleeper;
     key.group = group;
     this.#measure(key);
@@ -154,6 +157,12 @@ export class KeyCache {
   resize(maxBytes: number): void {
     this.#maxBytes = maxBytes;
     this.#evict();
+  }
+
+  /** Drops a copy whose volatile fields are stale, so that the next use loads the key again. */
+  discard(key: CachedKey): void {
+    assert(this.#opened.length === 0, "a copy is discarded only between turns");
+    this.#drop(key);
   }
 
   clear(): void {
@@ -197,6 +206,7 @@ export class KeyCache {
   }
 
   #remove(key: CachedKey): void {
+    assert(this.#keys.get(key.name) === key, "a copy leaves the cache once");
     if (key.isOnProbation) this.#probationCount--;
     key.unlink();
     this.#keys.delete(key.name);

@@ -3,7 +3,6 @@
  * (turn/start/sleeper-plan.ts). A *step* reads the next headers, and sends one message for each due key among them, followed by the next
  * step (upkeep.ts). So each key has a turn of its own, and one that throws or ends the process stops no other.
  */
-import { AssertionFailure } from "../../base/assert.ts";
 import { MaceKenError, stackOf } from "../../base/error.ts";
 import { upkeepService } from "../../base/service-key.ts";
 import type { KeyRange } from "../../base/sorted-files.ts";
@@ -87,7 +86,7 @@ export class UpgradePassRunner {
 
   /** Call it when the turn of `upgradeKey` has failed. Returns false for a bug of ours. */
   takeFailure(name: string, error: unknown): boolean {
-    if (error instanceof AssertionFailure) return false;
+    if (error instanceof MaceKenError && error.code === "MK_ASSERTION_FAILED") return false;
     this.#failure = { name, error };
     this.#failedNames.add(name);
     if (this.#failedNames.size > maxFailedNames) this.#failedNames.delete(this.#failedNames.values().next().value!);

@@ -4,7 +4,6 @@
  */
 import { MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { AssertionFailure } from "../../base/assert.ts";
 import { constructedFields, type ConstructedFields } from "../../heap/classes/constructed-fields.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { KindDefinition } from "../../service/kinds.ts";
@@ -201,7 +200,7 @@ function runStartStep(code: "MK_UPGRADE_FAILED" | "MK_START_FAILED", what: strin
   try {
     action();
   } catch (error) {
-    if (error instanceof AssertionFailure || error instanceof MaceKenError) throw error;
+    if (error instanceof MaceKenError) throw error;
     const isWithoutSuper = error instanceof ReferenceError && error.message.includes("super constructor");
     throw new MaceKenError(code, `${what} threw ${nameAndMessageOf(error)}`, {
       cause: error,

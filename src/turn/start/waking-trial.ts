@@ -4,7 +4,6 @@ import { KeyedServices } from "../keys/keyed-services.ts";
 import { finishEntered } from "../keys/finishing.ts";
 import { mustWait } from "../running/needs.ts";
 import { ActiveTurn } from "../running/active-turn.ts";
-import { AssertionFailure } from "../../base/assert.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import { describeFailure } from "../sleep/woken-upgrade.ts";
 import type { TurnOutputs } from "../contract/turn-outputs.ts";
@@ -37,7 +36,6 @@ export function wakeOnTrial(
     if (group !== undefined) trial.done(group, turn.outputs);
     return undefined;
   } catch (error) {
-    if (error instanceof AssertionFailure) throw error;
     return mustWait(turn, error) ? undefined : describeFailure(name, error);
   }
 }

@@ -241,6 +241,7 @@ const curableCodes: ReadonlySet<string> = new Set([
   "MK_LIST_FAILED",
   "MK_LIST_REFUSED",
   "MK_HANDLER_FAILED",
+  "MK_ASSERTION_FAILED",
   "MK_GUARDED",
   "MK_HTTP_METHOD",
   "MK_HTTP_NOT_ACCEPTABLE",

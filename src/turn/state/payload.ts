@@ -346,6 +346,13 @@ export function publicError(error: unknown): Rejection | MaceKenError {
   return new MaceKenError("MK_HANDLER_FAILED", nameAndMessageOf(error));
 }
 
+/** Call it before an undo, which would change details that refer to the state. The result is only for the caller of the message. */
+export function asThrown(rejection: Rejection): Rejection {
+  const { details } = rejection;
+  if (typeof details !== "object" || details === null || !isSendable(details)) return rejection;
+  return copyValue(rejection, "a rejection") as Rejection;
+}
+
 export function isSendable(value: unknown): boolean {
   scratch.reset();
   try {

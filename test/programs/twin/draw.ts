@@ -26,6 +26,7 @@ const themes: readonly (readonly [operations: string, events: string])[] = [
   ["learn learn learn learn grow read", "request"],
   ["refuse throw finally finally try overflow ifValue", "message"],
   ["restless restless read read join grow", "desk desk desk desk"],
+  ["learn learn learn restless restless box freeze label holders count refuse", "rebuild upgrade"],
 ];
 const reading = new Set(words("show page count holders global read join try finally ifValue ifCount ifResult refuse"));
 const loops = new Set(words("entries each join drain crowd"));
@@ -96,6 +97,7 @@ class Drawing {
         ...births,
         ...this.#some(6, 18, () => ({ ...this.#event(), ...(random.chance(20) && { kill: this.#kill() }) })),
       ],
+      ...(random.chance(50) && { defaults: "0.7" }),
     };
   }
 

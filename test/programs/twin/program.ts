@@ -134,6 +134,7 @@ export interface Program {
   /** The app has `parts: false`: keys call the keys of other owners and read global lists, and the items' unique list is global. */
   readonly isUndivided?: true;
   readonly fair?: true;
+  readonly defaults?: "0.7";
   /** The unique value that `born()` gives each task. */
   readonly bornLabel?: string;
   /** The live queries. */

@@ -9,13 +9,15 @@ export class Referee implements Stage {
   afterUpgrade: [turn: string, message: Message] | undefined;
   /** Lists are rebuilt in this tick, so turns may have to wait. */
   mayWait = false;
+  readonly renewsVolatiles: boolean;
   readonly #model: Model;
   #failing: ReadonlySet<string> = new Set();
   /** The turn whose handler has begun in the present try. */
   #turn: string | undefined;
   #hasEnteredVolatile = false;
 
-  constructor(model: Model) {
+  constructor(model: Model, renewsVolatiles = false) {
+    this.renewsVolatiles = renewsVolatiles;
     this.#model = model;
   }
 
@@ -32,7 +34,8 @@ export class Referee implements Stage {
   }
 
   get keepsWords(): boolean {
-    return !this.mayWait && !this.mayRepeat && this.#model.findings.get(this.#turn!)?.unlearns === false;
+    const isSafeFromRepeats = this.renewsVolatiles || !(this.mayWait || this.mayRepeat);
+    return isSafeFromRepeats && this.#model.findings.get(this.#turn!)?.unlearns === false;
   }
 
   complain(rule: string, what = this.#turn ?? "between turns"): void {

@@ -54,7 +54,7 @@ class Run {
   constructor(program: Program, twin: Twin, logs: boolean) {
     this.#program = program;
     this.#model = new Model(program);
-    this.#referee = new Referee(this.#model);
+    this.#referee = new Referee(this.#model, program.defaults !== undefined && twin.sleeps !== undefined);
     this.#node = new TwinNode(program, twin, this.#referee, logs);
     this.#globalRows = new LiveQuery(this.#node, "hub", "rows", []);
     this.#watched = program.watched.map(

@@ -34,7 +34,9 @@ export interface Stage {
   readonly afterUpgrade: [turn: string, message: Message] | undefined;
   /** Whether the guarantees let the running turn be repeated within one try. */
   readonly mayRepeat: boolean;
-  /** Whether no failure and no wait can undo a word that the running turn learns. */
+  /** Whether keys get new volatile fields before the node repeats their code. */
+  readonly renewsVolatiles: boolean;
+  /** Whether a volatile index stays right if the running turn adds a word to it. */
   readonly keepsWords: boolean;
   begins(turn: string): void;
   entersVolatile(): void;
@@ -72,7 +74,8 @@ export const argumentsOf = (turn: string, { to, body, other = [] }: Message): [C
 export const linesOf = (outcome: Outcome<any>): readonly string[] =>
   outcome.ok ? outcome.value.lines : linesOfError(outcome.error);
 let itemClass: typeof Item;
-const classOf = (kind: string): any => ({ orgs: Org, items: itemClass, tasks: Task })[kind];
+let taskClass: typeof Task;
+const classOf = (kind: string): any => ({ orgs: Org, items: itemClass, tasks: taskClass })[kind];
 
 /** The third list has only rows of the other two, unless they show half of a turn. */
 function globalRows(): string[] {
@@ -304,7 +307,7 @@ class RestlessItem extends Item {
 
 /** A task needs its owner, and has a volatile index. An upgrade changes only its unique list. */
 class Task extends Member {
-  static readonly persistentName = "TwinTask";
+  static readonly persistentName: string = "TwinTask";
   static readonly messages = messages;
   static readonly aspects = aspects;
   static lists: any;
@@ -328,6 +331,31 @@ class Task extends Member {
     this.index.add(word);
     this.data.words.push(word);
     return true;
+  }
+}
+
+/** Its `restarted()` adds to a volatile field, and stores something only if the task is restless. */
+class RestlessTask extends Task {
+  static override readonly persistentName = "TwinRestlessTask";
+  starts = volatile(() => 0);
+  hasStoredAtStart = volatile(() => false);
+
+  override born(): void {
+    super.born();
+    this.starts++;
+  }
+  restarted(): void {
+    this.starts++;
+    if (!this.data.isRestless) return;
+    this.hasStoredAtStart = true;
+    this.restarts++;
+  }
+  override call(call: Call): Result {
+    const mayHaveRepeated = this.hasStoredAtStart && !outside.stage.renewsVolatiles;
+    if (this.starts === 0) outside.stage.complain("a handler finds new volatile fields without `restarted()`");
+    if (this.starts > 1 && !mayHaveRepeated)
+      outside.stage.complain("`restarted()` runs twice on the same volatile fields");
+    return super.call(call);
   }
 }
 
@@ -408,8 +436,9 @@ function globalList(...groups: number[]) {
 
 /** The classes get the lists of this version, so all processes must change their version together. */
 export function shopOf(version: number, program: Program, sleep: boolean) {
-  const { isUndivided, fair } = program;
+  const { isUndivided, fair = false, defaults } = program;
   itemClass = JSON.stringify(program).includes("restless") ? RestlessItem : Item;
+  taskClass = itemClass === Item ? Task : RestlessTask;
   Item.lists = {
     ...listsOf(version, isUndivided === true),
     even: globalList(0),
@@ -417,11 +446,11 @@ export function shopOf(version: number, program: Program, sleep: boolean) {
     all: globalList(0, 1),
   };
   Task.lists = listsOf(version, false);
-  return app({ version, fair, ...(isUndivided && { parts: false }) })
+  return app({ version, fair, ...(defaults && { defaults }), ...(isUndivided && { parts: false }) })
     .service("hub", () => new Hub())
     .keyed("orgs/:org", Org, { sleep })
-    .keyed("orgs/:org/items/:id", itemClass, { sleep })
-    .keyed("orgs/:org/tasks/:id", Task, { sleep, needsOwner: true })
-    .keyed("orgs/:org/agents/:id", Agent, { sleep })
+    .keyed("orgs/:org/items/:id", itemClass, { sleep, needsOwner: false })
+    .keyed("orgs/:org/tasks/:id", taskClass, { sleep, needsOwner: true })
+    .keyed("orgs/:org/agents/:id", Agent, { sleep, needsOwner: false })
     .outside(effects);
 }
