@@ -3,7 +3,7 @@
  * are here, with the reasons for their order; the work is done in their own files. The node after its start is in
  * running-node.ts.
  */
-import "../base/assert-node.ts";
+import "./process/fatal-assertions.ts";
 import { enterEmptyContext } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import { indexOfPart } from "../base/part.ts";

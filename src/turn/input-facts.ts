@@ -9,13 +9,13 @@ import { classOfService } from "../service/service-class.ts";
 import type { Sender } from "../service/turn-context.ts";
 import { handlerOf, senderOf, type TurnInput } from "./contract/turn-input.ts";
 import { holdsFailure, isToBeHeld } from "./work/held-calls.ts";
-import { KeyedServices } from "./keys/keyed-services.ts";
+import type { KeyedServices } from "./keys/keyed-services.ts";
 import type { NodeState, RequestMessage } from "./state/node-state.ts";
-import { ActiveTurn } from "./running/active-turn.ts";
+import type { ActiveTurn } from "./running/active-turn.ts";
 import type { TurnHost } from "./current/turn-host.ts";
 import { findService } from "./state/service-table.ts";
-import { WaitingReplies } from "./running/waiting-replies.ts";
-import { Sleepers } from "./sorted/sleepers.ts";
+import type { WaitingReplies } from "./running/waiting-replies.ts";
+import type { Sleepers } from "./sorted/sleepers.ts";
 import { isUpkeep } from "./running/upkeep-messages.ts";
 import { receiverOfInput } from "./work/key-of-work.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { always, call, check, sometimes, world } from "#maceken/check/check.js";
-import { app, direct, isRejection, list, type Messages, partOf, Rejection, Service } from "#maceken/index.js";
+import { app, direct, isRejection, list, type Messages, partOf, Rejection, Service, volatile } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
 
 class Account extends Service {
@@ -103,4 +103,47 @@ test("the checker finds no state with half of a turn, also in the global list of
 
 test("a simulation with faults and sleeping keys ends like a run without them", async () => {
   for (let seed = 1; seed <= 15; seed++) assert.equal((await simulate(banks, { seed })).violation, undefined);
+});
+
+/** Its `restarted()` stores something, and adds to a volatile field. */
+class Purse extends Service {
+  static readonly messages: Messages<Purse> = { add: true, addLater: true };
+  amounts: number[] = [];
+  restarts = 0;
+  sum = volatile(() => 0);
+  constructor(_id: string) {
+    super();
+  }
+  restarted() {
+    this.restarts++;
+    for (const amount of this.amounts) this.sum += amount;
+  }
+  add(amount: number) {
+    if (this.sum + amount < 0) throw new Rejection("not enough");
+    this.amounts.push(amount);
+    this.sum += amount;
+  }
+  async addLater(amount: number) {
+    await this.turn.sleep(100);
+    this.add(amount);
+  }
+}
+
+function purses(defaults: "0.6" | "0.7") {
+  const purse = call<typeof Purse>("n/purses")("a");
+  return world({
+    nodes: { n: app({ version: 1, defaults }).keyed("purses/:id", Purse) },
+    clients: { ann: [purse.add(100), purse.add(-150), purse.addLater(-150), purse.add(-150)] },
+    properties: [
+      always("no purse is overdrawn", (view) =>
+        view.services<Purse>("purses").every(({ amounts }) => amounts.length < 2),
+      ),
+    ],
+  });
+}
+
+test("the checker and the simulator renew volatile fields as a node does", async () => {
+  assert.match(JSON.stringify((await check(purses("0.6"))).violation), /no purse is overdrawn/);
+  assert.equal((await check(purses("0.7"))).violation, undefined);
+  for (let seed = 1; seed <= 15; seed++) assert.equal((await simulate(purses("0.7"), { seed })).violation, undefined);
 });

@@ -16,7 +16,13 @@ import type { Sender } from "../../service/turn-context.ts";
 import type { Reply } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { withFinalMark } from "../state/final-calls.ts";
-import { EffectState, ReplyState, type RequestMessage, withTrace, type PendingEffect } from "../state/node-state.ts";
+import {
+  EffectState,
+  type ReplyState,
+  type RequestMessage,
+  withTrace,
+  type PendingEffect,
+} from "../state/node-state.ts";
 import { beginRequest, copyArguments, finishRequest, markForFallback } from "../state/payload.ts";
 import { YieldedValues } from "../state/yielded-values.ts";
 import { bytesByNode, outboxFull, type PendingSend, tooLarge } from "./pending-send.ts";

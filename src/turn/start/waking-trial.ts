@@ -1,9 +1,9 @@
 /** Wakes one sleeping key in a turn that will be undone, to find out before a deployment whether it can wake. */
-import { MaceKenError } from "../../base/error.ts";
-import { KeyedServices } from "../keys/keyed-services.ts";
+import type { MaceKenError } from "../../base/error.ts";
+import type { KeyedServices } from "../keys/keyed-services.ts";
 import { finishEntered } from "../keys/finishing.ts";
 import { mustWait } from "../running/needs.ts";
-import { ActiveTurn } from "../running/active-turn.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import { describeFailure } from "../sleep/woken-upgrade.ts";
 import type { TurnOutputs } from "../contract/turn-outputs.ts";
