@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { releasesSince } from "../fixtures/releases.ts";
+import { releasesToRun } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { eventually, Installation, type RunningNode } from "./installation.ts";
 
@@ -56,7 +56,7 @@ function effectsIn(data: string): { running: unknown[]; failed: unknown[] } {
   };
 }
 
-for (const release of releasesSince("0.4.0"))
+for (const release of releasesToRun("0.4.0"))
   test(`an erasure leaves the last effects that ${release.version} has stored, and needsOwner leaves its keys`, async () => {
     const data = join(root, release.version);
     const start = (build: Installation, options: string): Promise<RunningNode> => {

@@ -11,14 +11,14 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { servicesModule } from "../cli/harness.ts";
-import { releases, releasesSince } from "../fixtures/releases.ts";
+import { releases, releasesToRun } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { eventually, Installation, type RunningNode, whenReady } from "./installation.ts";
 
 const version = "0.2.0";
 const newest = new Installation("newest", version);
-const older = releasesSince(version).map((release) => ({ release, installed: new Installation(release, version) }));
+const older = releasesToRun(version).map((release) => ({ release, installed: new Installation(release, version) }));
 const data = temporaryDirectory("hand-overs");
 after(() => removeDirectory(data));
 

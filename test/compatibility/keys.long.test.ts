@@ -7,7 +7,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { releasesSince } from "../fixtures/releases.ts";
+import { releasesToRun } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { eventually, Installation, type RunningNode } from "./installation.ts";
 
@@ -93,7 +93,7 @@ function workIn(data: string): Record<string, number> {
   return Object.fromEntries(tables.map(([name, table]) => [name, table?.size ?? 0]));
 }
 
-for (const release of releasesSince("0.2.0"))
+for (const release of releasesToRun("0.2.0"))
   test(`keys of ${release.version} become a kind with a list, and erasing one leaves none of its work`, async () => {
     const installed = new Installation(release, "0.2.0");
     const data = join(root, release.version);

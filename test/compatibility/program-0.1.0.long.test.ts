@@ -10,12 +10,15 @@ import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer
 import { freePorts } from "../lib/free-ports.ts";
 import { firstScript } from "../lib/services.ts";
 import { servicesModule, withoutSlowTurns } from "../cli/harness.ts";
-import { releases } from "../fixtures/releases.ts";
+import { releases, releasesToRun } from "../fixtures/releases.ts";
 import { eventually, Installation, type HttpAnswer, type RunningNode } from "./installation.ts";
 
 const [first] = releases();
 const newest = new Installation("newest", first.version);
-const older = releases().map((release) => ({ release, installed: new Installation(release, first.version) }));
+const older = releasesToRun(first.version).map((release) => ({
+  release,
+  installed: new Installation(release, first.version),
+}));
 
 /** What anybody asks of the two services. `who`: a customer nobody has seen before. */
 async function customer(shop: RunningNode, bank: RunningNode, who: string): Promise<unknown[]> {

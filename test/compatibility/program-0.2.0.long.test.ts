@@ -6,14 +6,14 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { withoutSlowTurns } from "../cli/harness.ts";
-import { releasesSince } from "../fixtures/releases.ts";
+import { releasesToRun } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { eventually, type HttpAnswer, Installation, type RunningNode } from "./installation.ts";
 
 const version = "0.2.0";
 const newest = new Installation("newest", version);
-const older = releasesSince(version).map((release) => ({ release, installed: new Installation(release, version) }));
+const older = releasesToRun(version).map((release) => ({ release, installed: new Installation(release, version) }));
 
 const rental = (node: RunningNode, method: string, args: readonly unknown[], headers = {}): Promise<HttpAnswer> =>
   node.post(`api/rental/${method}`, args, { "x-user": "keeper", ...headers });

@@ -11,14 +11,14 @@ import { partOf } from "maceken";
 import { browserClient } from "#maceken/browser/browser.js";
 import { listened, shows } from "../browser/live-harness.ts";
 import { withoutSlowTurns } from "../cli/harness.ts";
-import { releasesSince } from "../fixtures/releases.ts";
+import { releasesToRun } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { eventually, type HttpAnswer, Installation, type RunningNode, whenReady } from "./installation.ts";
 
 const version = "0.3.0";
 const newest = new Installation("newest", version);
-const older = releasesSince(version).map((release) => ({ release, installed: new Installation(release, version) }));
+const older = releasesToRun(version).map((release) => ({ release, installed: new Installation(release, version) }));
 const data = temporaryDirectory("program");
 after(() => removeDirectory(data));
 const token = "a-token-that-nobody-guesses";

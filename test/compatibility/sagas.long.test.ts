@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { releases } from "../fixtures/releases.ts";
+import { releases, releasesToRun } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { Installation, type RunningNode } from "./installation.ts";
@@ -68,7 +68,7 @@ async function buy(shop: RunningNode, bank: RunningNode, bankName: string, metho
   return [body, (await bank.post("bank/takeRefunds", [])).body];
 }
 
-for (const release of releases()) {
+for (const release of releasesToRun(first.version)) {
   const installed = new Installation(release, first.version);
 
   test(`sagas between ${release.version} and the newest build`, async () => {
