@@ -16,7 +16,7 @@ export type {
 } from "./browser-types.ts";
 import type { Widened } from "../service/widened.ts";
 import { withSkippedOf } from "./arguments.ts";
-import type { OrEarlier } from "../service/foreign-options.ts";
+import type { OptionsParameter } from "../service/foreign-options.ts";
 export { CallError } from "./call-error.ts";
 
 /** A service or a key. Messages read it when they are sent. */
@@ -53,14 +53,9 @@ const onLogin = new WeakMap<object, () => void>();
  * const api = browserClient<typeof shop>("/api");
  * const showBalance = async () => console.log(await api.bank.balance("ann"));
  */
-export function browserClient<A, C = never, Read = never>(
+export function browserClient<A, C = never, Read = never, Use extends unknown = null>(
   url: string,
-  options?: OrEarlier<BrowserOptions<Widened<KeepName, Read>>, "paths">,
-): BrowserClient<A, C>;
-/** The signature that `Parameters<typeof browserClient>` reads. */
-export function browserClient<A, C = never, Read = never>(
-  url: string,
-  options?: BrowserOptions<Widened<KeepName, Read>>,
+  options?: OptionsParameter<BrowserOptions<Widened<KeepName, Read>>, "paths", Use>,
 ): BrowserClient<A, C>;
 export function browserClient<A, C = never, Read = never>(
   url: string,

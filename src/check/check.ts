@@ -42,7 +42,7 @@ export {
   type WorldOptions,
   type WorldView,
 } from "../sim/world/world-definition.ts";
-import { aNumberOrDigits, type OptionType, type OrEarlier, screenOptions } from "../service/foreign-options.ts";
+import { aNumberOrDigits, type OptionType, type OptionsParameter, screenOptions } from "../service/foreign-options.ts";
 import { isTemporalDuration } from "../base/duration.ts";
 
 /**
@@ -193,12 +193,12 @@ export interface CheckResult extends CheckProgress {
  * if (violation !== undefined) throw new Error(violationInWords(violation));
  * console.log(verdict); // "holds": every reachable state was checked
  */
-export async function check<Read = never>(
+export async function check<Read = never, Use extends unknown = null>(
   definition: WorldDefinition,
-  options: OrEarlier<
+  options: OptionsParameter<
     CheckOptions<Widened<DurationLike, Read>>,
     "closely" | "faults" | "firings" | "maxSeconds",
-    Read
+    Use
   > = {},
 ): Promise<CheckResult> {
   return explore(definition, screenOptions("the check", options, laterOptionTypes));

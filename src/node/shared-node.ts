@@ -14,7 +14,7 @@ import { methodProxy } from "./clients/method-proxy.ts";
 import { KeptNode } from "./kept-node.ts";
 import type { GivenNodeOptions, LaterNodeOption } from "./running/node-options.ts";
 import { appOf } from "./start-once.ts";
-import type { OrEarlier } from "../service/foreign-options.ts";
+import type { OptionsParameter } from "../service/foreign-options.ts";
 import { screenNodeOptions } from "./running/option-types.ts";
 
 /**
@@ -48,11 +48,9 @@ const nodes = new Map<string, KeptNode<unknown>>();
  * await node.started();
  * await node.stop();
  */
-export function sharedNode<S, Read = never>(
-  options: OrEarlier<GivenNodeOptions<S, Read>, LaterNodeOption>,
+export function sharedNode<S, Read = never, Use extends unknown = null>(
+  options: OptionsParameter<GivenNodeOptions<S, Read>, LaterNodeOption, Use>,
 ): SharedNode<S>;
-/** The signature that `Parameters<typeof sharedNode>` reads. */
-export function sharedNode<S, Read = never>(options: GivenNodeOptions<S, Read>): SharedNode<S>;
 export function sharedNode<S>(ofProgram: GivenNodeOptions<S>): SharedNode<S> {
   const options = screenNodeOptions(ofProgram);
   const app = appOf(options);

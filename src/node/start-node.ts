@@ -9,7 +9,7 @@ import { isInDevelopment } from "./running/edited-apps.ts";
 import { isUnboundServer } from "./running/hosting.ts";
 import type { GivenNodeOptions, LaterNodeOption } from "./running/node-options.ts";
 import { appOf, startOnce } from "./start-once.ts";
-import type { OrEarlier } from "../service/foreign-options.ts";
+import type { OptionsParameter } from "../service/foreign-options.ts";
 import { screenNodeOptions } from "./running/option-types.ts";
 
 /**
@@ -26,11 +26,9 @@ import { screenNodeOptions } from "./running/option-types.ts";
  *   http: "127.0.0.1:8080",
  * });
  */
-export function startNode<S, Read = never>(
-  options: OrEarlier<GivenNodeOptions<S, Read>, LaterNodeOption>,
+export function startNode<S, Read = never, Use extends unknown = null>(
+  options: OptionsParameter<GivenNodeOptions<S, Read>, LaterNodeOption, Use>,
 ): Promise<MaceNode<S>>;
-/** The signature that `Parameters<typeof startNode>` reads. */
-export function startNode<S, Read = never>(options: GivenNodeOptions<S, Read>): Promise<MaceNode<S>>;
 export async function startNode<S>(given: GivenNodeOptions<S>): Promise<MaceNode<S>> {
   try {
     const options = screenNodeOptions(given);

@@ -12,7 +12,7 @@ import { readMessageValue } from "../codec/message-reader.ts";
 import { writeMessageValue } from "../codec/message-writer.ts";
 import { Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import { effect, hookEffect, withFunction, type EffectOptions, type LaterEffectOption } from "../service/effect.ts";
+import { effect, hookEffect, withFunction, type EffectOptions } from "../service/effect.ts";
 import type { EffectContext } from "../service/turn-context.ts";
 import {
   borrow,
@@ -24,7 +24,7 @@ import {
   type PostgresClient,
   type PostgresPool,
 } from "./pool.ts";
-import type { OrEarlier } from "../service/foreign-options.ts";
+import type { OptionsParameter } from "../service/foreign-options.ts";
 
 /**
  * `result` is null only until the program's SQL has run, within the same transaction, so nobody else sees a row without
@@ -80,16 +80,20 @@ type TransactionEffect<F> = (
  *   ),
  * };
  */
-export function transaction<C extends PostgresClient, F extends (client: C, ...args: never[]) => unknown, Read = never>(
+export function transaction<
+  C extends PostgresClient,
+  F extends (client: C, ...args: never[]) => unknown,
+  Read = never,
+  Use extends unknown = null,
+>(
   pool: PostgresPool<C>,
   work: F,
-  options?: OrEarlier<EffectOptions<any[], Widened<DurationLike, Read>>, LaterEffectOption>,
-): TransactionEffect<F>;
-/** The signature that `Parameters<typeof transaction>` reads. */
-export function transaction<C extends PostgresClient, F extends (client: C, ...args: never[]) => unknown, Read = never>(
-  pool: PostgresPool<C>,
-  work: F,
-  options?: EffectOptions<any[], Widened<DurationLike, Read>>,
+  options?: OptionsParameter<
+    EffectOptions<any[], Widened<DurationLike, Read>>,
+    "rate" | "markStarts",
+    Use,
+    Omit<EffectOptions<any[], DurationLike>, "perKey" | "rate" | "markStarts"> & object
+  >,
 ): TransactionEffect<F>;
 export function transaction<C extends PostgresClient, F extends (client: C, ...args: never[]) => unknown, Read = never>(
   pool: PostgresPool<C>,

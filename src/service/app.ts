@@ -8,7 +8,7 @@ import { MaceKenError } from "../base/error.ts";
 import { partOfName } from "../base/part.ts";
 import { isPathName, keyOfName, nameOfKey, nameOfPath, upkeepService } from "../base/service-key.ts";
 import { type CodeMoment, takeMoment } from "../heap/classes/module-instances.ts";
-import { checkedHttpOptions, type HttpOptions } from "./http-options.ts";
+import { checkedHttpOptions, type EarlierHttpOptions, type HttpOptions } from "./http-options.ts";
 import type {
   CheckedPath,
   IfKnown,
@@ -31,7 +31,7 @@ import {
   aBoolean,
   aString,
   type OptionTypes,
-  type OrEarlier,
+  type OptionsParameter,
   reportStrays,
   screenOptions,
   warnOfIgnored,
@@ -131,7 +131,9 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
    *     authenticate: (request) => request.headers.get("x-user") ?? undefined,
    *   });
    */
-  http(options: HttpOptions<U>): App<S, O, U, E>;
+  http<Use extends unknown = null>(
+    options: OptionsParameter<HttpOptions<U>, never, Use, EarlierHttpOptions<U>>,
+  ): App<S, O, U, E>;
   /**
    * Adds figures of your own to `/metrics`, read from the state whenever somebody asks. A name that ends in `_total` is a counter. An object gives one
    * figure for each of its keys, with the label `kind`. Throws MK_APP_INVALID if a name is invalid.
@@ -426,7 +428,9 @@ export class AppDefinition {
  * @example
  * export default app({ version: 1, defaults: "0.7" }).service("bank", () => new Bank());
  */
-export function app<Read = never>(options: OrEarlier<AppOptions, "failure" | "fair" | "parts", Read>): App {
+export function app<_Read = never, Use extends unknown = null>(
+  options: OptionsParameter<AppOptions, "failure" | "fair" | "parts", Use>,
+): App {
   const given = options as AppOptions;
   const defaults = defaultsFor(given?.defaults);
   if (defaults === firstDefaults && resemblesVersion(given?.defaults))

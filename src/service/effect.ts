@@ -15,7 +15,7 @@ import {
   anObjectWith,
   findStrays,
   type OptionTypes,
-  type OrEarlier,
+  type OptionsParameter,
   type StrayOption,
   withoutForeign,
 } from "./foreign-options.ts";
@@ -91,21 +91,21 @@ export interface EffectOptions<
 }
 
 /** A call may leave out the `concurrency` of `perKey`. A program that reads the parameter's type still gets a number (widened.ts). */
-type GivenKeyLimit<Read> = [Read] extends [never]
-  ? { readonly concurrency?: number | undefined }
+type GivenKeyLimit<Read, Use> = [Read] extends [never]
+  ? { readonly concurrency?: Use extends null ? any : Widened<number | undefined, Read> }
   : { readonly concurrency: number };
 
-/** The same where the type is read from `typeof effect<F>`, which leaves `Read` at its default. */
-type ReadKeyLimit<Read> = [Read] extends [never]
-  ? { readonly concurrency: number } | { readonly concurrency?: any; readonly rate: unknown }
-  : { readonly concurrency: number };
-
-export type LaterEffectOption = "perKey" | "rate" | "markStarts";
-
-/** The options with a `perKey` that may have a `rate` of the program's own (foreign-options.ts). */
-type EarlierPerKey<Args extends readonly unknown[]> = Omit<EffectOptions<Args, DurationLike>, LaterEffectOption> & {
-  readonly perKey: { readonly key: (...args: Args) => string; readonly concurrency: number };
-};
+/** The options with a `perKey` that is the program's own, or that has a `rate` of the program's own (foreign-options.ts). */
+type EarlierPerKey<Args extends readonly unknown[]> = Omit<
+  EffectOptions<Args, DurationLike>,
+  "perKey" | "rate" | "markStarts"
+> &
+  (
+    | object
+    | {
+        readonly perKey: { readonly key: (...args: Args) => string; readonly concurrency: number };
+      }
+  );
 
 type GivenOptions = EffectOptions<any[], DurationLike, { readonly concurrency?: number | undefined }>;
 
@@ -274,16 +274,18 @@ type BehindContext<F> = F extends (context: EffectContext<any>, ...args: infer A
  *   ),
  * };
  */
-export function effect<F extends (context: EffectContext<any>, ...args: never[]) => unknown, Read = never>(
+export function effect<
+  F extends (context: EffectContext<any>, ...args: never[]) => unknown,
+  Read = never,
+  Use extends unknown = null,
+>(
   run: F,
-  options?:
-    | OrEarlier<EffectOptions<BehindContext<F>, Widened<DurationLike, Read>, GivenKeyLimit<Read>>, LaterEffectOption>
-    | EarlierPerKey<BehindContext<F>>,
-): (args: BehindContext<F>, context: EffectContext) => ReturnType<F>;
-/** The signature that `Parameters<typeof effect>` reads. */
-export function effect<F extends (context: EffectContext<any>, ...args: never[]) => unknown, Read = never>(
-  run: F,
-  options?: EffectOptions<BehindContext<F>, Widened<DurationLike, Read>, ReadKeyLimit<Read>>,
+  options?: OptionsParameter<
+    EffectOptions<BehindContext<F>, Widened<DurationLike, Read>, GivenKeyLimit<Read, Use>>,
+    "rate" | "markStarts",
+    Use,
+    EarlierPerKey<BehindContext<F>>
+  >,
 ): (args: BehindContext<F>, context: EffectContext) => ReturnType<F>;
 export function effect(run: (context: EffectContext, ...args: never[]) => unknown, options: object = {}): object {
   const made = (args: never[], context: EffectContext): unknown => run(context, ...args);

@@ -15,6 +15,33 @@ export type OrEarlier<Options, Later extends string, Read = never> =
   | Options
   | (unknown extends Read ? never : Omit<Options, Later> & object);
 
+/**
+ * The type of a parameter that takes `Options`, whose members `Later` may be the program's own. It needs no overloads, which
+ * would lose the function's type parameters in `promise.then(f)` and in generic wrappers. The function declares `Use extends unknown = null`,
+ * which tells three uses apart:
+ *
+ * - In `Parameters<typeof f>`, and inside a function of the type `typeof f`, `Use` has its constraint. The type is just `Options`.
+ * - A call infers `Use` from `constructor`, which every object has, although that branch is never taken. TypeScript checks the later
+ *   options that are written in the call itself. `Earlier` is any further type that a call may pass.
+ * - With type arguments, `Use` has its default, both in a call and in `Parameters<typeof f<T>>`. Only `any` lets the first pass its own
+ *   values, and the second read the options.
+ * @group Supporting types
+ */
+export type OptionsParameter<Options, Later extends string, Use, Earlier = never> =
+  | UnlessNever<Exclude<Use, null>, Options>
+  | (Use extends unknown
+      ? unknown extends Use
+        ? Options
+        : Use extends null
+          ? Omit<Options, Later> & { readonly [Name in Later]?: any } & object
+          : Use extends never
+            ? { constructor: Use }
+            : ([Later] extends [never] ? Options : OrEarlier<Options, Later>) | Earlier
+      : never);
+
+/** This accepts a `T` even while `Use` is unresolved, so a wrapper can give its parameter a default. */
+type UnlessNever<Use, T> = Use extends unknown ? T : never;
+
 /** The type of an option that was added later: its name for people, and whether a value is meant for the option. It may still be invalid. */
 export type OptionType = readonly [name: string, has: (value: unknown) => boolean];
 

@@ -110,6 +110,16 @@ export interface HttpOptions<U> {
 }
 
 /**
+ * The options with an `authenticate` whose further parameters are optional, and its own. The generic twin of the signature keeps TypeScript
+ * from using this type as the context of an inline function, whose parameters would otherwise lose their types.
+ * @group Supporting types
+ */
+export interface EarlierHttpOptions<U> extends Omit<HttpOptions<U>, "authenticate"> {
+  authenticate(request: PlatformRequest): Caller<U> | Promise<Caller<U>>;
+  authenticate<_>(request: PlatformRequest): Caller<U> | Promise<Caller<U>>;
+}
+
+/**
  * What an app adds to its OpenAPI document, and who may read that.
  * @example
  * app({ version: 1 }).http({ openapi: { title: "Shop", public: true } });

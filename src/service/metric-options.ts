@@ -1,5 +1,6 @@
 /** The metrics that a program adds to those of its node with `app(…).metrics({ … })`: what they are called, and how they are read. */
 import { MaceKenError } from "../base/error.ts";
+import type { AddedParameter } from "./widened.ts";
 
 /** A number, or one for each `kind`. */
 export type MetricValue = number | Readonly<Record<string, number>>;
@@ -18,16 +19,10 @@ export interface MetricCounts {
 
 export type Metrics<S> = Readonly<Record<string, (services: S, counts: MetricCounts) => MetricValue>>;
 
-/**
- * A metric whose further parameters are optional, and its own. The generic twin of the signature keeps TypeScript from using this type as
- * the context of an inline function, whose parameters would otherwise lose their types.
- */
-interface MetricWithoutCounts<S> {
-  (services: S): MetricValue;
-  <_>(services: S): MetricValue;
-}
-
-export type GivenMetrics<S> = Readonly<Record<string, Metrics<S>[string] | MetricWithoutCounts<S>>>;
+/** A metric that was written before 0.5.0 may have an optional second parameter of its own. */
+export type GivenMetrics<S> = Readonly<
+  Record<string, <Own extends unknown>(services: S, counts: AddedParameter<MetricCounts, Own>) => MetricValue>
+>;
 
 const metricName = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 

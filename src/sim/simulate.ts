@@ -22,7 +22,7 @@ import { World, type Seen, type WorldOptions } from "./world.ts";
 import { drawSettings, type WorldSettings } from "./machines/world-settings.ts";
 import { membersOf } from "./world/members.ts";
 import { type ClientCall, type WorldDefinition, unreachedOf } from "./world/world-definition.ts";
-import { aNumberOrDigits, type OrEarlier, screenOptions } from "../service/foreign-options.ts";
+import { aNumberOrDigits, type OptionsParameter, screenOptions } from "../service/foreign-options.ts";
 
 /**
  * Which runs `simulate` makes, and what goes wrong in them.
@@ -234,10 +234,10 @@ const livelockLines = 300;
  *     `${violation.property}: ${violation.what}, seed ${violation.seed}`,
  *   );
  */
-export async function simulate<Read = never>(
+export async function simulate<Read = never, Use extends unknown = null>(
   definition: WorldDefinition,
   given:
-    | OrEarlier<SimulateOptions<Widened<DurationLike, Read>>, "maxTurnsInARow", Read>
+    | OptionsParameter<SimulateOptions<Widened<DurationLike, Read>>, "maxTurnsInARow", Use>
     | InternalOptions<Widened<DurationLike, Read>> = {},
 ): Promise<SimulationResult> {
   const options: InternalOptions<DurationLike> = screenOptions("the simulation", given, {

@@ -19,7 +19,7 @@ import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { randomName } from "../process/random-name.ts";
 import { queryForLostSegments } from "./service-url.ts";
-import type { OrEarlier } from "../../service/foreign-options.ts";
+import type { OptionsParameter } from "../../service/foreign-options.ts";
 
 /**
  * Limits and headers of a client: the second argument of `client`.
@@ -82,12 +82,10 @@ export interface ClientSettings {
  * const bank = client<Bank>("http://127.0.0.1:8080/bank");
  * console.log(await bank.balance("ann"));
  */
-export function client<T, Read = never>(
+export function client<T, Read = never, Use extends unknown = null>(
   url: string,
-  options?: OrEarlier<ClientOptions<Widened<DurationLike, Read>>, "headers" | "reportWaiting">,
+  options?: OptionsParameter<ClientOptions<Widened<DurationLike, Read>>, "headers" | "reportWaiting", Use>,
 ): Client<T>;
-/** The signature that `Parameters<typeof client>` reads. */
-export function client<T, Read = never>(url: string, options?: ClientOptions<Widened<DurationLike, Read>>): Client<T>;
 export function client<T, Read = never>(
   url: string,
   options: ClientOptions<Widened<DurationLike, Read>> = {},

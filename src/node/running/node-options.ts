@@ -204,11 +204,17 @@ export interface ServerOptions {
   readonly server?: unknown;
 }
 
-/** The options as a node takes them: durations and sizes may also be texts, such as `"5 s"` and `"1GB"`. */
+/**
+ * The options as a node takes them: durations and sizes may also be texts, such as `"5 s"` and `"1GB"`.
+ * @group Supporting types
+ */
 export type GivenNodeOptions<S, Read = never> = NodeOptions<S, Widened<DurationLike, Read>, Widened<Size, Read>> &
   ServerOptions;
 
-/** The options that the first release did not have. */
+/**
+ * The options that the first release did not have.
+ * @group Supporting types
+ */
 export type LaterNodeOption =
   | "log"
   | "archive"

@@ -14,7 +14,7 @@ import type { SequentialModel } from "./linearizability.ts";
 import { type DeclaredNode, type Member, mistakeInParts } from "./members.ts";
 import { invalidWorld, namedProperty, namedReader, runDeclared } from "./world-mistakes.ts";
 import { readPayload } from "../../turn/state/payload.ts";
-import { aNumber, type OrEarlier, screenOptions } from "../../service/foreign-options.ts";
+import { aNumber, type OptionsParameter, screenOptions } from "../../service/foreign-options.ts";
 
 /** The `this` of the function that declares the outcomes of an effect. */
 export interface DeclaredTry {
@@ -571,7 +571,9 @@ export class WorldNames {
  *   ],
  * });
  */
-export function world<Read = never>(options: OrEarlier<WorldOptions, "mayWaitForever", Read>): WorldDefinition {
+export function world<_Read = never, Use extends unknown = null>(
+  options: OptionsParameter<WorldOptions, "mayWaitForever", Use>,
+): WorldDefinition {
   const definition = new WorldDefinition(options);
   if (definition.symmetric.length > 0) {
     const declaration = new Error();
