@@ -4,20 +4,30 @@
  */
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
+import { runInDiskThreads } from "./disk-threads.ts";
 
-export const syncs = { count: 0 };
+const shared = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+export const syncs = {
+  get count(): number {
+    return Atomics.load(shared, 0);
+  },
+};
 const { fdatasync, fdatasyncSync } = fs;
 
 fs.fdatasync = ((fd: number, callback: fs.NoParamCallback) => {
   fdatasync(fd, (error) => {
-    if (error === null) syncs.count++;
+    if (error === null) Atomics.add(shared, 0, 1);
     callback(error);
   });
 }) as typeof fs.fdatasync;
 
 fs.fdatasyncSync = (fd) => {
   fdatasyncSync(fd);
-  syncs.count++;
+  Atomics.add(shared, 0, 1);
 };
 
+runInDiskThreads(
+  "const real = fs.fdatasyncSync; fs.fdatasyncSync = (fd) => { real(fd); Atomics.add(shared, 0, 1); };",
+  shared,
+);
 syncBuiltinESMExports();

@@ -6,29 +6,34 @@
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { frameMagic, getU32 } from "#maceken/log/format/group-format.js";
+import { runInDiskThreads } from "../../bench/lib/disk-threads.ts";
+
+/** For all threads: `covered`, `syncs`, and then the last frame written to each descriptor. */
+const shared = new Int32Array(new SharedArrayBuffer(16_384));
 
 export const watched = {
   /** Frames written so far. */
   writes: 0,
   /** Every frame up to this one was covered by a sync of its file that has finished. */
-  covered: 0,
+  get covered(): number {
+    return Atomics.load(shared, 0);
+  },
   /** Finished syncs that covered a frame no sync had covered before. */
-  syncs: 0,
+  get syncs(): number {
+    return Atomics.load(shared, 1);
+  },
 };
-
-/** The last frame written to each descriptor. */
-const lastWrite = new Map<number, number>();
 
 const { writeSync, fdatasync, fdatasyncSync } = fs;
 
 fs.writeSync = ((fd: number, bytes: Uint8Array, ...rest: unknown[]) => {
   const count = (writeSync as (...args: unknown[]) => number)(fd, bytes, ...rest);
-  if (bytes.length >= 4 && getU32(bytes, 0) === frameMagic) lastWrite.set(fd, ++watched.writes);
+  if (bytes.length >= 4 && getU32(bytes, 0) === frameMagic) Atomics.store(shared, 2 + fd, ++watched.writes);
   return count;
 }) as typeof fs.writeSync;
 
 fs.fdatasync = ((fd: number, callback: fs.NoParamCallback) => {
-  const reached = lastWrite.get(fd) ?? 0;
+  const reached = Atomics.load(shared, 2 + fd);
   fdatasync(fd, (error) => {
     if (error === null) note(reached);
     callback(error);
@@ -36,15 +41,24 @@ fs.fdatasync = ((fd: number, callback: fs.NoParamCallback) => {
 }) as typeof fs.fdatasync;
 
 fs.fdatasyncSync = (fd) => {
-  const reached = lastWrite.get(fd) ?? 0;
+  const reached = Atomics.load(shared, 2 + fd);
   fdatasyncSync(fd);
   note(reached);
 };
 
 function note(reached: number): void {
   if (reached <= watched.covered) return;
-  watched.syncs++;
-  watched.covered = reached;
+  Atomics.add(shared, 1, 1);
+  Atomics.store(shared, 0, reached);
 }
 
+const watchThread = `const real = fs.fdatasyncSync;
+fs.fdatasyncSync = (fd) => {
+  const reached = Atomics.load(shared, 2 + fd);
+  real(fd);
+  if (reached <= Atomics.load(shared, 0)) return;
+  Atomics.add(shared, 1, 1);
+  Atomics.store(shared, 0, reached);
+};`;
+runInDiskThreads(watchThread, shared);
 syncBuiltinESMExports();

@@ -7,6 +7,7 @@ import fs from "node:fs";
 import { ServerResponse } from "node:http";
 import { syncBuiltinESMExports } from "node:module";
 import { basename } from "node:path";
+import { refuseDiskThreads } from "../../bench/lib/disk-threads.ts";
 
 export interface FaultyFileSystem {
   /** The data directory. */
@@ -53,6 +54,8 @@ function install({
   slowWhile,
   snapshotAtBytes,
 }: FaultyFileSystem): void {
+  // The faults are counted in one order, on this thread. log/disk-threads.test.ts has the errors of the other threads.
+  refuseDiskThreads();
   const real = { ...fs };
   const counts: Record<string, number> = {};
   const paths = new Map<number, string>();

@@ -294,7 +294,7 @@ test("the real disk tells what a system may answer beside success: writes that t
     fs.closeSync = closeSync;
     syncBuiltinESMExports();
   }
-  const real = { writeSync: fs.writeSync, fsyncSync: fs.fsyncSync, fsync: fs.fsync, fdatasync: fs.fdatasync };
+  const real = { writeSync: fs.writeSync, fsyncSync: fs.fsyncSync };
   const broken = (): never => {
     throw Object.assign(new Error("EIO"), { code: "EIO" });
   };
@@ -302,10 +302,6 @@ test("the real disk tells what a system may answer beside success: writes that t
     Object.assign(fs, {
       writeSync: () => 0,
       fsyncSync: broken,
-      fsync: (_: number, callback: (error: Error) => void) =>
-        setImmediate(callback, Object.assign(new Error("EIO"), { code: "EIO" })),
-      fdatasync: (_: number, callback: (error: Error) => void) =>
-        setImmediate(callback, Object.assign(new Error("EIO"), { code: "EIO" })),
     });
     syncBuiltinESMExports();
     // A disk that takes nothing and reports nothing would be asked for ever.
@@ -317,12 +313,6 @@ test("the real disk tells what a system may answer beside success: writes that t
       failure(() => disk.syncDirectoryNow(root)),
       "sync-directory EIO",
     );
-    for (const ask of [
-      (done: DiskCallback) => disk.syncDirectory(root, done),
-      (done: DiskCallback) => disk.sync(file, done),
-    ]) {
-      assert.equal((await new Promise<DiskError | null>(ask))?.code, "EIO");
-    }
   } finally {
     Object.assign(fs, real);
     syncBuiltinESMExports();

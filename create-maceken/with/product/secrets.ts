@@ -9,7 +9,7 @@ const cost = { N: 2 ** 14, r: 8, p: 5 };
 let previous: Promise<unknown> = Promise.resolve();
 let waiting = 0;
 
-/** Hashes one password at a time, because the node needs the same thread pool to write to disk. */
+/** Hashes one password at a time, so that a burst of logins leaves the other cores to the node. */
 export async function hashPassword(password: string, salt = newToken()): Promise<string> {
   if (waiting >= 100) throw new Rejection("The server is busy. Try again.");
   const derive = () =>

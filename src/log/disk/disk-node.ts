@@ -8,6 +8,7 @@ import { dirname } from "node:path";
 import { promisify } from "node:util";
 import * as zlib from "node:zlib";
 import { crc32 } from "./crc32.ts";
+import { DiskThreads } from "./disk-threads-node.ts";
 import {
   DiskError,
   type Disk,
@@ -39,6 +40,12 @@ const copyingFileSystems = new Set([0x9123683e, 0x2fc12fc1, 0xca451a4e, 0x3434])
 
 /** Below this size, computing the checksum in JavaScript is faster than calling zlib. */
 const nativeCrcFromBytes = 200;
+
+/** A log has one commit at a time, so only a process with several nodes gets more than one of these threads. */
+const commitThreads = new DiskThreads(4);
+/** For the syncs of directories, and of snapshots and other files that are written in the background. */
+const backgroundThreads = new DiskThreads(1);
+const readThreads = new DiskThreads(2);
 
 export class NodeDisk implements Disk {
   #zeros = new Uint8Array(0);
@@ -75,12 +82,20 @@ export class NodeDisk implements Disk {
   }
 
   readLater(file: DiskFile, position: number, into: Uint8Array, callback: ReadCallback): void {
-    const readFrom = (done: number): void =>
-      fs.read(descriptor(file), into, done, into.length - done, position + done, (error, count) => {
+    const readFrom = (start: number): void => {
+      const done = (error: Error | null, count = 0): void => {
         if (error !== null) callback(asDiskError(error, "read", file.path), 0);
-        else if (count === 0 || done + count === into.length) callback(null, done + count);
-        else readFrom(done + count);
+        else if (count === 0 || start + count === into.length) callback(null, start + count);
+        else readFrom(start + count);
+      };
+      readThreads.run({
+        name: "read",
+        fd: descriptor(file),
+        position: position + start,
+        into: into.subarray(start),
+        done,
       });
+    };
     readFrom(0);
   }
 
@@ -106,8 +121,10 @@ export class NodeDisk implements Disk {
     return attempt("size", file.path, () => fs.fstatSync(descriptor(file)).size);
   }
 
-  sync(file: DiskFile, callback: DiskCallback): void {
-    fs.fdatasync(descriptor(file), (error) => callback(error === null ? null : asDiskError(error, "sync", file.path)));
+  sync(file: DiskFile, callback: DiskCallback, isCommit = false): void {
+    const done = (error: Error | null): void => callback(error === null ? null : asDiskError(error, "sync", file.path));
+    const threads = isCommit ? commitThreads : backgroundThreads;
+    threads.run({ name: "fdatasync", fd: descriptor(file), done });
   }
 
   syncNow(file: DiskFile): void {
@@ -127,6 +144,7 @@ export class NodeDisk implements Disk {
   }
 
   unlinkLater(path: string, callback: DiskCallback): void {
+    // No answer waits for a removal, so it may queue in Node's thread pool.
     // The callback runs outside of the promise, so that its errors are not rejections.
     retryWhileHeldLater(() => promisify(fs.unlink)(path)).then(
       () => process.nextTick(callback, null),
@@ -171,10 +189,14 @@ export class NodeDisk implements Disk {
     const synced = (error: Error | null): void =>
       callback(error === null || isDirectorySyncUnsupported(error) ? null : asDiskError(error, "sync-directory", path));
     const claimed = this.#claimedDirectories.get(path);
-    if (claimed !== undefined) return fs.fsync(claimed, synced);
+    if (claimed !== undefined) return backgroundThreads.run({ name: "fsync", fd: claimed, done: synced });
     try {
       const fd = openDirectory(path);
-      fs.fsync(fd, (error) => fs.close(fd, () => synced(error)));
+      const done = (error: Error | null): void => {
+        closeDirectory(fd);
+        synced(error);
+      };
+      backgroundThreads.run({ name: "fsync", fd, done });
     } catch (error) {
       process.nextTick(callback, asDiskError(error, "open", path));
     }

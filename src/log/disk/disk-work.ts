@@ -30,10 +30,10 @@ export class DiskWork {
     this.#lastGroup = lastGroup;
   }
 
-  sync(file: DiskFile, callback: DiskCallback): void {
+  sync(file: DiskFile, callback: DiskCallback, isCommit = false): void {
     this.#count++;
     this.#inFlight.set(file, (this.#inFlight.get(file) ?? 0) + 1);
-    this.#disk.sync(file, (error) => {
+    const synced: DiskCallback = (error) => {
       const left = this.#inFlight.get(file)! - 1;
       if (left > 0) this.#inFlight.set(file, left);
       else {
@@ -42,7 +42,8 @@ export class DiskWork {
       }
       callback(error);
       this.#finished();
-    });
+    };
+    this.#disk.sync(file, synced, isCommit);
   }
 
   syncDirectory(path: string, callback: DiskCallback): void {

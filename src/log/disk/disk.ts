@@ -73,8 +73,11 @@ export interface Disk {
   size(file: DiskFile): number;
   /** Free space on the file system of a path, in bytes; missing on disks that cannot tell. */
   freeBytes?(path: string): number;
-  /** Makes the file's data durable without blocking; the callback comes later, never during the call. */
-  sync(file: DiskFile, callback: DiskCallback): void;
+  /**
+   * Makes the file's data durable without blocking; the callback comes later, never during the call. With `isCommit`, it
+   * does not queue behind the syncs of large files.
+   */
+  sync(file: DiskFile, callback: DiskCallback, isCommit?: boolean): void;
   /**
    * Syncs and blocks. On return the data are durable; with `isInOrder`, they only become durable before any later
    * operation.

@@ -38,7 +38,7 @@ export class MissingBlock extends NotCached {
 
 export class CachedFile extends SortedFile implements BlockSource {
   readonly blocks: BlocksOfFile = new Map();
-  /** Reads in the thread pool. The descriptor must stay open while there are any. */
+  /** Reads in the background. The descriptor must stay open while there are any. */
   pendingReads = 0;
   /** When the descriptor was last used, as a number that rises with each use of any file. */
   lastUse = 0;

@@ -6,7 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { DiskError } from "../disk/disk.ts";
 import { MissingBlock, type CachedFiles } from "./cached-file.ts";
 
-/** Node's thread pool has four threads by default, and the syncs of the log must not wait for one. */
+/** The real disk has this many threads for reads. */
 const maxPendingReads = 2;
 
 interface PrefetchTask {
@@ -34,7 +34,7 @@ export class Prefetcher {
     this.#startWaiting();
   }
 
-  /** Ends all tasks, each as soon as it has no read in the thread pool. */
+  /** Ends all tasks, each as soon as it has no read under way. */
   cancel(): void {
     for (const task of [...this.#waiting, ...this.#reading]) this.#cancelled.add(task);
   }

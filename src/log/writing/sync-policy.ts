@@ -4,7 +4,7 @@
  */
 import type { Disk } from "../disk/disk.ts";
 /**
- * Chooses between a blocking sync and one in the thread pool. A blocking sync saves the overhead of the pool: about 100
+ * Chooses between a blocking sync and one in the disk's pool of threads. A blocking sync saves the pool's overhead: about 100
  * us, and sometimes milliseconds when the system lets the pool wait for a processor. But nothing else can run during
  * it. So it is right only when the thread would have nothing else to do, that is, if it was idle while the pool synced.
  */

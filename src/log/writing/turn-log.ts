@@ -437,13 +437,14 @@ export class TurnLog {
 
   #syncInBackground(flight: Flight): void {
     const startedIdleMs = this.#disk.idleMs();
-    this.#work.sync(flight.file, (error) => {
+    const synced = (error: DiskError | null): void => {
       if (error !== null) this.#fail(error);
       else if (this.#failure === null) {
         this.#synced(flight, this.#disk.idleMs() - startedIdleMs);
         if (this.#wanted !== null) this.#startGroups(this.#takeWanted());
       }
-    });
+    };
+    this.#work.sync(flight.file, synced, true);
   }
 
   /** `idleMs`: see SyncPolicy.observe. */
