@@ -139,11 +139,11 @@ test("in a shortage, the messages in the way run unless they add waiting work", 
   node.setMemory(shortage);
   node.call("gateway.send", [toBig("note")]);
   assert.equal(seen.length, 0);
-  assert.equal(node.call(`${small}.ask`, [["gateway"]]), "done");
+  assert.equal(node.call(`${small}.ask`, [["gateway", "audit"]]), "done");
   node.call("gateway.send", [toBig("mail")]);
-  const answer = node.ask(`${small}.ask`, [["gateway"]]);
+  const answer = node.ask(`${small}.ask`, [["gateway", "audit"]]);
   node.pass(5_000);
-  assert.deepEqual([seen.length, node.call(`${org("other")}.ask`, [["audit"]])], [105, "done"]);
+  assert.deepEqual([seen.length, node.call(`${org("other")}.ask`, [[org("common")]])], [105, "done"]);
   node.setMemory({ shortage: undefined, isPaused: false });
   assert.equal(shown(answer()), "done");
 });

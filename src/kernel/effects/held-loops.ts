@@ -1,12 +1,14 @@
 /**
  * Backpressure for a loop that is driven by an effect, such as one that reads a stream and starts a mail for each value. Outcomes are never
  * held back (waiting/owner-load.ts), so such a loop would fill the heap. If a turn adds to a backlog that is too large, the effect that it
- * awaits is therefore asked for later: after a delay, and during a shortage only when that backlog has shrunk.
+ * awaits is therefore asked for later: after a delay, and during a shortage only when that backlog has shrunk. A loop that
+ * sends messages also waits while the producers of its owner are paused (waiting/producers.ts).
  */
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import type { OwnerLoad } from "../waiting/owner-load.ts";
 import type { MemoryUse } from "../waiting/memory-use.ts";
+import type { Producers } from "../waiting/producers.ts";
 import type { Run } from "./effect-lane.ts";
 
 const delayMs = 250;
@@ -18,13 +20,16 @@ export interface HeldLoopPorts {
   readonly clock: { readonly processMs: number };
   readonly options: { readonly app: { readonly fair: boolean } };
   readonly memory: Pick<MemoryUse, "verdict">;
-  readonly queue: { readonly ownerLoad: Pick<OwnerLoad, "hasHeavyOwners" | "isHeavy" | "isOfMessages"> };
+  readonly queue: {
+    readonly ownerLoad: Pick<OwnerLoad, "hasHeavyOwners" | "isHeavy" | "isOfMessages">;
+    readonly admission: { readonly producers: Pick<Producers, "pausesLoopOver"> };
+  };
 }
 
 /** The work that a turn has added. */
 export interface AddedWork {
   readonly effectNames: ReadonlySet<string>;
-  readonly hasMessages: boolean;
+  readonly messageCount: number;
 }
 
 export class HeldLoops {
@@ -45,25 +50,30 @@ export class HeldLoops {
     if (effectKeys.length === 0 || effectKeys.length + localIds.length < 2) return undefined;
     if (!queue.ownerLoad.hasHeavyOwners && !queue.ownerLoad.isOfMessages) return undefined;
     const effectNames = new Set(effectKeys.map((key) => state.effects.get(key)!.name));
-    return { effectNames, hasMessages: localIds.length > 1 };
+    return { effectNames, messageCount: localIds.length };
   }
 
   /** Returns false if the run need not wait. `work`: that of the turn which has asked for it. */
   hold(run: Run, work: AddedWork): boolean {
     const { state, clock } = this.#kernel;
     const isAwaited = state.calls.has(run.effect.call);
-    if (!isAwaited || this.#held.size === maxHeld || !this.#isAhead(run.effect, work)) return false;
+    if (!isAwaited || this.#held.size === maxHeld) return false;
+    if (!this.#isAhead(run.effect, work) && !this.#isPaused(run.effect, work)) return false;
     this.#held.set(run, work);
     this.dueAt = Math.min(this.dueAt, clock.processMs + delayMs);
     return true;
   }
 
   /** Without `fair`, messages do not say who has sent them, and all wait together. */
-  #isAhead({ name, service = "" }: EffectState, { effectNames, hasMessages }: AddedWork): boolean {
+  #isAhead({ name, service = "" }: EffectState, { effectNames, messageCount }: AddedWork): boolean {
     const { queue, options } = this.#kernel;
     const isHeavy = queue.ownerLoad.isHeavy(service);
-    if (hasMessages && queue.ownerLoad.isOfMessages && (isHeavy || !options.app.fair)) return true;
+    if (messageCount > 1 && queue.ownerLoad.isOfMessages && (isHeavy || !options.app.fair)) return true;
     return isHeavy && [...effectNames].some((other) => this.#waitingCountOf(other) > this.#waitingCountOf(name));
+  }
+
+  #isPaused({ name, service = "" }: EffectState, { messageCount }: AddedWork): boolean {
+    return messageCount > 0 && this.#kernel.queue.admission.producers.pausesLoopOver(service, name);
   }
 
   forget(run: Run): void {
@@ -74,7 +84,9 @@ export class HeldLoops {
   takeDue(): Run[] {
     const { memory, clock } = this.#kernel;
     const isShort = memory.verdict.shortage !== undefined;
-    const due = [...this.#held].filter(([run, work]) => !isShort || !this.#isAhead(run.effect, work));
+    const due = [...this.#held].filter(
+      ([{ effect }, work]) => !this.#isPaused(effect, work) && !(isShort && this.#isAhead(effect, work)),
+    );
     for (const [run] of due) this.#held.delete(run);
     this.dueAt = this.#held.size === 0 ? Infinity : clock.processMs + delayMs;
     return due.map(([run]) => run);

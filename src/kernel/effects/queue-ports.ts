@@ -20,7 +20,7 @@ export interface EffectQueuePorts {
   readonly counters: KernelCounters;
   readonly ledger: RunLedger;
   readonly memory: Pick<MemoryUse, "verdict">;
-  readonly queue: Pick<TurnQueue, "addEffectOutcome" | "keepEffectOutcome" | "ownerLoad">;
+  readonly queue: Pick<TurnQueue, "addEffectOutcome" | "keepEffectOutcome" | "ownerLoad" | "admission">;
   readonly executor: { readonly sorted: SortedStore };
   /** Undefined in a kernel that wakes no keys. */
   readonly sleep: object | undefined;

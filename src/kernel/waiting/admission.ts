@@ -4,13 +4,15 @@
  *
  * Messages keep their order, so one that waits may delay other owners. It is then *urgent*, and runs beyond the allowance (priority
  * inheritance). A whole shortage of memory has only one allowance, which is reserved for reads and urgent messages, and limits them too.
+ * So that few messages can become urgent, their producers are paused early (producers.ts).
  */
 import { topOfName } from "../../base/service-key.ts";
-import { requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
+import { callOfInput, requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { OwnerLoad } from "./owner-load.ts";
 import type { MemoryUse } from "./memory-use.ts";
+import { type OwnerTurn, Producers } from "./producers.ts";
 
 /** This is not zero, because the backlog may be waiting for one of these turns. */
 const turnsPerAllowance = 5;
@@ -23,7 +25,9 @@ const answers = "#answers";
 export interface AdmissionPorts {
   readonly ownerLoad: OwnerLoad;
   readonly memory: Pick<MemoryUse, "verdict">;
+  readonly isFair: boolean;
   state(): NodeState;
+  now(): number;
   /** The stored name of the service that an input is for, if that is known. */
   receiverOf(input: TurnInput): string | undefined;
   onlyReads(service: string, method: string): boolean;
@@ -38,29 +42,33 @@ interface Allowance {
 }
 
 export class OwnerAdmission {
+  readonly producers: Producers;
   readonly #ports: AdmissionPorts;
   /** By owner. An allowance that is unused has no entry. */
   readonly #allowances = new Map<string, Allowance>();
   #wasShort = false;
-  /** The turn that runs, if it is a heavy owner's and has not been charged yet. */
-  #running: { readonly owner: string; readonly source: string; readonly freedMessages: number } | undefined;
+  /** The turn that runs, if it is a heavy owner's. */
+  #running: (OwnerTurn & { readonly freedMessages: number }) | undefined;
+  #isRunningCharged = false;
   /** The timer for which a key has woken, or 0. */
   #wokenTimer = 0;
 
   constructor(ports: AdmissionPorts) {
     this.#ports = ports;
+    this.producers = new Producers(ports);
   }
 
-  get #isShort(): boolean {
+  get isShort(): boolean {
     return this.#ports.memory.verdict.shortage !== undefined;
   }
 
   /** Call it when the backlog has been counted. */
   renew(isNewInterval: boolean): void {
-    const isShort = this.#isShort;
+    const isShort = this.isShort;
     if (isShort !== this.#wasShort || (isNewInterval && !isShort)) this.#allowances.clear();
     for (const owner of this.#allowances.keys())
       if (!this.#ports.ownerLoad.isHeavy(owner)) this.#allowances.delete(owner);
+    this.producers.forgetLightOwners();
     this.#wasShort = isShort;
     this.#running = undefined;
   }
@@ -70,24 +78,33 @@ export class OwnerAdmission {
   admitsTimer(service: string, id: number): boolean {
     const { ownerLoad } = this.#ports;
     if (id === this.#wokenTimer) return true;
-    if (!ownerLoad.isHeavy(service)) return !this.#isShort || ownerLoad.heavyCount <= maxHeavyOwners;
-    return !this.#isShort && !this.#isUsedUp(topOfName(service), timers);
+    if (!ownerLoad.isHeavy(service)) return !this.isShort || ownerLoad.heavyCount <= maxHeavyOwners;
+    const owner = topOfName(service);
+    return !this.isShort && !this.#isUsedUp(owner, timers) && !this.producers.pausesSource(owner, timers);
   }
 
   admitsMessage(receiver: string, method: string, isUrgent: boolean): boolean {
     const { ownerLoad, memory } = this.#ports;
     if (!ownerLoad.holdsMessagesTo(receiver)) return true;
     const isAllowed = !this.#isUsedUp(topOfName(receiver), method);
-    if (!this.#isShort) return isAllowed || isUrgent;
+    if (!this.isShort) return isAllowed || isUrgent;
     return isAllowed && !memory.verdict.isPaused && (isUrgent || this.#ports.onlyReads(receiver, method));
   }
 
-  /**
-   * Whether the messages that this owner has sent wait, unless they are urgent. That slows down a loop through another service, whose
-   * answers and urgent messages cannot be held.
-   */
-  holdsMessagesFrom(owner: string): boolean {
-    return this.#allowances.get(owner)?.isOverdrawn === true && this.#ports.ownerLoad.holdsMessagesTo(owner);
+  /** An answer usually finishes work, so it waits only if it would continue a producer. `id` is the number of its message. */
+  admitsAnswer(id: number, call: number): boolean {
+    if (!this.producers.isAwaitedByProducer(this.#ports.state().calls.get(call))) return true;
+    const receiver = this.#ports.receiverOf({ kind: "local", id });
+    if (receiver === undefined || !this.#ports.ownerLoad.holdsMessagesTo(receiver)) return true;
+    const owner = topOfName(receiver);
+    return !this.#isUsedUp(owner, answers) && !this.producers.arePaused(owner);
+  }
+
+  /** Whether a message that this owner has sent waits, unless it is urgent. All of them do while its allowance is overdrawn. */
+  holdsMessageFrom(owner: string, receiver: string, method: string): boolean {
+    if (!this.#ports.ownerLoad.holdsMessagesTo(owner)) return false;
+    if (this.producers.pausesSource(owner, method) && topOfName(receiver) === owner) return true;
+    return this.#allowances.get(owner)?.isOverdrawn === true;
   }
 
   #isUsedUp(owner: string, source: string): boolean {
@@ -111,35 +128,48 @@ export class OwnerAdmission {
   begin(input: TurnInput): void {
     const { ownerLoad } = this.#ports;
     this.#running = undefined;
+    this.#isRunningCharged = false;
     if (!isChargeable(input)) return;
     const receiver = this.#ports.receiverOf(input);
     if (receiver === undefined || !ownerLoad.isHeavy(receiver)) return;
-    const request = requestOf(input, this.#ports.state());
+    const state = this.#ports.state();
+    const owner = topOfName(receiver);
+    const request = requestOf(input, state);
     const source = input.kind === "timer" ? timers : (request?.method ?? answers);
-    this.#running = { owner: topOfName(receiver), source, freedMessages: input.kind === "local" ? 1 : 0 };
+    const cause = causeOf(input, state, owner);
+    const reply = cause === "answer" ? state.calls.get(callOfInput(input, state)) : undefined;
+    this.#running = { owner, source, cause, reply, freedMessages: input.kind === "local" ? 1 : 0 };
     // Above the operator's budget, writes from outside the process are refused. A peer's cannot be refused, so each of them counts.
-    if (request?.origin.kind !== "node" || !ownerLoad.isAboveOperatorBudget || this.#isShort) return;
-    if (!this.#ports.onlyReads(receiver, source) && !this.#isUsedUp(topOfName(receiver), source)) this.charge();
+    if (request?.origin.kind !== "node" || !ownerLoad.isAboveOperatorBudget || this.isShort) return;
+    if (!this.#ports.onlyReads(receiver, source) && !this.#isUsedUp(owner, source)) this.charge();
   }
 
   /** Messages usually run at once, so they count as waiting work only when they pile up. */
-  committed({ effectKeys, localIds }: TurnOutputs): void {
+  committed(outputs: TurnOutputs): void {
     if (this.#running === undefined) return;
+    const { effectKeys, localIds } = outputs;
+    if (this.#ports.isFair) this.producers.committed(this.#running, outputs);
     const addsMessages = localIds.length > this.#running.freedMessages && this.#ports.ownerLoad.hasManyMessages;
     if (effectKeys.length > 0 || addsMessages) this.charge();
   }
 
   /** Counts the running turn against its owner's allowance, if that owner is heavy. */
   charge(): void {
-    if (this.#running === undefined) return;
+    if (this.#running === undefined || this.#isRunningCharged) return;
     const { owner, source } = this.#running;
     const allowance = this.#allowances.get(owner) ?? { usedTurns: 0, sources: new Set(), isOverdrawn: false };
     allowance.isOverdrawn ||= this.#isUsedUp(owner, source);
     allowance.usedTurns++;
     allowance.sources.add(source);
     this.#allowances.set(owner, allowance);
-    this.#running = undefined;
+    this.#isRunningCharged = true;
   }
+}
+
+function causeOf(input: TurnInput, state: NodeState, owner: string): OwnerTurn["cause"] {
+  if (input.kind === "timer") return "timer";
+  if (requestOf(input, state) === undefined) return "answer";
+  return input.kind === "local" && state.local.get(input.id)?.by === owner ? "ownMessage" : "foreignMessage";
 }
 
 /** Requests from outside and outcomes of effects have their own backpressure. A timer with a need only wakes its key. */

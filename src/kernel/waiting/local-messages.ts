@@ -35,6 +35,8 @@ export class LocalMessages {
   readonly #queue = new MessageQueue({
     admits: (id, isUrgent) => this.#admits(id, isUrgent),
     hasBackpressure: (owner) => this.#ports.ownerLoad.holdsMessagesTo(owner),
+    limitsUrgent: () => this.#ports.admission.isShort,
+    isAnswer: (id) => this.#isAnswer(id),
     mustNotWait: (id, sender, receiver) => this.#mustNotWait(id, sender, receiver),
   });
   /** Messages up to this number run in the order of sending, because the senders of some are unknown. */
@@ -90,16 +92,21 @@ export class LocalMessages {
     return id <= this.#lastInOrder ? "" : (this.#ports.state().local.get(id)?.by ?? "");
   }
 
-  /** An answer finishes work, so it always runs. */
+  #isAnswer(id: number): boolean {
+    const message = this.#ports.state().local.get(id);
+    return message !== undefined && !("request" in message);
+  }
+
   #admits(id: number, isUrgent: boolean): boolean {
     const { ownerLoad, admission, isFair } = this.#ports;
     if (!ownerLoad.hasHeavyOwners) return true;
     const message = this.#ports.state().local.get(id);
-    if (message === undefined || !("request" in message)) return true;
-    if (!isUrgent && admission.holdsMessagesFrom(this.senderOf(id))) return false;
+    if (message === undefined) return true;
+    if (!("request" in message)) return isUrgent || id <= this.#lastInOrder || admission.admitsAnswer(id, message.call);
+    const receiver = this.#ports.receiverOf({ kind: "local", id })!;
+    if (!isUrgent && admission.holdsMessageFrom(this.senderOf(id), receiver, message.request.method)) return false;
     // All owners wait for a message whose sender is unknown, and all channels for an inherited one.
     const delaysAll = isFair ? id <= this.#lastInOrder : this.#isInherited(id);
-    const receiver = this.#ports.receiverOf({ kind: "local", id })!;
     return admission.admitsMessage(receiver, message.request.method, isUrgent || delaysAll);
   }
 

@@ -4,6 +4,10 @@
  * owner's oldest message is not the oldest for its service, the owner gives its turn to the message that is in the way.
  * A message that is not admitted is asked about again as *urgent* if it delays an owner that is not held back (admission.ts).
  *
+ * Answers always keep their position for their receiver. But while their sender waits for an owner that is held back, they are *detached*
+ * from it. Otherwise each call to a shared service would force all its messages to that owner to run, and with them the answers that make
+ * the owner send more.
+ *
  * This queue is not durable. The messages are in a table of the node's state.
  */
 import { assert } from "../../base/assert.ts";
@@ -22,28 +26,34 @@ export interface MessageRoute {
 export interface MessageGate {
   /** A message that is not admitted waits until `release`, and so do the messages that must not overtake it. */
   admits(id: number, isUrgent: boolean): boolean;
-  /** Whether the messages to this owner have to be admitted. */
-  hasBackpressure(owner: string): boolean;
+  /** Whether the messages to this owner or service have to be admitted. */
+  hasBackpressure(name: string): boolean;
+  /** Whether urgent messages can add only a bounded amount of work, as in a shortage. */
+  limitsUrgent(): boolean;
+  isAnswer(id: number): boolean;
   /** Whether the messages that are in the way of this one are urgent. */
   mustNotWait(id: number, sender: string, receiver: string | undefined): boolean;
 }
 
 interface Entry {
   readonly id: number;
-  readonly sender: SendingOwner;
+  sender: SendingOwner;
   readonly receiver: string | undefined;
   nextOfSender: Entry | undefined;
   /** The entries for one service form a ring, so the newest leads to the oldest. */
   nextForReceiver: Entry | undefined;
 }
 
-/** It is either ready or held. */
+/** It is either ready or held. A detached answer has one for itself. */
 interface SendingOwner extends Linked<SendingOwner> {
   readonly name: string;
   first: Entry | undefined;
   last: Entry | undefined;
   /** Its messages up to this one may all wait, so the next search for one that must not begins behind it. */
   searched: Entry | undefined;
+  /** Its messages up to this one are all for owners that are held back, so the next search for answers begins behind it. */
+  passed: Entry | undefined;
+  readonly isDetached: boolean;
 }
 
 export class MessageQueue {
@@ -77,7 +87,7 @@ export class MessageQueue {
       return this.#inOrder.push(id);
     }
     const { receiver } = route;
-    const sender = this.#senders.get(route.sender) ?? this.#addSender(route.sender);
+    const sender = this.#senders.get(route.sender) ?? this.#addSender(route.sender, false);
     const entry: Entry = { id, sender, receiver, nextOfSender: undefined, nextForReceiver: undefined };
     if (sender.last === undefined) sender.first = entry;
     else sender.last.nextOfSender = entry;
@@ -90,12 +100,14 @@ export class MessageQueue {
     this.#newestFor.set(receiver, entry);
   }
 
-  #addSender(name: string): SendingOwner {
+  #addSender(name: string, isDetached: boolean): SendingOwner {
     const sender: SendingOwner = {
       name,
       first: undefined,
       last: undefined,
       searched: undefined,
+      passed: undefined,
+      isDetached,
       previous: undefined,
       next: undefined,
     };
@@ -117,23 +129,69 @@ export class MessageQueue {
       const sender = this.#senders.first;
       const entry = sender.first && this.#firstInTheWay(sender.first);
       if (entry === undefined) this.#rotate();
-      else if (this.#gate.admits(entry.id, false) || this.#admitsAsUrgent(entry, sender)) this.#chosen = entry;
+      else if (this.#gate.admits(entry.id, false)) this.#chosen = entry;
+      else if (this.#detachAnswers(sender) || this.#detachAnswers(entry.sender)) continue;
+      else if (this.#admitsAsUrgent(entry, sender)) this.#chosen = entry;
       else this.#senders.hold(sender);
     }
     return this.#chosen;
+  }
+
+  /**
+   * Call it when the sender's first message has to wait. Detaches that message if it is an answer, and otherwise the answers to other
+   * owners that only messages to held-back owners precede. Returns whether it has detached any.
+   */
+  #detachAnswers(sender: SendingOwner): boolean {
+    if (sender.isDetached) return false;
+    if (this.#gate.isAnswer(sender.first!.id)) {
+      this.#detach(sender.first!, undefined);
+      return true;
+    }
+    let hasDetached = false;
+    for (let entry = after(sender, sender.passed); entry !== undefined; entry = after(sender, sender.passed)) {
+      if (this.#isForHeldOwner(entry)) sender.passed = entry;
+      else if (this.#gate.isAnswer(entry.id)) {
+        this.#detach(entry, sender.passed);
+        hasDetached = true;
+        // An answer whose receiver is unknown has no position to keep, so it runs before anything can overtake it.
+        if (entry.receiver === undefined) this.#chosen = entry;
+      } else break;
+      if (this.#chosen !== undefined) break;
+    }
+    return hasDetached;
+  }
+
+  #detach(answer: Entry, previous: Entry | undefined): void {
+    unlink(answer, previous);
+    this.#senders.releaseOne(answer.sender);
+    answer.sender = this.#addSender(`#answer ${answer.id}`, true);
+    answer.sender.first = answer;
+    answer.sender.last = answer;
+  }
+
+  #isForHeldOwner({ receiver }: Entry): boolean {
+    return receiver !== undefined && this.#gate.hasBackpressure(receiver);
   }
 
   /** `entry` is the first message of `waiting`, or is in the way of that message. */
   #admitsAsUrgent(entry: Entry, waiting: SendingOwner): boolean {
     const gate = this.#gate;
     if (!gate.admits(entry.id, true)) return false;
-    if (entry.sender !== waiting && !gate.hasBackpressure(waiting.name)) return true;
-    const from = waiting.searched === undefined ? waiting.first : waiting.searched.nextOfSender;
-    for (let later = from; later !== undefined; later = later.nextOfSender) {
+    if (entry.sender !== waiting && this.#makesWayFor(entry, waiting)) return true;
+    for (let later = after(waiting, waiting.searched); later !== undefined; later = later.nextOfSender) {
       if (later !== entry && gate.mustNotWait(later.id, waiting.name, later.receiver)) return true;
       waiting.searched = later;
     }
     return false;
+  }
+
+  /** Whether another sender's entry is urgent because it is in the way of the first message of `waiting`. */
+  #makesWayFor(entry: Entry, waiting: SendingOwner): boolean {
+    const gate = this.#gate;
+    const wanted = waiting.first!;
+    if (gate.isAnswer(entry.id)) return gate.admits(wanted.id, false);
+    if (waiting.isDetached) return gate.limitsUrgent();
+    return !gate.hasBackpressure(waiting.name) && (gate.limitsUrgent() || gate.admits(wanted.id, false));
   }
 
   /** The entry itself, if nothing is in its way. Each round of the loop leads to an older entry. */
@@ -151,11 +209,9 @@ export class MessageQueue {
   shift(): void {
     if (this.#inOrder.length > 0) return void this.#inOrder.shift();
     const entry = this.#chosen!;
-    const { sender, receiver } = entry;
+    const { receiver } = entry;
     this.#chosen = undefined;
-    sender.first = entry.nextOfSender;
-    if (sender.first === undefined) sender.last = undefined;
-    if (sender.searched === entry) sender.searched = undefined;
+    unlink(entry, undefined);
     const newest = receiver === undefined ? undefined : this.#newestFor.get(receiver);
     if (newest === entry) this.#newestFor.delete(receiver!);
     else if (newest !== undefined) newest.nextForReceiver = entry.nextForReceiver;
@@ -181,7 +237,10 @@ export class MessageQueue {
 
   /** Call it when `mustNotWait` may have become true for a message. */
   searchAgain(): void {
-    for (const sender of this.#senders.all) sender.searched = undefined;
+    for (const sender of this.#senders.all) {
+      sender.searched = undefined;
+      sender.passed = undefined;
+    }
   }
 
   /** The messages that will probably run soon. */
@@ -190,4 +249,21 @@ export class MessageQueue {
     for (const { first } of this.#senders.ready) if (first !== undefined) yield first.id;
     for (let entry = this.#chosen?.nextOfSender; entry !== undefined; entry = entry.nextOfSender) yield entry.id;
   }
+}
+
+/** The sender's message that follows `previous`, or its first one. */
+function after(sender: SendingOwner, previous: Entry | undefined): Entry | undefined {
+  return previous === undefined ? sender.first : previous.nextOfSender;
+}
+
+/** Removes the entry from the messages of its sender. */
+function unlink(entry: Entry, previous: Entry | undefined): void {
+  const { sender } = entry;
+  assert(after(sender, previous) === entry, "a message leaves its sender's queue from the position where it is");
+  if (previous === undefined) sender.first = entry.nextOfSender;
+  else previous.nextOfSender = entry.nextOfSender;
+  if (sender.last === entry) sender.last = previous;
+  if (sender.searched === entry) sender.searched = previous;
+  if (sender.passed === entry) sender.passed = previous;
+  entry.nextOfSender = undefined;
 }

@@ -26,6 +26,8 @@ export interface PinnedBytes {
   messages: number;
   /** Its effects, and its keys that cannot sleep because of their work. */
   work: number;
+  /** The share of its effects in `work`. */
+  effects: number;
 }
 
 export interface OwnerLoadPorts {
@@ -48,6 +50,7 @@ export interface OwnerLoadChange {
 interface HeavyOwner {
   /** False if only its own messages make it heavy. Messages to it then do no harm. */
   readonly holdsMessages: boolean;
+  readonly hasManyEffects: boolean;
 }
 
 export class OwnerLoad {
@@ -110,6 +113,11 @@ export class OwnerLoad {
     return this.#heavy.get(topOfName(service))?.holdsMessages === true;
   }
 
+  /** Whether its effects alone make the owner heavy. Unlike a large key, they drain. */
+  hasManyEffects(owner: string): boolean {
+    return this.#heavy.get(owner)?.hasManyEffects === true;
+  }
+
   /** Call it between turns. */
   advance(): void {
     if (this.#ports.memory.addedBytes >= this.#dueAtBytes || this.#ports.now() >= this.dueAt) this.recount();
@@ -148,9 +156,12 @@ export class OwnerLoad {
 
   #findHeavy(pinned: ReadonlyMap<string, PinnedBytes>, shareBytes: number): Map<string, HeavyOwner> {
     const heavy = new Map<string, HeavyOwner>();
-    for (const [name, { messages, work }] of pinned)
+    for (const [name, { messages, work, effects }] of pinned)
       if (name !== "" && messages + work > shareBytes)
-        heavy.set(name, { holdsMessages: !this.isOfMessages && work > shareBytes });
+        heavy.set(name, {
+          holdsMessages: !this.isOfMessages && work > shareBytes,
+          hasManyEffects: effects > shareBytes,
+        });
     return heavy;
   }
 

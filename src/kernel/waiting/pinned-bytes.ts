@@ -27,12 +27,14 @@ export function countPinned(
 ): Map<string, PinnedBytes> {
   const pinned = new Map<string, PinnedBytes>();
   const add = (owner: string, sort: keyof PinnedBytes, bytes: number): void => {
-    const known = pinned.get(owner) ?? { messages: 0, work: 0 };
+    const known = pinned.get(owner) ?? { messages: 0, work: 0, effects: 0 };
     known[sort] += bytes;
     pinned.set(owner, known);
   };
-  for (const [owner, bytes] of estimate(effects, entryBytes.effect, ({ service = "", args }) => [service, args]))
+  for (const [owner, bytes] of estimate(effects, entryBytes.effect, ({ service = "", args }) => [service, args])) {
     add(owner, "work", bytes);
+    add(owner, "effects", bytes);
+  }
   for (const [owner, bytes] of estimate(local, entryBytes.message, describeMessage)) add(owner, "messages", bytes);
   for (const [name, bytes] of pinnedKeys) add(topOfName(name), "work", bytes * heapBytesPerByte);
   return pinned;

@@ -98,6 +98,7 @@ export interface SleepingKeySource extends SleepingTimerSource {
 
 export class TurnQueue {
   readonly ownerLoad: OwnerLoad;
+  readonly admission: OwnerAdmission;
   readonly timers: TimerLane;
   readonly timersOnDisk: WorkOnDisk;
   readonly local: LocalMessages;
@@ -105,7 +106,6 @@ export class TurnQueue {
   readonly aside: RetryLanes;
   readonly lanes = new Lanes();
   readonly #ports: TurnQueuePorts;
-  readonly #admission: OwnerAdmission;
   readonly #deferred: DeferredRequests;
   readonly #waitingDeferred: WaitingDeferred;
   readonly #postponed = new PostponedRequests((requests) => this.#admitFirst(requests));
@@ -151,7 +151,7 @@ export class TurnQueue {
       peek: () => this.#nextTimer(),
       take: () => {
         this.timers.shift();
-        this.#admission.timerTaken();
+        this.admission.timerTaken();
       },
     }),
     effect: makeLane("effects", true, {
@@ -176,7 +176,7 @@ export class TurnQueue {
       ...ports,
       countPinned: () => this.countPinned(),
       recounted: ({ isNewInterval, hasRelievedOwner }) => {
-        this.#admission.renew(isNewInterval);
+        this.admission.renew(isNewInterval);
         if (hasRelievedOwner) this.local.ownerRelieved();
         this.#release();
       },
@@ -205,7 +205,7 @@ export class TurnQueue {
     };
     const maxAsleep = ports.limits.awakeBytes / 4 / sleepingTimerBytes;
     this.ownerLoad = ownerLoad;
-    this.#admission = admission;
+    this.admission = admission;
     this.aside = aside;
     this.timers = new TimerLane(timerPorts, maxAsleep);
     this.inboxes = new Inboxes({ ...ports, lanes, aside, ownerLoad, mustWait: () => this.local.hasInherited });
@@ -237,7 +237,6 @@ export class TurnQueue {
   /** Adds the timers and messages that a committed turn has left to be done. */
   addOutputs(outputs: TurnOutputs): void {
     const { lanes } = this;
-    this.#admission.committed(outputs);
     if (outputs.timers.length > 0)
       for (const timer of this.#crowded.entriesOf(outputs.timers, this.#ports.now())) this.timers.add(timer);
     if (outputs.localIds.length > 0) {
@@ -321,7 +320,7 @@ export class TurnQueue {
         if (lane.pausedUntil === 0) this.lanes.conditions.remove(lane);
       } else if (!this.#mayHaveToWait(lane)) return next;
       else if (!this.#beginsToWait(next)) {
-        if (this.ownerLoad.hasHeavyOwners) this.#admission.begin(next.input);
+        if (this.ownerLoad.hasHeavyOwners) this.admission.begin(next.input);
         return next;
       }
     }
@@ -388,7 +387,7 @@ export class TurnQueue {
     const earlier = this.#waitingDeferred.conditionBefore(handlerName(receiver, method));
     // Behind a closed guard, its turn defers the message, which keeps the order too.
     if (earlier !== undefined && this.#deferred.mayRun(state, { service: receiver, method })) return earlier;
-    if (!isLimited || this.#admission.admitsMessage(receiver, method, this.aside.isUrgent(lane))) return undefined;
+    if (!isLimited || this.admission.admitsMessage(receiver, method, this.aside.isUrgent(lane))) return undefined;
     return { kind: "backlog", topic: receiver };
   }
 
@@ -477,7 +476,7 @@ export class TurnQueue {
   /** Call it when the need of the timer at the head of its lane is met. The timer fires at the lane's next turn. */
   keyWokeFor(timer: number): void {
     this.#wakingsLeft--;
-    this.#admission.keyWokeFor(timer);
+    this.admission.keyWokeFor(timer);
     this.timers.keyWoke();
     this.lanes.wake(this.#laneOf.timer);
   }
@@ -597,7 +596,7 @@ export class TurnQueue {
   #pauseAside({ lane, input, channel }: NextTurn, condition: Condition | undefined, until: number): Lane {
     let waiting = lane;
     // A timer in a side lane keeps its key in memory.
-    if (lane === this.#laneOf.timer) this.#admission.charge();
+    if (lane === this.#laneOf.timer) this.admission.charge();
     if (channel !== undefined && input.kind === "system") {
       // The message cannot be set aside, because the state cannot hold it: it stays at the head of the channel.
       this.aside.dropExpected();
