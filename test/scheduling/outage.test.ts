@@ -105,18 +105,19 @@ class Tenant extends Mailbox {
   }
 }
 
-/** The mails stay in memory, as they do while a try hangs and keeps their key awake. */
-const shop = app({ version: 1, fair: true })
-  .service("front", () => new Hub())
-  .service("back", () => new Hub())
-  .keyed("orgs/:org", Tenant, { sleep: false })
-  .keyed("orgs/:org/members/:id", Member, { sleep: false })
-  .outside(effects);
+/** Without `sleep`, the mails stay in memory, as they do while a try hangs and keeps their key awake. */
+const shop = (sleep: boolean) =>
+  app({ version: 1, fair: true })
+    .service("front", () => new Hub())
+    .service("back", () => new Hub())
+    .keyed("orgs/:org", Tenant, { sleep })
+    .keyed("orgs/:org/members/:id", Member, { sleep })
+    .outside(effects);
 
 function inOutage(chosen: Route): KernelOnFiles {
   route = chosen;
   mailed = [];
-  const node = new KernelOnFiles(shop, { audit: "off", limits: { pinnedBytes: 100_000, turnsPerStep: 4 } });
+  const node = new KernelOnFiles(shop(false), { audit: "off", limits: { pinnedBytes: 100_000, turnsPerStep: 4 } });
   node.operate({ kind: "pauseEffect", name: "mail" });
   return node;
 }
@@ -190,6 +191,19 @@ test("logins let none of the mails run that requests have left with the shared s
   assert.ok(before < 2 * pageSize);
   assert.deepEqual([mailed.length, node.call(`${org("large")}.sendPage`)], [before, "MK_HELD_BACK"]);
   assertDrains(node, ["large"], 4);
+});
+
+test("a key with a backlog does not escape the backpressure by falling asleep", () => {
+  route = one;
+  mailed = [];
+  const limits = { backlogBytes: 250_000, turnsPerStep: 4 };
+  const node = new KernelOnFiles(shop(true), { audit: "off", limits, sleepsNow: () => mailed.length > 2 * pageSize });
+  node.operate({ kind: "pauseEffect", name: "mail" });
+  node.call(`${org("large")}.loop`);
+  logIn(node, 50);
+  assert.ok(mailed.length > 2 * pageSize && mailed.length <= 3 * pageSize, `${mailed.length} mails are queued`);
+  assert.equal(node.kernel.state.effects.size, mailed.length);
+  assertDrains(node, ["large"]);
 });
 
 test("a paused producer goes on after a minute, and is then paused for longer", () => {

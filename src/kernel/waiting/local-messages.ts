@@ -1,5 +1,6 @@
 /** The lane of the messages that a node sends to itself: which owner each belongs to, which may begin, and how long they have waited. */
 import { Queue } from "../../base/queue.ts";
+import { topOfName } from "../../base/service-key.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import { isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import { keptFor } from "../../turn/work/set-aside.ts";
@@ -120,6 +121,13 @@ export class LocalMessages {
     if (ownerLoad.holdsMessagesTo(sender)) return false;
     const { origin } = message.request;
     return !isReceiverHeld || origin.kind !== "local" || this.#ports.isWaitedFor(origin.call);
+  }
+
+  /** Whether only the backpressure on its owner keeps further messages from this service. */
+  isUnderBackpressure(service: string): boolean {
+    const { ownerLoad, admission } = this.#ports;
+    if (!ownerLoad.holdsMessagesTo(service)) return false;
+    return this.#queue.hasMessageFor(service) || admission.producers.arePaused(topOfName(service));
   }
 
   /** Call it when an owner is no longer held back. */

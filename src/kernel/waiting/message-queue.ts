@@ -81,6 +81,10 @@ export class MessageQueue {
     return this.#inOrder.peek();
   }
 
+  hasMessageFor(receiver: string): boolean {
+    return this.#newestFor.get(receiver) !== undefined;
+  }
+
   add(id: number, route: MessageRoute | undefined): void {
     if (route === undefined) {
       assert(this.#senders.size === 0, "messages without a route are older than those with one");

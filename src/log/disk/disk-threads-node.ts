@@ -7,10 +7,10 @@
  * A call is never made twice: the system reports a lost write to only one sync, so a second one would succeed without the data (K1).
  */
 import * as fs from "node:fs";
-import { setImmediate } from "node:timers";
 import { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
+import { setImmediate } from "../../base/timers-node.ts";
 
 /** `count` is the number of bytes read. */
 type CallDone = (error: Error | null, count?: number) => void;

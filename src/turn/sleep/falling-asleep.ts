@@ -57,6 +57,8 @@ const imageWorkFactor = 20;
 /** The turn that lists a file takes about 2 µs for each object that leaves, and as long for a key as for ten objects. This keeps it near 40 ms. */
 const maxObjectsInBatch = 20_000;
 const objectsPerKey = 10;
+/** A key with this many effects has a backlog of its own. */
+const manyEffects = 32;
 /** What the tables and indexes need for a key, beside its objects. */
 export const bytesPerKey = 400;
 
@@ -99,6 +101,11 @@ export interface SleepPlan {
   readonly dueBytes: number;
   /** Whether a timer has failed or has to wait. Its key stays awake, because the timer would wake it again at once. */
   isTimerAside(id: number): boolean;
+  /**
+   * Whether further messages for the key wait for its owner's backlog. It then stays awake if it has many effects. Its sleep would end the
+   * backpressure, and it would wake at once and grow, until it no longer fits into the heap.
+   */
+  isUnderBackpressure(name: string): boolean;
   /** Gets the first timers of the keys that have left the heap. */
   fellAsleep(timers: readonly SleepingTimer[]): void;
   /** Where the effect waits in its queue. Undefined if it keeps its key awake, as a try does. */
@@ -350,7 +357,9 @@ export class FallingAsleep {
 
   #whyAwake(name: string): AwakeReason | undefined {
     const { work, kinds } = this.#indexes;
-    if (work.effects.of(name).some(([, effect]) => this.#plan.placeOf(effect) === undefined)) return "effect";
+    const effects = work.effects.of(name);
+    if (effects.some(([, effect]) => this.#plan.placeOf(effect) === undefined)) return "effect";
+    if (effects.length >= manyEffects && this.#plan.isUnderBackpressure(name)) return "effect";
     // The guard of a key without a kind may read objects that keys share, so it is asked after every write.
     if (work.deferred.has(name) && !isPathName(name)) return "deferred";
     if (work.ended.has(name)) return "ended";
