@@ -92,7 +92,7 @@ export interface EffectOptions<
 
 /** A call may leave out the `concurrency` of `perKey`. A program that reads the parameter's type still gets a number (widened.ts). */
 type GivenKeyLimit<Read, Use> = [Read] extends [never]
-  ? { readonly concurrency?: Use extends null ? any : Widened<number | undefined, Read> }
+  ? { readonly concurrency?: Use extends null ? any : number | undefined }
   : { readonly concurrency: number };
 
 /** The options with a `perKey` that is the program's own, or that has a `rate` of the program's own (foreign-options.ts). */
@@ -281,7 +281,7 @@ export function effect<
 >(
   run: F,
   options?: OptionsParameter<
-    EffectOptions<BehindContext<F>, Widened<DurationLike, Read>, GivenKeyLimit<Read, Use>>,
+    EffectOptions<BehindContext<F>, Widened<DurationLike, Read>, GivenKeyLimit<Read, NoInfer<Use>>>,
     "rate" | "markStarts",
     Use,
     EarlierPerKey<BehindContext<F>>

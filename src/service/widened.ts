@@ -9,12 +9,3 @@
  * @group Supporting types
  */
 export type Widened<T, Read> = (unknown extends Read ? [any] : [T])[0];
-
-/**
- * A parameter of a callback, where an inline function may have a parameter of its own, as in `(services, unit = 100) => …`. TypeScript gives
- * `unit` the type of its default only if the declared type is assignable to that. So while the callback's type parameter `Own extends unknown`
- * is unresolved, this type has the members of `T`, but is assignable to everything. The second half lets a `T` be assigned to it.
- */
-export type AddedParameter<T, Own> =
-  | (Own extends unknown ? (unknown extends Own ? [T] : [any])[0] : never)
-  | (T & ([Own] extends [unknown] ? any : never));

@@ -56,6 +56,7 @@ export const signed: typeof client = (url, given = {}) => client(url, { ...given
 export const page: typeof browserClient = (url, given) =>
   browserClient(url, { ...given, paths: given?.paths?.map((path) => path.trim()) });
 export const marked: typeof effect = (run, given) => effect(run, { ...given, markStarts: given?.markStarts ?? true });
+export const unlimited: typeof effect = (run, { rate: _, ...others } = {}) => effect(run, others);
 export const limited: typeof transaction = (pool, work, given) => transaction(pool, work, { rate: given?.rate });
 export const close: typeof check = (checked, { closely = true } = {}) => check(checked, { closely });
 export const short: typeof simulate = (run, given) => simulate(run, { maxTurnsInARow: given?.maxTurnsInARow ?? 9 });
@@ -91,6 +92,7 @@ shop.metrics({
   counted: (_, counts) => counts.keys("carts"),
   destructured: (_, { rows }) => rows("carts.open"),
   withFallback: (_, counts = { keys: () => 0, rows: () => 0 }) => counts.keys("carts"),
+  wrapped: logged(({ till }) => till.cents),
   forwarded: (...args) => args[1].keys(),
   // @ts-expect-error the counts keep their members
   misspelt: (_, counts) => counts.key(),
