@@ -409,3 +409,28 @@ test("a cached key is gone when an operator forgets it because its block is dama
   lookup.mock.restore();
   assert.deepEqual([keys.read("sessions/1", countOf), keys.run("sessions/1", add)], ["MK_NO_SUCH_KEY", 1]);
 });
+
+const tariffs = { basic: { zones: [1] }, byName: new Map([["night", { zones: [2] }]]) };
+class Defaults {
+  static readonly limits = Object.freeze({ zones: [3] });
+}
+
+test("a birth or a visit that stores an object of a module leaves it writable", () => {
+  const keys = overflowed();
+  const { counts } = keys.node.kernel.executor.keyIndexes!.visits;
+  const { born } = counts;
+  keys.run("items/cached", add);
+  assert.equal(counts.born, born + 1);
+  const stored = { new: tariffs.basic, other: Defaults.limits, cached: tariffs.byName.get("night")! };
+  for (const [id, { zones }] of Object.entries(stored)) {
+    keys.run(`items/${id}`, (key) => void (key.value = { zones }));
+    assert.equal(
+      keys.run("desk", () => zones.push(9)),
+      2,
+    );
+    assert.equal(
+      keys.read(`items/${id}`, (key) => key.value.zones[1]),
+      9,
+    );
+  }
+});

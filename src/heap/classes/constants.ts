@@ -65,6 +65,10 @@ export function registerModule(
   frozen = undefined;
 }
 
+export function moduleCount(): number {
+  return modules.size;
+}
+
 /** Finds the static and single instances of these classes, and of modules that are new since the last call. */
 export function* noteInstances(classes: readonly ClassRecord[]): Iterable<object> {
   for (const record of classes) {

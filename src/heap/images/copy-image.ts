@@ -16,6 +16,7 @@ import { sleepingShape } from "../objects/sleeping-shape.ts";
 import { isError } from "./error-copies.ts";
 import { GroupMembers } from "./group-members.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
+import { ModuleObjects } from "./module-objects.ts";
 import { shapeOf, usualShapeOf } from "./storable-shape.ts";
 
 interface CopyObjects {
@@ -31,6 +32,7 @@ export interface CopyImage extends CopyObjects {
 }
 
 export class CopyImageWriter extends ImageWriter {
+  readonly #ofModules = new ModuleObjects();
   #members = new GroupMembers();
   #hasNewObjects = false;
   /** The new objects in the images of the running turn. No two images may have the same one. */
@@ -41,8 +43,8 @@ export class CopyImageWriter extends ImageWriter {
   }
 
   /**
-   * Undefined if the image would exceed `maxBytes`, or needs a shape that the log lacks. Also if the group has an object of the heap, a
-   * constant, an encoded value, an error, or a value that cannot be stored.
+   * Undefined if the image would exceed `maxBytes`, or needs a shape that the log lacks. Also if the group has an object of the heap
+   * or of a module, a constant, an encoded value, an error, or a value that cannot be stored.
    */
   write(roots: readonly object[], maxBytes: number): CopyImage | undefined {
     const { writer, shapes: table } = this;
@@ -98,6 +100,8 @@ export class CopyImageWriter extends ImageWriter {
   }
 
   #take(object: object): void {
+    // Sealing the copy would lock the object for all other code that uses the module.
+    if (this.#ofModules.has(object)) throw new Refused(object);
     this.#taken ??= new Set();
     if (this.#taken.has(object)) throw new Refused(object);
     this.#taken.add(object);
