@@ -14,10 +14,19 @@ import { adviceForStored } from "../codec/value-advice.ts";
 import { shownAs } from "../codec/value-codec.ts";
 import { childrenOfValue, describePath, findPaths } from "../codec/value-path.ts";
 import { Writer } from "../codec/writer.ts";
-import { closeTurn, requireOwnBarrier, noteUndo, openTurn, type RunningHeap, touch } from "./changes/barrier.ts";
+import {
+  closeTurn,
+  requireOwnBarrier,
+  noteUndo,
+  openTurn,
+  type RunningHeap,
+  touch,
+  writeObserver,
+} from "./changes/barrier.ts";
 import { DirtyList } from "./changes/dirty-list.ts";
 import { GrowthGuard } from "./changes/growth-guard.ts";
 import { ReplacedCollections } from "./changes/replaced-collections.ts";
+import { hasVirtualOrders } from "./changes/virtual-order.ts";
 import { classCount, classOfInstance, takeNewClasses } from "./classes/class-registry.ts";
 import { registerConstructors } from "./classes/constructor-functions.ts";
 import { asRecovered, type Content, EncodedValues } from "./classes/encoded-values.ts";
@@ -285,6 +294,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
    */
   commit(writer: Writer, raiseFormat?: (root: object) => boolean): void {
     assert(this.#open, "a turn is open");
+    writeObserver()?.finish();
     requireNothingShared();
     if (this.logged.stale.size > 0) for (const object of this.logged.stale) touch(object);
     const start = writer.length;
@@ -320,6 +330,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
 
   /** Throws what `commit` would throw. The turn stays open, and must be undone. */
   tryCommit(): void {
+    writeObserver()?.finish();
     const writer = new Writer();
     const shapesBefore = this.shapes.size;
     try {
@@ -361,6 +372,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   /** Puts every object back as the turn found it and ends the turn. */
   undo(): void {
     assert(this.#open, "a turn is open");
+    writeObserver()?.finish();
     noteUndo();
     restoreShared();
     this.dirty.undo();
@@ -381,6 +393,7 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   }
 
   #end(): void {
+    assert(!hasVirtualOrders(), "between turns, every Map and Set is in its true order");
     this.dirty.clear();
     this.#rootIsNew = false;
     this.#open = false;

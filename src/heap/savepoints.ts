@@ -4,9 +4,11 @@
  * and variables of modules are not restored. K1.
  */
 import { assert } from "../base/assert.ts";
-import { forgetLast, noteUndo, observeWrites } from "./changes/barrier.ts";
+import { forgetLast, noteUndo, observeWrites, writeObserver } from "./changes/barrier.ts";
+import { virtualOrderOf } from "./changes/virtual-order.ts";
 import { classOfInstance } from "./classes/class-registry.ts";
 import type { Heap } from "./heap.ts";
+import { isStored } from "./objects/mark.ts";
 import { sharedWriteCount } from "./objects/shared-prototypes.ts";
 import { NewObjects } from "./rollback/new-objects.ts";
 import { ReachableCollections } from "./rollback/reachable-collections.ts";
@@ -16,9 +18,8 @@ import { hasOnlyVolatileWrites } from "./rollback/volatile-writes.ts";
 
 /** The counts are those at the beginning of the savepoint. */
 interface Savepoint {
-  readonly reentered: object | undefined;
   readonly reentryCount: number;
-  readonly entryCount: number;
+  readonly writeCount: number;
   readonly undoCount: number;
   readonly dirtyCount: number;
   readonly releasedConstantCount: number;
@@ -33,23 +34,26 @@ export class Savepoints {
   #undos: (() => void)[] = [];
   #reentryCount = 0;
   #reachable: ReachableCollections | undefined;
+  /** The stored collections that are reordered when the turn ends. Undefined if no collection has a virtual order. */
+  #virtual: Set<object> | undefined;
 
   /** Make at most one in a turn. It ends with the turn, also if savepoints are still open. */
   constructor(heap: Heap) {
     assert(heap.isOpen, "savepoints belong to a turn");
+    assert(writeObserver() === undefined, "a turn has one undo log");
     this.#heap = heap;
-    this.#newObjects = new NewObjects(heap.dirty, heap.constants);
-    this.#log = new UndoLog(heap, this.#newObjects);
+    this.#newObjects = new NewObjects(heap.dirty, heap.constants, (object) => this.#log.forget(object));
+    this.#log = new UndoLog(heap, this.#newObjects, () => this.#finish());
     observeWrites(this.#log);
   }
 
   /** `reentered`: the service that is called back, if its code is running further up the stack. It may be new. */
   begin(reentered: object | undefined): void {
     this.#newObjects.begin(reentered);
+    this.#log.begin(reentered);
     this.#open.push({
-      reentered,
       reentryCount: this.#reentryCount,
-      entryCount: this.#log.length,
+      writeCount: this.#log.writeCount,
       undoCount: this.#undos.length,
       dirtyCount: this.#heap.dirty.count,
       releasedConstantCount: this.#heap.constants.releasedCount,
@@ -69,32 +73,33 @@ export class Savepoints {
 
   /** Call it for loaded objects that were changed before they got their marks. They may hold new objects. */
   noteUpgraded(objects: readonly object[]): void {
-    for (const object of objects) this.#newObjects.slotsOf(object).addAll();
+    for (const object of objects) this.#newObjects.noteUpgraded(object);
   }
 
   /** Whether a write to the state was announced since the innermost savepoint began, and not rolled back. */
   get hasChanges(): boolean {
-    return this.#log.length > this.#innermost.entryCount;
+    return this.#log.writeCount > this.#innermost.writeCount;
   }
 
   /** Like `hasChanges`, but an object does not count if only its volatile fields were assigned. */
   get hasStoredChanges(): boolean {
-    const { entryCount, dirtyCount } = this.#innermost;
-    return this.#log.objectsFrom(entryCount).some((object) => !hasOnlyVolatileWrites(object, dirtyCount));
+    const { dirtyCount } = this.#innermost;
+    return this.#log.writtenObjects.some((object) => !hasOnlyVolatileWrites(object, dirtyCount));
   }
 
   /** Returns whether `read` has written to the state, new objects included. All other code under the innermost savepoint must have returned. */
   noticeWrites(read: () => void): boolean {
     this.#newObjects.finishWrites();
     this.#continueWithInnermost();
-    const entryCount = this.#log.length;
+    const { writeCount } = this.#log;
     read();
-    return this.#log.length > entryCount;
+    return this.#log.writeCount > writeCount;
   }
 
   /** Ends the innermost savepoint, and keeps its changes. The savepoints around it can still undo them. */
   release(): void {
     this.#newObjects.release(this.#reentryCount > this.#innermost.reentryCount);
+    this.#log.release();
     this.#open.pop();
     this.#continueWithInnermost();
   }
@@ -107,7 +112,7 @@ export class Savepoints {
     const savepoint = this.#innermost;
     this.#open.pop();
     this.#newObjects.rollBack();
-    const undone = this.#log.undoFrom(savepoint.entryCount);
+    const undone = this.#log.rollBack();
     this.#rewindTurn(savepoint, undone);
     const undos = this.#undos.splice(savepoint.undoCount);
     this.#continueWithInnermost();
@@ -124,7 +129,6 @@ export class Savepoints {
   }
 
   #continueWithInnermost(): void {
-    this.#log.continueWith(this.#open.at(-1));
     if (this.#open.length === 0) this.#undos = [];
     forgetLast();
   }
@@ -132,22 +136,34 @@ export class Savepoints {
   /** Makes the rest of the heap forget the changes that were undone. */
   #rewindTurn(savepoint: Savepoint, { entries, reordered }: Undone): void {
     const { dirty, constants, logged } = this.#heap;
+    assert(dirty.count >= savepoint.dirtyCount, "an object that was dirty before a savepoint stays dirty");
     for (const entry of entries) entry.rewind?.();
     dirty.truncate(savepoint.dirtyCount);
     constants.undo(savepoint.releasedConstantCount);
-    const { snapshot } = logged;
-    if (snapshot !== undefined) {
-      const moved = new Set(reordered.map(({ object }) => object));
-      for (const object of new Set(entries.map((entry) => entry.object)))
-        snapshot.seeRolledBack(object, moved.has(object));
+    const moved = new Set<object>();
+    for (const { object } of reordered) {
+      if (virtualOrderOf(object) === undefined) moved.add(object);
+      else {
+        this.#virtual ??= new Set();
+        if (isStored(object)) this.#virtual.add(object);
+      }
     }
+    for (const { object } of entries) logged.snapshot?.seeRolledBack(object, moved.has(object));
     // After this, each durable loop walks up to its position again, so it is avoided where no position has changed.
     if (reordered.length > 0 || entries.some(({ object }) => isLoopCursor(object))) noteUndo();
   }
 
+  /** Makes an open snapshot and the durable loops find their positions in the tables that were just reordered. */
+  #finish(): void {
+    if (this.#virtual === undefined) return;
+    for (const collection of this.#virtual) this.#heap.logged.snapshot?.seeRolledBack(collection, true);
+    this.#virtual = undefined;
+    noteUndo();
+  }
+
   /** A key returns to its position by being inserted again with all keys behind it. An open iterator would meet these twice. */
   #mayBeIterated({ object, reentered }: UndoEntry, running: readonly object[]): boolean {
-    if (reentered !== undefined && running.includes(reentered)) return true;
+    if (running.some((service) => reentered?.has(service))) return true;
     this.#reachable ??= new ReachableCollections();
     return this.#reachable.includes(object, running);
   }

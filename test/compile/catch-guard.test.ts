@@ -358,3 +358,15 @@ test("a minifier gets the functions that a module passes to `list` as they were 
   for (const use of [`list(${entry})`, `const rowOf = ${entry}; list(rowOf)`])
     assert.ok(compile(`const { list } = require("maceken"); ${use}`).includes(entry));
 });
+
+test("hints for the barrier do not change the hash of a list's function either", () => {
+  const hash = (code: string): string => {
+    const text = code.slice(code.indexOf("entry"));
+    return hashOfFunction({ entry: evaluate(text), isUnique: false } as never);
+  };
+  const compiled = compile("entry = (row) => { row.größe = 1; delete row.b; row.tags?.sort() }");
+  const earlier = "entry = (row) => { $w(row).größe = 1; delete $w(row).b; $a(row.tags)?.sort() }";
+  assert.match(compiled, /"~-b"/);
+  assert.equal(hash(compiled), hash(earlier));
+  assert.equal(hash(transformSync(compiled).code), hash(transformSync(earlier).code));
+});

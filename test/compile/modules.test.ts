@@ -26,9 +26,9 @@ test("the prelude stands on the first statement's line, after hashbang and direc
   const prelude = "const {w:$w}=__macekenBarrier;";
   assert.equal(
     compile("#!/usr/bin/env node\n'use strict'\n// hi\no.x = 1", "m.cjs").code,
-    `#!/usr/bin/env node\n'use strict'\n// hi\n${prelude}$w(o).x = 1`,
+    `#!/usr/bin/env node\n'use strict'\n// hi\n${prelude}$w(o,"~.x").x = 1`,
   );
-  assert.equal(compile("\ufeffo.x = 1").code, `${prelude}$w(o).x = 1`);
+  assert.equal(compile("\ufeffo.x = 1").code, `${prelude}$w(o,"~.x").x = 1`);
   assert.match(
     compile("import a from 'a'\nclass X {}").code,
     /^const \{r:\$r\}=\S+;import a from 'a'\nclass X \{static\{/,
@@ -38,8 +38,8 @@ test("the prelude stands on the first statement's line, after hashbang and direc
 });
 
 test("names of the prelude give way to the module's own", () => {
-  assert.match(compile("const $w = 1; o.x = $w").code, /^const \{w:\$1_w\}=.*\$1_w\(o\)\.x = \$w$/);
-  assert.match(compile("const \\u0024w = 1; o.x = 2").code, /\$1_w\(o\)/);
+  assert.match(compile("const $w = 1; o.x = $w").code, /^const \{w:\$1_w\}=.*\$1_w\(o,"~\.x"\)\.x = \$w$/);
+  assert.match(compile("const \\u0024w = 1; o.x = 2").code, /\$1_w\(o,/);
 });
 
 test("a check before changes of the module's variables, and nothing where functions change none", () => {
@@ -49,7 +49,7 @@ test("a check before changes of the module's variables, and nothing where functi
   );
   assert.equal(
     compile("class A { static n = 0; static f() { return ++this.n } }").code.split("static n").at(-1),
-    ` = 0; static f() { return ++$w(($t1||($t1=$s(this,"n")),this)).n } }`,
+    ` = 0; static f() { return ++$w(($t1||($t1=$s(this,"n")),this),"~.n").n } }`,
   );
   const changes = "let n = 0; const f = () => n++";
   for (const code of [
@@ -164,10 +164,10 @@ test("assignments to exports stay readable for importers, and touch where export
       "(function (exports) { exports.a = 1; return exports.b = 2 })(exports)",
       /\$w\(exports\),exports\.a = 1; return \(\$w\(exports\),exports\.b = 2\)/,
     ],
-    ["exports.state.count++", /\$w\(exports\.state\)\.count\+\+/],
+    ["exports.state.count++", /\$w\(exports\.state,"~\.count"\)\.count\+\+/],
   ] as const)
     assert.match(compile(source, "m.cjs").code, compiled);
-  assert.match(compile("const exports = {}; exports.a = 1").code, /\$w\(exports\)\.a = 1/);
+  assert.match(compile("const exports = {}; exports.a = 1").code, /\$w\(exports,"~\.a"\)\.a = 1/);
 });
 
 test("top-level await, import.meta, dynamic import, attributes", () => {
@@ -178,7 +178,7 @@ test("top-level await, import.meta, dynamic import, attributes", () => {
   assert.match(code, /var \$t,\$t1;/);
   assert.match(
     code,
-    /\(\$t1=o\)\.x = \(\$t=\(await import\("\.\/x\.js", \{ with: \{ type: "json" \} \}\)\),\$w\(\$t1\),\$t\); \$w\(import\.meta\)\.y = 1/,
+    /\(\$t1=o\)\.x = \(\$t=\(await import\("\.\/x\.js", \{ with: \{ type: "json" \} \}\)\),\$w\(\$t1\),\$t\); \$w\(import\.meta,"~\.y"\)\.y = 1/,
   );
 });
 
@@ -192,7 +192,7 @@ test("TypeScript: types, enums, namespaces, parameter properties, casts as targe
   );
   assert.match(
     code,
-    /\$w\(o\)\.x = 1;\n\$w\(o\.y\)\.z = 2;\n\$w\(o\)\.w\+\+;\ndelete \$w\(o\)\.v;\n\[\$w\(o\)\.u\] = \[1\];\n\$a\(list,"push"\)\.push\(1\)/,
+    /\$w\(o,"~\.x"\)\.x = 1;\n\$w\(o\.y,"~\.z"\)\.z = 2;\n\$w\(o,"~\.w"\)\.w\+\+;\ndelete \$w\(o,"~-v"\)\.v;\n\[\$w\(o,"~\.u"\)\.u\] = \[1\];\n\$a\(list,"push"\)\.push\(1\)/,
   );
   assert.doesNotMatch(code, /Unused|\bas any\b/);
   assert.match(code, /"p\/m#P",\{privates/);

@@ -5,8 +5,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { inspect } from "node:util";
+import { deserialize, serialize } from "node:v8";
 import { persistent, volatile } from "maceken";
+import { hash53 } from "#maceken/base/hash.js";
 import { whileReading } from "#maceken/heap/changes/barrier.js";
+import { virtualOrderOf } from "#maceken/heap/changes/virtual-order.js";
 import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
 import { Savepoints } from "#maceken/heap/savepoints.js";
 import { HeapHarness } from "../lib/heap-harness.ts";
@@ -76,6 +79,21 @@ class Cached {
   count = 0;
 }
 
+class Registry extends Map<unknown, unknown> {
+  override set(key: unknown, value: unknown): this {
+    return super.set(key, value);
+  }
+}
+
+const nativeOfMap: { forEach: Function } = { forEach: Map.prototype.forEach };
+const nativeOfSet: { forEach: Function } = { forEach: Set.prototype.forEach };
+
+/** Rolls back deletes until a large collection has a virtual order. */
+function failOften(collection: Map<unknown, unknown> | Set<unknown>, calls: Calls): void {
+  for (let i = 0; i < 300 && virtualOrderOf(collection) === undefined; i++)
+    calls.rolledBack(() => collection.delete(collection.keys().next().value));
+}
+
 class Money {
   cached = 0;
 }
@@ -90,6 +108,9 @@ describe("random changes of one collection under nested savepoints", () => {
     (object, n, value) => (n === 0 ? (object.named = value()) : (object[n] = value())),
     (object, n) => delete object[`k${n}`],
     (object, n) => delete object[`new${n % 3}`],
+    (object, n, value) => (n < 4 ? (object.k1 = value()) : (object.new1 ??= value())),
+    (object, n) => (n < 4 ? delete object.k1 : delete object.new1),
+    (object, n, value) => Object.assign(object, { new2: value(), [`k${n}`]: n }, null, { new0: {} }),
   ];
   const ofQueues: Change[] = [
     (list, _, value) => list.push(value()),
@@ -97,6 +118,15 @@ describe("random changes of one collection under nested savepoints", () => {
     (list) => list.shift(),
     (list) => list.pop(),
     (list, n, value) => (n < 3 ? (list[n] = value()) : list.shift()),
+  ];
+  const ofMaps: Change[] = [
+    (map, n, value) => map.set(`k${n}`, value()),
+    (map, n, value) => map?.set(-n, value()),
+    (map, n, value) => map?.["set"](`k${n}`, value()),
+    (map, n) => map.delete(`k${n}`),
+    (map) => map.delete(map.keys().next().value),
+    (map, n) => (n === 0 ? map.clear() : map.delete(-n)),
+    (map, n) => map.set(`seen${n}`, hashOfOrder(map, n)),
   ];
   const kinds: Record<string, [make: (size: number) => object, changes: Change[]]> = {
     queue: [range, ofQueues],
@@ -110,21 +140,78 @@ describe("random changes of one collection under nested savepoints", () => {
         (list, n) => (n < 4 ? delete list[n] : (list.length = n)),
       ],
     ],
-    dictionary: [(size) => Object.fromEntries(entries(size)), ofObjects],
-    Map: [
-      (size) => new Map(entries(size)),
+    "spliced array": [
+      range,
       [
-        (map, n, value) => map.set(`k${n}`, value()),
-        (map, n, value) => map.set(n, value()),
-        (map, n) => map.delete(`k${n}`),
-        (map, n) => (n === 0 ? map.clear() : map.delete(n)),
+        ...ofQueues,
+        (list, n, value) => list.splice(n - 2, n % 3, value()),
+        (list, n) => list?.splice(n + 1, 2),
+        (list, _, value) => list.unshift(value(), {}),
+        (list, n, value) => (list[n] = value()),
+        (list, n) => (n === 0 ? delete list[2] : (list.length -= Math.min(2, list.length))),
+        (list, n) => range(5 * n).forEach((i) => (i % 2 === 0 ? list.splice(i, 0, {}) : list.splice(n, 1))),
+        (list) => Array.prototype.push.apply(list, [{}]),
       ],
     ],
+    "typed array": [
+      (size) => new Float64Array(20 * size + 10),
+      [
+        (view, n, value) => (view[n * 300] = (value() as { n: number }).n),
+        (view, n, value) => view.fill((value() as { n: number }).n, n * 300, n * 400),
+        (view, n) => view.set([n, n], Math.min(view.length - 2, n * 511)),
+      ],
+    ],
+    dictionary: [(size) => Object.fromEntries(entries(size)), ofObjects],
+    instance: [(size) => Object.assign(new Colour(), Object.fromEntries(entries(size))), ofObjects],
+    Map: [(size) => new Map(entries(size)), ofMaps],
+    "subclass of Map": [(size) => new Registry(entries(size)), ofMaps],
     Set: [
       (size) => new Set(range(size)),
-      [(set, n) => set.add(n), (set, _, value) => set.add(value()), (set, n) => set.delete(n)],
+      [
+        (set, n) => set.add(n),
+        (set, _, value) => set.add(value()),
+        (set, n) => set.delete(n),
+        (set) => set.delete(set.values().next().value),
+        (set, n) => set.add(hashOfOrder(set, n)),
+      ],
+    ],
+    "replaced objects": [
+      () => ({ list: [], map: new Map() }),
+      [
+        (holder, n, value) => (holder.list = [...holder.list.slice(n % 2), value()]),
+        (holder, n, value) => holder.map.set(n, [value()]),
+        (holder) => (holder.map = new Map(holder.map)),
+        (holder, n) => holder.map.delete(n),
+        (holder, n) => holder.map.set(n, holder.list),
+        (holder) => [holder.list, ...holder.map.values()].forEach(changeChildren),
+        (holder, _, value) => {
+          // A savepoint that finds this much sweeps the watched objects.
+          holder.ballast = [longText];
+          value();
+          holder.ballast = 0;
+        },
+      ],
     ],
   };
+  const longText = "x".repeat(5_000_000);
+
+  /** Reads the order in one of eight ways. */
+  function hashOfOrder(collection: any, way: number): number {
+    const { forEach } = collection instanceof Map ? nativeOfMap : nativeOfSet;
+    const seen: unknown[] = [];
+    const ways = [
+      () => seen.push(...collection),
+      () => seen.push(...collection.entries()),
+      () => seen.push(...new Set(collection.values())),
+      () => collection.forEach((_: unknown, key: unknown) => seen.push(key)),
+      () => forEach.call(collection, (_: unknown, key: unknown) => seen.push(key)),
+      () => seen.push(...structuredClone(collection)),
+      () => seen.push(...deserialize(serialize(collection))),
+      () => seen.push(show(collection)),
+    ];
+    ways[way]!();
+    return hash53(Buffer.from(JSON.stringify(seen)));
+  }
 
   function changeChildren(target: any): void {
     for (const child of target.values?.() ?? Object.values(target))
@@ -144,6 +231,8 @@ describe("random changes of one collection under nested savepoints", () => {
     };
     for (let count = random.below(8); count > 0; count--) {
       if (random.chance(30)) call();
+      else if ((target instanceof Map || target instanceof Set) && target.size > 70 && random.chance(4))
+        failOften(target, calls);
       else if (random.chance(20)) changeChildren(target);
       else random.from(changes)(target, random.below(8), value);
     }
@@ -152,12 +241,13 @@ describe("random changes of one collection under nested savepoints", () => {
   for (const [name, [make, changes]] of Object.entries(kinds)) {
     it(name, () => {
       const random = new Random(givenSeed ?? 1);
-      for (let i = 0; i < 100; i++) {
+      for (let i = 0; i < (givenSeed === undefined ? 100 : 600); i++) {
         const size = random.from([0, 5, 80]);
         const turns = range(3).map((): Turn => {
           const seed = random.below(2 ** 30);
           return (root, calls) => {
             if (seed % 5 === 0) root.target = make(size);
+            if (seed % 5 === 1) calls.released(() => (root.target = make(size)));
             run(seed, 3, root.target, changes, calls);
           };
         });
@@ -212,6 +302,18 @@ describe("a rollback", () => {
     );
   });
 
+  it("bears writes that a large frozen object has refused", () => {
+    compare(
+      () => ({ frozen: Object.freeze(Object.fromEntries(entries(100))) }),
+      ({ frozen }, calls) => {
+        for (const write of [() => frozen[`k${1}`]++, () => frozen.k2++, () => Object.assign(frozen, { k3: 0 })]) {
+          calls.rolledBack(() => assert.throws(write, TypeError));
+          calls.released(() => assert.throws(write, TypeError));
+        }
+      },
+    );
+  });
+
   it("restores the results that a caller with many changes has just stored", () => {
     compare(
       () => ({ items: [] }),
@@ -249,6 +351,45 @@ describe("a rollback", () => {
       savepoints.rollBack([]);
       assert.deepEqual(undone, ["inner", "middle", "outer"]);
     });
+  });
+});
+
+describe("a virtual order", () => {
+  it("has live iterators, which outlast the turn, and leaves the prototypes as they were", () => {
+    const set = new Set(range(1_000));
+    const harness = HeapHarness.planted({ set });
+    let kept: Iterable<number> = [];
+    harness.turn(() => {
+      failOften(set, callsOn(harness));
+      assert.ok(virtualOrderOf(set));
+      const values = set.values();
+      assert.equal(values.next().value, 0);
+      set.delete(1);
+      set.add(1);
+      structuredClone(set);
+      assert.equal(values.next().value, 2);
+      kept = values;
+    });
+    assert.deepEqual([...kept], [...range(1_000).slice(3), 1]);
+    assert.equal(Set.prototype.forEach, nativeOfSet.forEach);
+  });
+
+  it("has the key of a set that began before the Map was in the state", () => {
+    compare(
+      () => ({}),
+      (root, calls) => {
+        const map = new Map(entries(1_000));
+        const setting = (function* (): Generator<undefined> {
+          map.set("late", yield);
+        })();
+        setting.next();
+        calls.released(() => (root.map = map));
+        failOften(map, calls);
+        setting.next();
+        map.set("last", 0);
+        root.keys = [...map.keys()];
+      },
+    );
   });
 });
 
@@ -367,6 +508,11 @@ describe("whether a rollback is exact", () => {
     assert.equal(Object.getPrototypeOf(harness.root.target), Object.prototype);
   });
 
+  it("is after the program has set a default on the prototype of its class", () => {
+    assert.ok(isExact(() => (Cached.prototype.count = 5)));
+    assert.equal(Cached.prototype.count, 5);
+  });
+
   it("is not after a write to a shared prototype", () => {
     const [outer, inner] = ["__proto__", "admin"];
     assert.equal(
@@ -422,7 +568,7 @@ describe("whether a rollback is exact", () => {
 
 describe("a snapshot that is writing a large Map loses no key", () => {
   for (const isOrdered of [true, false]) {
-    for (const how of ["rolled back", "undone"]) {
+    for (const how of ["rolled back", "rolled back often", "undone"]) {
       it(`${isOrdered ? "ordered" : "unordered"}, when deletes are ${how}`, () => {
         const map = new Map(entries(1_500));
         const harness = HeapHarness.planted({ map });
@@ -436,6 +582,7 @@ describe("a snapshot that is writing a large Map loses no key", () => {
             map.set(key, value);
           }
           if (how === "rolled back") callsOn(harness).rolledBack(() => map.delete("k1000"));
+          if (how === "rolled back often") failOften(map, callsOn(harness));
         });
         if (how === "undone") harness.undone(() => map.delete("k1000"));
         while (!snapshot.done) chunks.push(snapshot.slice(2, 300).slice());

@@ -78,6 +78,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "unstored-image",
     "unusual-objects",
     "volatile",
+    "write-hints",
   ],
   async: [
     "aborted-turn",

@@ -70,7 +70,7 @@ test("components, their libraries, and what only Next.js can read stay as they a
     ["node_modules/ui/index.js", writes],
   ] as const)
     assert.equal(await loaded(file, source), source, file);
-  for (const file of ["lib.ts", "node_modules/plain/index.mjs"]) assert.match(await loaded(file, writes), /\$w\(o\)/);
+  for (const file of ["lib.ts", "node_modules/plain/index.mjs"]) assert.match(await loaded(file, writes), /\$w\(o,/);
 });
 
 test("the runtime is loaded first, behind directives, and no function of the prelude is assigned to", async () => {

@@ -42,6 +42,12 @@ function isRepeatable(node: Node): boolean {
   return node.type === "UnaryExpression" && node["operator"] === "-" && node["argument"].type === "Literal";
 }
 
+/** The text that closes a call of the barrier, with a hint (heap/changes/write-hints.ts) if the member has a public name. */
+export function closingWithHint(member: Node, prefix: string): string {
+  const key: Node = member["property"];
+  return member["computed"] || key.type !== "Identifier" ? ")" : `,${JSON.stringify(prefix + key["name"])})`;
+}
+
 const hintedArguments = 2;
 
 /**

@@ -6,9 +6,9 @@
  * mutator that is passed to the engine as a callback.
  */
 import { bare, isFunction, lastOptionalLink, type Node } from "../text/ast.ts";
-import { mutatorNames } from "./barrier-contract.ts";
+import { hintPrefixes, mutatorNames } from "./barrier-contract.ts";
 import { continuationArrows } from "./continuation-arrows.ts";
-import { callHint } from "./keyed-touch.ts";
+import { callHint, closingWithHint } from "./keyed-touch.ts";
 import type { ModuleState } from "./module-state.ts";
 import { rewriteChain } from "./optional-chains.ts";
 import { superKey } from "./write-targets.ts";
@@ -65,25 +65,27 @@ function mutatorCall(state: ModuleState, call: Node, member: Node, name: string)
   const object: Node = member["object"];
   if (isFresh(object)) return;
   const touch = state.use("a");
-  if (object.type === "Super") return superKey(state, member, member["property"], `${touch}(this)`);
+  if (object.type === "Super")
+    return superKey(state, member, member["property"], `${touch}(this${closingWithHint(member, hintPrefixes.super)}`);
   const late = lastSuspending(state, call["arguments"]);
   const kept = late === undefined ? undefined : state.temporary();
   if (kept === undefined && state.regions.get(member) === undefined) {
     state.wrap(object, `${touch}(`, `${callHint(state, name, call["arguments"])})`);
     return;
   }
-  wrapObject(state, member, kept === undefined ? `${touch}(` : `(${kept}=`);
-  if (late !== undefined) state.touchAfter(late, `${touch}(${kept})`);
+  if (late === undefined) return wrapObject(state, member, `${touch}(`, closingWithHint(member, hintPrefixes.use));
+  wrapObject(state, member, `(${kept}=`);
+  state.touchAfter(late, `${touch}(${kept})`);
 }
 
-function wrapObject(state: ModuleState, member: Node, before: string): void {
+function wrapObject(state: ModuleState, member: Node, before: string, after = ")"): void {
   const object: Node = member["object"];
   const region = state.regions.get(member);
   const link = region === undefined || member["optional"] ? undefined : lastOptionalLink(object);
-  if (link !== undefined) return rewriteChain(state, link, object.end, before);
+  if (link !== undefined) return rewriteChain(state, link, object.end, before, undefined, undefined, after);
   if (region !== undefined) state.setRegion(object, { start: region.start, end: object.end });
   if (before.startsWith("(")) state.wrapParenthesised(object, before);
-  else state.wrap(object, before);
+  else state.wrap(object, before, after);
 }
 
 function lastSuspending(state: ModuleState, list: readonly Node[]): Node | undefined {

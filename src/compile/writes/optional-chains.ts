@@ -9,7 +9,7 @@ import { lastOptionalLink, type Node } from "../text/ast.ts";
 import type { ChainCut, ModuleState } from "./module-state.ts";
 
 /**
- * Cuts the chain at `link` and wraps the rest, from the object's left end to `objectEnd`, in `before … )`. `ifPresent`
+ * Cuts the chain at `link` and wraps the rest, from the object's left end to `objectEnd`, in `before … after`. `ifPresent`
  * is the text between the test and the rest: `?void 0:` or, for delete, `||delete `. Without `objectEnd`, the caller
  * closes the parenthesis that `before` opened. `upToKey` replaces the link's own `.` or `[`.
  */
@@ -20,9 +20,10 @@ export function rewriteChain(
   before: string,
   ifPresent = "?void 0:",
   upToKey?: string,
+  after = ")",
 ): void {
   const cut = state.cuts.get(link) ?? cutAt(state, link, ifPresent);
-  if (objectEnd !== undefined) state.edits.close(objectEnd, ")");
+  if (objectEnd !== undefined) state.edits.close(objectEnd, after);
   cut.head += before;
   cut.upToKey = upToKey ?? cut.upToKey;
   cut.replacement.text = cut.head + state.shared() + cut.upToKey;

@@ -1,10 +1,11 @@
 /**
  * Adds the barrier wherever the language writes a property: `o.x` as the target of an assignment, an update, a delete,
- * a loop or a destructuring pattern becomes `w(o).x` (barrier-contract.ts). Such a call is a *touch*. Calls are not
+ * a loop or a destructuring pattern becomes `w(o,"~.x").x` (barrier-contract.ts). Such a call is a *touch*. Calls are not
  * writes (see mutator-calls.ts). Neither are the fields of classes, which define properties.
  */
 import { bare, lastOptionalLink, type Node } from "../text/ast.ts";
-import { touchKeyed } from "./keyed-touch.ts";
+import { hintPrefixes } from "./barrier-contract.ts";
+import { closingWithHint, touchKeyed } from "./keyed-touch.ts";
 import type { ModuleState } from "./module-state.ts";
 import { rewriteChain } from "./optional-chains.ts";
 
@@ -91,7 +92,12 @@ function memberTarget(
     if (assignment !== undefined && state.format === "commonjs" && isModuleExports(object))
       return exportsTarget(state, assignment, object);
     if (changesPrototype(member)) state.wrap(object, `${state.use("k")}(`, ",null)");
-    else if (!touchKeyed(state, member, deletes)) state.wrap(object, `${state.use("w")}(`);
+    else if (!touchKeyed(state, member, deletes))
+      state.wrap(
+        object,
+        `${state.use("w")}(`,
+        closingWithHint(member, deletes ? hintPrefixes.delete : hintPrefixes.use),
+      );
     return;
   }
   const kept = state.temporary();

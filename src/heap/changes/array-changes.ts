@@ -19,6 +19,14 @@ const noValues: unknown[] = [];
 /** At most this many values are passed as arguments of one call, because they must fit on the stack. */
 const maxArguments = 10_000;
 
+/** The `whole` of records that a rollback has rewound or dropped. It holds for the rest of the turn, so no array is copied twice. */
+let rolledBackCopies: Map<unknown[], unknown[]> | undefined;
+
+/** Call it when the turn ends. */
+export function forgetRolledBackCopies(): void {
+  rolledBackCopies = undefined;
+}
+
 export class ArrayChanges {
   readonly array: unknown[];
   /** The length before the turn. */
@@ -84,14 +92,25 @@ export class ArrayChanges {
 
   keepAll(): void {
     if (this.whole !== undefined) return;
+    this.whole = rolledBackCopies?.get(this.array) ?? this.#oldElements();
+    this.oldIndexes = noIndexes;
+    this.oldValues = noValues;
+    this.#positions = undefined;
+  }
+
+  #oldElements(): unknown[] {
     const { oldIndexes, oldValues } = this;
     const whole = this.front.length === 0 ? this.array.slice() : this.front.concat(this.array);
     whole.length = this.length;
     for (let i = 0; i < oldIndexes.length; i++) whole[oldIndexes[i]!] = oldValues[i];
-    this.whole = whole;
-    this.oldIndexes = noIndexes;
-    this.oldValues = noValues;
-    this.#positions = undefined;
+    return whole;
+  }
+
+  /** Call it before a rollback rewinds or drops this record. */
+  retainCopy(): void {
+    if (this.whole === undefined) return;
+    rolledBackCopies ??= new Map();
+    rolledBackCopies.set(this.array, this.whole);
   }
 
   /** The max number of elements that are kept one by one. If more elements change, all are kept. */
@@ -136,6 +155,7 @@ export class ArrayChanges {
     const frontCount = front.length;
     const keptCount = oldIndexes.length;
     return () => {
+      this.retainCopy();
       for (const index of oldIndexes.splice(keptCount)) positions?.delete(index);
       oldValues.length = keptCount;
       front.length = frontCount;

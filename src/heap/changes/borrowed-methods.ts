@@ -3,11 +3,12 @@
  * `Map.prototype.set.apply(m, entry)`, `Reflect.apply(push, list, [x])`, `push.bind(list)`, and functions that
  * libraries make with `Function.prototype.call.bind(push)`. Each engine method that changes its object has a twin,
  * which announces the change and then does the same. Compiled code calls `borrowed` to get the twin before `.call`,
- * `.apply` and `.bind`.
+ * `.apply` and `.bind`. The methods that show the order of a Map or Set have twins too (virtual-order.ts).
  */
 import { arrayMutators, touch, touchArray } from "./barrier.ts";
 import { copyNameAndLength, replaceNative } from "./native-disguise.ts";
 import { collectionMethods } from "./tracked-collections.ts";
+import { orderReaders } from "./virtual-order.ts";
 
 type Callable = (this: unknown, ...list: unknown[]) => unknown;
 
@@ -28,9 +29,10 @@ function addTwin(native: unknown, twin: Callable): void {
 }
 
 function touchingReceiver(native: unknown): Callable {
+  const name = native === Array.prototype.push ? "push" : undefined;
   return function (this: unknown, ...list) {
     // Array methods also work on objects that are not arrays.
-    if (Array.isArray(this) || ArrayBuffer.isView(this)) touchArray(this);
+    if (Array.isArray(this) || ArrayBuffer.isView(this)) touchArray(this, name);
     else touch(this);
     return nativeApply(native as Callable, this, list);
   };
@@ -61,6 +63,7 @@ for (const { builtIn, descriptors } of Object.values(collectionMethods)) {
     addTwin((builtIn as Record<string | symbol, unknown>)[name], descriptors[name as string]!.value as Callable);
   }
 }
+for (const { native, replacement } of orderReaders) addTwin(native, replacement as Callable);
 addTwin(call, function (this: unknown, self, ...list) {
   return nativeApply(borrowed(this) as Callable, self, list);
 });

@@ -44,6 +44,11 @@ export class ByteChanges {
     return { from, to };
   }
 
+  /** Takes the pages that only a later record of the same buffer has. */
+  absorb(later: ByteChanges): void {
+    for (const [page, before] of later.pages) if (!this.pages.has(page)) this.pages.set(page, before);
+  }
+
   undo(): void {
     // A buffer that was transferred away has no bytes to restore. The commit refuses it, and the audit reports it.
     if (this.bytes.length === 0) return;
@@ -63,6 +68,7 @@ export function writtenBytes(
   name: string,
   first: unknown,
   second: unknown,
+  third: unknown,
 ): { start: number; end: number } | undefined {
   if (view instanceof DataView) {
     return name.startsWith("set") && typeof first === "number" ? { start: first, end: first + widest } : undefined;
@@ -76,8 +82,10 @@ export function writtenBytes(
     const offset = second ?? 0;
     return { start: offset * size, end: (offset + (first as ArrayLike<unknown>).length) * size };
   }
-  if (name === "fill" && typeof second === "number" && second >= 0)
-    return { start: Math.floor(second) * size, end: view.byteLength };
+  if (name === "fill" && typeof second === "number" && second >= 0) {
+    const end = typeof third === "number" && third >= 0 ? Math.ceil(third) * size : view.byteLength;
+    return { start: Math.floor(second) * size, end };
+  }
   if (name === "copyWithin" && typeof first === "number" && first >= 0)
     return { start: Math.floor(first) * size, end: view.byteLength };
   return undefined;

@@ -1,30 +1,16 @@
 /**
  * Records the changes of a Map or a Set, key by key (keyed-changes.ts). A Set is treated as a Map whose values are
  * undefined. The engine's own methods are called, because those of the collection may be tracking methods
- * (tracked-collections.ts) or belong to a subclass.
+ * (tracked-collections.ts) or belong to a subclass. Iterators are looked up at each call, to follow a virtual order
+ * (virtual-order.ts).
  */
 import { noteClear, noteDelete } from "./hash-tables.ts";
 import { KeyedChanges } from "./keyed-changes.ts";
 
 export type Collection = Map<unknown, unknown> | Set<unknown>;
 
-const {
-  get: mapGet,
-  set: mapSet,
-  delete: mapDelete,
-  clear: mapClear,
-  has: mapHas,
-  keys: mapKeys,
-  entries: mapEntries,
-} = Map.prototype;
-const {
-  add: setAdd,
-  delete: setDelete,
-  clear: setClear,
-  has: setHas,
-  values: setValues,
-  entries: setEntries,
-} = Set.prototype;
+const { get: mapGet, set: mapSet, delete: mapDelete, clear: mapClear, has: mapHas } = Map.prototype;
+const { add: setAdd, delete: setDelete, clear: setClear, has: setHas } = Set.prototype;
 
 export class MapChanges extends KeyedChanges {
   readonly collection: Map<unknown, unknown>;
@@ -62,11 +48,11 @@ export class MapChanges extends KeyedChanges {
   }
 
   orderedKeys(): unknown[] {
-    return [...mapKeys.call(this.collection)];
+    return [...Map.prototype.keys.call(this.collection)];
   }
 
   protected entries(): [unknown, unknown][] {
-    return [...mapEntries.call(this.collection)] as [unknown, unknown][];
+    return [...Map.prototype.entries.call(this.collection)] as [unknown, unknown][];
   }
 }
 
@@ -106,10 +92,10 @@ export class SetChanges extends KeyedChanges {
   }
 
   orderedKeys(): unknown[] {
-    return [...setValues.call(this.collection)];
+    return [...Set.prototype.values.call(this.collection)];
   }
 
   protected entries(): [unknown, unknown][] {
-    return [...setEntries.call(this.collection)] as [unknown, unknown][];
+    return [...Set.prototype.entries.call(this.collection)] as [unknown, unknown][];
   }
 }

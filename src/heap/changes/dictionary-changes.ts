@@ -1,6 +1,6 @@
 /**
  * Records the changes of a plain object with very many keys, key by key (keyed-changes.ts). The barrier announces each
- * write with a computed key. The write itself comes later, after its value was computed, or never. So each announcement
+ * write with its key. The write itself comes later, after its value was computed, or never. So each announcement
  * checks whether the write before it has happened, and if the order of events cannot be known, the whole object is
  * kept. K1.
  */

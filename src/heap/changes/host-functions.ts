@@ -7,6 +7,7 @@
 import { isStored } from "../objects/mark.ts";
 import { beforeIrreversible, touch, touchBytes } from "./barrier.ts";
 import { precedeMethod } from "./native-disguise.ts";
+import { applyVirtualOrders } from "./virtual-order.ts";
 
 /** The globals of Node that are used here. Other runtimes may not have them. */
 interface Host {
@@ -47,8 +48,13 @@ const hostFunctions: Readonly<Record<string, HostFunction>> = {
   },
   readSync: { owner: () => builtInModule("node:fs"), before: (_, [, target]) => beforeFill(target), isExported: true },
   readvSync: { owner: () => builtInModule("node:fs"), before: beforeReadv, isExported: true },
-  structuredClone: { owner: () => host, before: copyInsteadOfTransfer },
-  postMessage: { owner: () => host.MessagePort?.prototype, before: copyInsteadOfTransfer },
+  structuredClone: { owner: () => host, before: beforeClone },
+  postMessage: { owner: () => host.MessagePort?.prototype, before: beforeClone },
+  writeValue: {
+    owner: () =>
+      (builtInModule("node:v8") as { Serializer?: { prototype: object } } | undefined)?.Serializer?.prototype,
+    before: applyVirtualOrders,
+  },
 };
 
 const wrappers = new WeakSet<object>();
@@ -63,6 +69,16 @@ export function wrapHostFunction(name: string): void {
   precedeMethod(owner, name, before);
   wrappers.add(Reflect.get(owner, name) as object);
   if (isExported) (builtInModule("node:module") as { syncBuiltinESMExports?(): void }).syncBuiltinESMExports?.();
+}
+
+/** Wraps the functions that read the engine's tables of Maps and Sets directly (virtual-order.ts). */
+export function wrapSerializers(): void {
+  for (const name of ["structuredClone", "postMessage", "writeValue"]) wrapHostFunction(name);
+}
+
+function beforeClone(_: unknown, list: unknown[]): void {
+  applyVirtualOrders();
+  copyInsteadOfTransfer(list);
 }
 
 function beforeCopy(source: unknown, [target, targetStart = 0]: readonly unknown[]): void {
@@ -94,7 +110,7 @@ function isPooled(target: unknown): boolean {
  * Undo cannot attach a buffer again, so persistent buffers are taken out of the transfer list, and the receiver gets
  * copies. The second argument is that list, or options with the list in `transfer`.
  */
-function copyInsteadOfTransfer(_: unknown, list: unknown[]): void {
+function copyInsteadOfTransfer(list: unknown[]): void {
   const options = list[1];
   if (isIterable(options)) list[1] = withoutPersistentBuffers(options);
   else {

@@ -30,6 +30,17 @@ export class KeyOrder {
     }
     return found.reverse();
   }
+
+  /** Returns the shortest end of the first `length` keys that has all `wanted` ones. */
+  suffixWith(wanted: readonly unknown[], length: number): unknown[] {
+    const missing = new Set(wanted);
+    let start = length;
+    while (start > 0 && missing.size > 0) {
+      start--;
+      missing.delete(this.keys[start]);
+    }
+    return this.keys.slice(start, length);
+  }
 }
 
 const retained = new WeakMap<object, KeyOrder>();

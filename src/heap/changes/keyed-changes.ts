@@ -30,7 +30,7 @@ const maxSearched = 8;
 /** Reads and writes a Map, Set or dictionary without announcing anything. */
 export type KeyedAccess = Pick<
   KeyedChanges,
-  "collection" | "has" | "get" | "put" | "remove" | "isOrdered" | "orderedKeys" | "putInOrder"
+  "collection" | "hasValues" | "has" | "get" | "put" | "remove" | "isOrdered" | "orderedKeys" | "moveToEnd"
 >;
 
 export abstract class KeyedChanges {
@@ -231,10 +231,16 @@ export abstract class KeyedChanges {
     const now = this.orderedKeys();
     let at = 0;
     while (at < sequence.length && Object.is(now[at], sequence[at])) at++;
-    for (; at < sequence.length; at++) {
-      const value = this.get(sequence[at]);
-      this.remove(sequence[at]);
-      this.put(sequence[at], value);
+    this.moveToEnd(sequence.slice(at));
+  }
+
+  /** Removes and inserts again those of the keys that exist. If a key occurs twice, its last position counts. */
+  moveToEnd(keys: readonly unknown[]): void {
+    for (const key of keys) {
+      if (!this.has(key)) continue;
+      const value = this.get(key);
+      this.remove(key);
+      this.put(key, value);
     }
   }
 

@@ -27,6 +27,7 @@ export interface OwnImage {
   restore(): boolean;
   /** Whether the heap has forgotten since that it must refuse the object's prototype. */
   readonly hasLostRefusal: boolean;
+  readonly keyCount: number;
 }
 
 /** An object that still has its usual shape needs only its values. Full images took 3 % of a transaction in `bench tpcc`. */
@@ -38,7 +39,7 @@ export function takeImage(object: object): OwnImage {
     restoreUsual(object, values, shape);
     return true;
   };
-  return { restore, hasLostRefusal: false };
+  return { restore, hasLostRefusal: false, keyCount: values.length };
 }
 
 function hasUsualShape(object: object, { isUsual, hasPrivates, prototype, keys }: Shape): boolean {
@@ -89,6 +90,10 @@ class FullImage implements OwnImage {
     this.#restoreInternals?.();
     for (const [privates, values] of this.#privates) privates.set(object, values);
     return true;
+  }
+
+  get keyCount(): number {
+    return this.#keys.length;
   }
 
   get hasLostRefusal(): boolean {

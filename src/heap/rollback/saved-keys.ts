@@ -1,17 +1,22 @@
 /** Keeps the old values of the changed keys of a Map, Set or plain object for a savepoint, and their order. K1. */
+import type { KeyOrder } from "../changes/key-order.ts";
 import { isSameKey, type KeyedAccess } from "../changes/keyed-changes.ts";
 
 const absent: unique symbol = Symbol("absent");
 
-/** Lists the keys that a collection has now, in the order that they had at an earlier moment. */
-export type EarlierOrder = () => unknown[];
+/** The order that a collection had when the list of its keys had this length. */
+export interface EarlierOrder {
+  readonly order: KeyOrder;
+  readonly length: number;
+}
 
 export class SavedKeys {
   readonly access: KeyedAccess;
   /** The order before the first delete. Undefined if nothing was deleted, or if the order does not matter. */
   order: EarlierOrder | undefined;
   readonly #old = new Map<unknown, unknown>();
-  readonly #deleted: unknown[] = [];
+  /** The old keys that were deleted, and so have lost their positions. */
+  #deleted: Set<unknown> | undefined;
   /** Whether `#old` has every old key, so that all others are new. */
   #hasAll = false;
 
@@ -26,7 +31,24 @@ export class SavedKeys {
 
   beforeDelete(key: unknown): void {
     this.beforeSet(key);
-    this.#deleted.push(key);
+    this.#noteDeleted(key);
+  }
+
+  #noteDeleted(key: unknown): void {
+    if (!this.#old.has(key) || this.#old.get(key) === absent) return;
+    this.#deleted ??= new Set();
+    this.#deleted.add(key);
+  }
+
+  keys(): Iterable<unknown> {
+    return this.#old.keys();
+  }
+
+  absorb(later: SavedKeys): void {
+    if (!this.#hasAll) for (const [key, value] of later.#old) if (!this.#old.has(key)) this.#old.set(key, value);
+    for (const key of later.#deleted ?? []) this.#noteDeleted(key);
+    this.#hasAll ||= later.#hasAll;
+    this.order ??= later.order;
   }
 
   /** Call it before changes of a Map or Set that are not announced one by one. */
@@ -46,16 +68,18 @@ export class SavedKeys {
         if (isPresent) access.remove(key);
         continue;
       }
-      if (!isPresent) this.#deleted.push(key);
+      if (!isPresent) this.#noteDeleted(key);
       access.put(key, value);
     }
   }
 
-  /** Whether a deleted key is back. Only valid when all entries of the savepoint are undone. */
-  get hasReinserted(): boolean {
-    if (this.#deleted.some((key) => this.access.has(key))) return true;
-    if (!this.#hasAll || this.order === undefined) return false;
-    const now = this.access.orderedKeys();
-    return this.order().some((key, at) => !isSameKey(key, now[at]));
+  /** The keys that `undo` has left out of their positions. */
+  returnedKeys(): unknown[] {
+    const { access, order: earlier } = this;
+    const deleted = [...(this.#deleted ?? [])].filter((key) => access.isOrdered(key));
+    if (!this.#hasAll || earlier === undefined) return deleted;
+    const now = access.orderedKeys();
+    const before = earlier.order.sequence(earlier.length, (key) => access.has(key));
+    return deleted.concat(before.filter((key, at) => !isSameKey(key, now[at])));
   }
 }

@@ -1,4 +1,7 @@
 /** The properties and elements of one object into which one call may have put new objects (new-objects.ts). */
+import { ArrayChanges } from "../changes/array-changes.ts";
+import { DictionaryChanges } from "../changes/dictionary-changes.ts";
+import { KeyedChanges } from "../changes/keyed-changes.ts";
 import { isGenuine } from "../classes/genuine.ts";
 import { isRedefined } from "../classes/unusual-objects.ts";
 import { visitOwnValues } from "./own-image.ts";
@@ -7,9 +10,6 @@ type Visit = (value: unknown) => void;
 
 /** A longer end of an array may be mostly holes, so the array is visited by its keys. */
 const maxTailLength = 2 ** 24;
-
-/** With more keys than this, `mayInsertLater` assumes the worst. */
-const maxCheckedKeys = 16;
 
 export class WrittenSlots {
   readonly object: object;
@@ -46,12 +46,18 @@ export class WrittenSlots {
     if (keys !== undefined) for (const key of keys) this.addKey(key);
   }
 
-  /** Whether a write that is still to come may insert a key. `deleted`: a property that is about to be deleted. */
-  mayInsertLater(deleted: string | undefined): boolean {
-    const { object, keys } = this;
-    if (this.isWhole || this.hasEntries) return true;
-    if (keys === undefined) return false;
-    return keys.size > maxCheckedKeys || [...keys].some((key) => key === deleted || !Object.hasOwn(object, key));
+  /** Adds the slots that the turn's record of the object shows as written, except single entries of a Map or Set. */
+  addRecorded(record: object): void {
+    if (record instanceof ArrayChanges && record.whole === undefined) {
+      for (const index of record.oldIndexes) this.addKey(index - record.front.length);
+      this.addTail(Math.min(record.array.length, record.length - record.front.length));
+    } else if (record instanceof DictionaryChanges) {
+      this.isWhole = record.whole !== undefined;
+      for (const key of record.keys) this.addKey(key as string);
+    } else if (record instanceof KeyedChanges) {
+      this.isWhole = record.own !== undefined;
+      this.hasEntries = record.isIncomplete;
+    } else this.isWhole = true;
   }
 
   visit(visit: Visit): void {

@@ -3,6 +3,7 @@
  * Since 0.6.0 the compiler's *stamp* is stored beside it, which survives formatters and minifiers, and shows which slice has changed.
  */
 import { contentHash, hash53 } from "../../base/hash.ts";
+import { withoutHints } from "../../heap/changes/write-hints.ts";
 import { Writer } from "../../codec/writer.ts";
 import { type ListDefinition, type Slice, slices, type SliceStamp } from "../../service/list.ts";
 import type { StoredList } from "../state/key-tables.ts";
@@ -36,7 +37,11 @@ const catchGuardEnd = /\}finally\{[\w$]+&&__macekenBarrier\.t\([\w$]+\);?\}\}/g;
 
 /** The source of a list: a hash of the text of its function, and of `unique`. White space and catch guards do not count. */
 export function hashOfFunction({ entry, isUnique }: ListDefinition): string {
-  return hash53(hashedBytes(Function.prototype.toString.call(entry), isUnique)).toString(36);
+  return hash53(hashedBytes(textOf(entry), isUnique)).toString(36);
+}
+
+function textOf(entry: ListDefinition["entry"]): string {
+  return withoutHints(Function.prototype.toString.call(entry));
 }
 
 function hashedBytes(text: string, isUnique: boolean): Uint8Array {
@@ -56,10 +61,7 @@ export function stampToStore(definition: ListDefinition): string | undefined {
 function identitiesOf({ stamp, entry }: ListDefinition): SliceIdentities {
   const identify = ({ hash, fields, outerValues }: SliceStamp): SliceIdentity => {
     if (outerValues === undefined) return { hash, fields };
-    const values =
-      outerValues === "unknown"
-        ? withNumberedNames(Function.prototype.toString.call(entry))
-        : outerValues.map(textOfOuterValue);
+    const values = outerValues === "unknown" ? withNumberedNames(textOf(entry)) : outerValues.map(textOfOuterValue);
     return { hash: contentHash(JSON.stringify([hash, values])), fields };
   };
   return { group: identify(stamp!.group), order: identify(stamp!.order), row: identify(stamp!.row) };
@@ -130,7 +132,7 @@ function firstDifference(
 
 function wasMinifiedOtherwise({ entry, stamp, isUnique }: ListDefinition, source: string): boolean {
   if (stamp === undefined) return false;
-  const text = Function.prototype.toString.call(entry);
+  const text = textOf(entry);
   const encode = (renamed: string): Uint8Array => hashedBytes(renamed, isUnique);
   return hasRenamingWithHash(text, stamp.shortWords, encode, Number.parseInt(source, 36));
 }

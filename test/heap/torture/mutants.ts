@@ -31,7 +31,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "Object.assign is not wrapped",
     file: "heap/changes/native-writers.js",
-    text: 'wrap(Object, "assign", beforeAssign);',
+    text: "wrapAssign();",
     fault: "",
   },
   {
