@@ -231,6 +231,7 @@ export class Driver {
       key,
       repetition: request.repetition,
       skipped: request.skipped,
+      backpressure: request.backpressure,
       session,
       caller,
       accepts,
@@ -255,8 +256,10 @@ export class Driver {
    */
   get gathersCalls(): boolean {
     if (!this.#begun) return false;
-    const { kernel } = this.#node;
-    return kernel.view.waitingRequests === 0 && this.#gathered.length < kernel.view.limits.turnsPerStep - 1;
+    const { waitingRequests, unsentAnswers, limits } = this.#node.kernel.view;
+    // Each step would make further large answers, which stay in their promises until the loop has ended.
+    if (unsentAnswers.hadAny) return waitingRequests + this.#gathered.length < limits.maxWaitingRequests / 2;
+    return waitingRequests === 0 && this.#gathered.length < limits.turnsPerStep - 1;
   }
 
   /** The operation runs at the end of the round. A command may ask for many, and a step for each would starve all callers. */

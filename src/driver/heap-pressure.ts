@@ -50,6 +50,8 @@ export const criticalShare = 0.4;
 export const distanceShare = 0.15;
 /** A turn or a growing collection that needs up to this share fits without further room. */
 const headroomShare = 0.2;
+/** A collection may use the margin up to this share while it grows. */
+export const growthShare = criticalShare + distanceShare + headroomShare;
 /** A paused node still takes snapshots, whose queue may refer to most objects at once: 5 MiB for a full heap of 128. */
 const snapshotShare = 0.15;
 
@@ -89,7 +91,7 @@ export class HeapPressure {
   /** Whether this much can certainly be allocated at once. Garbage counts as used. */
   hasRoomFor(bytes: number): boolean {
     if (bytes <= headroomShare * this.#marginBytes) return true;
-    return this.#engine.usedBytes() + bytes <= inMargin(this.#limits, criticalShare + distanceShare + headroomShare);
+    return this.#engine.usedBytes() + bytes <= inMargin(this.#limits, growthShare);
   }
 
   /** Returns the used bytes, including garbage. Call it often while the heap grows. */

@@ -61,6 +61,8 @@ export class MemoryGuard implements MemoryGauge {
   #isCritical = false;
   #lastSnapshot: object | undefined;
   #isSnapshotting = false;
+  /** Whether a large collection may grow only after the next snapshot. */
+  #growthNeedsSnapshot = false;
   #nextSnapshotMs = 0;
   /** Since when snapshots have failed or been put off; Infinity if the last one succeeded. */
   #noSnapshotSinceMs = Infinity;
@@ -90,6 +92,9 @@ export class MemoryGuard implements MemoryGauge {
       get addedBytes() {
         return ports.kernel().memory.addedBytes;
       },
+      get tableBytes() {
+        return ports.kernel().memory.tableBytes;
+      },
     };
     this.#start = new StartSize(use, limits, engine.programBytes(), ports.budgetBytes);
   }
@@ -104,11 +109,11 @@ export class MemoryGuard implements MemoryGauge {
     return engine.usedBytes() + engine.externalBytes();
   }
 
-  loaded(): void {
+  loaded(transientBytes = 0): void {
     const { engine, limits, budgetBytes } = this.#ports;
-    if (this.#pressure.watchUsedBytes() > limits.fullBytes) engine.collectAll();
+    if (this.#pressure.watchUsedBytes() + transientBytes > limits.fullBytes) engine.collectAll();
     else if (budgetBytes !== undefined) engine.collectYoung();
-    this.#start.loaded(engine.usedBytes());
+    this.#start.loaded(engine.usedBytes(), transientBytes);
   }
 
   /** Call it before the driver begins, so that the first turn knows the verdict. */
@@ -155,25 +160,47 @@ export class MemoryGuard implements MemoryGauge {
     this.#pressure.check(this.#work);
     const mayFinish = this.#allowance.allows(kernel.memory.addedBytes, this.#start.level === "critical");
     if (this.#start.isOverBudget) this.#shrinkStart(kernel.sleep?.sweeper.hasMeasuredKeys !== false);
-    const waitsForSnapshot = this.#ports.isDurable && this.#start.mustWait(this.#work.turnBytes);
-    if (this.#ports.isDurable) this.#considerSnapshot(waitsForSnapshot);
+    const waitsForSnapshot =
+      this.#ports.isDurable && (this.pausesForGrowth || this.#start.mustWait(this.#work.turnBytes));
+    if (this.#ports.isDurable) this.#considerSnapshot(waitsForSnapshot || this.#growthNeedsSnapshot);
     this.#decide(waitsForSnapshot, mayFinish);
     return this.#verdict;
   }
 
   hasRoomFor(bytes: number): boolean {
-    const { engine, scheduler } = this.#ports;
+    const { scheduler } = this.#ports;
     const pressure = this.#pressure;
     if (pressure.hasRoomFor(bytes)) return true;
     const beganMs = scheduler.nowMs();
     if (beganMs < this.#nextRoomCollectionMs) return false;
-    engine.collectYoung();
-    if (pressure.hasRoomFor(bytes)) return true;
-    engine.collectAll();
+    this.makeRoom(bytes);
     if (pressure.hasRoomFor(bytes)) return true;
     const endedMs = scheduler.nowMs();
     this.#nextRoomCollectionMs = endedMs + Math.max(repeatMs, (endedMs - beganMs) * repeatFactor);
     return false;
+  }
+
+  /**
+   * The engine's own collections are incremental, and keep the objects that die while they run (floating garbage). If
+   * these are large, the engine can end the process although the live objects fit.
+   */
+  makeRoom(bytes: number): void {
+    const { engine } = this.#ports;
+    if (this.#pressure.hasRoomFor(bytes)) return;
+    engine.allowNearlyFull();
+    engine.collectYoung();
+    if (!this.#pressure.hasRoomFor(bytes)) engine.collectAll();
+  }
+
+  startHasRoomFor(bytes: number): boolean {
+    if (!this.#ports.isDurable || this.#start.hasRoomFor(bytes)) return true;
+    this.#growthNeedsSnapshot = true;
+    return false;
+  }
+
+  /** While no snapshot can be written, only the turns that would make the collection grow are held back. */
+  get pausesForGrowth(): boolean {
+    return this.#growthNeedsSnapshot && this.#noSnapshotSinceMs === Infinity;
   }
 
   /** The note tells an operator who wants to lower the heap that the next start is small. */
@@ -188,6 +215,7 @@ export class MemoryGuard implements MemoryGauge {
 
   #sawSnapshot(snapshot: object | undefined): void {
     this.#lastSnapshot = snapshot;
+    this.#growthNeedsSnapshot = false;
     this.#work.nextPeriod();
     this.#noSnapshotSinceMs = Infinity;
     // The snapshot may have held the copy of a large array, or keys that have fallen asleep meanwhile.

@@ -8,31 +8,35 @@
  * Limits are given as shares of the *margin*: the memory between the size at which requests are refused and the end of the heap.
  */
 import type { KernelView } from "../kernel/kernel-view.ts";
-import { criticalShare, distanceShare, type HeapLimits, inMargin, type Pressure } from "./heap-pressure.ts";
+import {
+  criticalShare,
+  distanceShare,
+  growthShare,
+  type HeapLimits,
+  inMargin,
+  type Pressure,
+} from "./heap-pressure.ts";
 
 /** The size is an estimate, so it must be a little above the limit for the running heap before requests are refused. */
 const fullShare = 0.2;
 
+type LoggedSizes = Pick<KernelView["memory"], "snapshot" | "addedBytes" | "tableBytes">;
+
 export class StartSize {
   /** The memory that the process needs without the node's state. */
   programBytes: number;
-  /** The memory that the process used after loading the log. It is undefined for a new node. */
+  /** The memory that the process needed to load the log. It is undefined for a new node. */
   #loadedBytes: number | undefined;
   /** Whether this start has loaded more than the budget, and no snapshot has followed the first sweep yet. */
   isOverBudget = false;
   /** The kernel's `addedBytes` at the end of that sweep. */
   #sweptAtBytes: number | undefined;
   readonly #budgetBytes: number;
-  readonly #use: Pick<KernelView["memory"], "snapshot" | "addedBytes">;
+  readonly #use: LoggedSizes;
   readonly #limits: HeapLimits;
   readonly #maxBytes: number;
 
-  constructor(
-    use: Pick<KernelView["memory"], "snapshot" | "addedBytes">,
-    limits: HeapLimits,
-    programBytes: number,
-    budgetBytes = Infinity,
-  ) {
+  constructor(use: LoggedSizes, limits: HeapLimits, programBytes: number, budgetBytes = Infinity) {
     this.#budgetBytes = budgetBytes;
     this.#use = use;
     this.#limits = limits;
@@ -40,8 +44,8 @@ export class StartSize {
     this.#maxBytes = inMargin(limits, criticalShare + distanceShare);
   }
 
-  loaded(usedBytes: number): void {
-    this.#loadedBytes = usedBytes;
+  loaded(usedBytes: number, transientBytes: number): void {
+    this.#loadedBytes = usedBytes + transientBytes;
     this.isOverBudget = usedBytes - this.programBytes > this.#budgetBytes;
   }
 
@@ -62,6 +66,10 @@ export class StartSize {
 
   /** The memory that a start needs for the records after the last snapshot. */
   get laterBytes(): number {
+    return this.#laterObjectBytes + this.#use.tableBytes - (this.#use.snapshot?.tableBytes ?? 0);
+  }
+
+  get #laterObjectBytes(): number {
     return this.#use.addedBytes - (this.#use.snapshot?.addedBytes ?? 0);
   }
 
@@ -82,6 +90,15 @@ export class StartSize {
     if (this.isOverBudget && this.#sweptAtBytes !== undefined) return true;
     if (laterBytes >= Math.max(this.#budgetBytes, baseBytes - this.programBytes)) return true;
     return laterBytes > 0 && 2 * laterBytes >= this.#maxBytes - baseBytes;
+  }
+
+  /**
+   * Whether a table of this size may be made without a snapshot before it. Soon after a snapshot it always may, because
+   * a start then holds little more than the running process, which has found room for the table.
+   */
+  hasRoomFor(bytes: number): boolean {
+    if (this.#use.snapshot !== undefined && this.#laterObjectBytes <= this.#limits.heapBytes / 64) return true;
+    return this.baseBytes + this.laterBytes + bytes <= inMargin(this.#limits, growthShare);
   }
 
   /** Whether a turn that adds `turnBytes` has to wait for a snapshot. It never does if a snapshot would change nothing. */

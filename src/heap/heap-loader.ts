@@ -15,7 +15,6 @@ import { isTracked, track } from "./changes/tracked-collections.ts";
 import type { Content } from "./classes/encoded-values.ts";
 import { noteUnusual } from "./classes/unusual-objects.ts";
 import type { Heap } from "./heap.ts";
-import type { BeforeGrowth } from "./loading/change-reader.ts";
 import type { StoredClasses } from "./loading/class-resolver.ts";
 import { type DecodedValues, decodeLoaded, undecodable } from "./loading/decode-loaded.ts";
 import { copyMoved } from "./loading/field-moves.ts";
@@ -29,6 +28,7 @@ import type { LoadedObjects } from "./loading/loaded-objects.ts";
 import type { LoaderWatch } from "./loading/loader-watch.ts";
 import { OutdatedObjects } from "./loading/outdated-objects.ts";
 import { ReachableObjects } from "./loading/reachable-objects.ts";
+import { TableWatch } from "./loading/table-watch.ts";
 import { idOf, mark, unmark } from "./objects/mark.ts";
 import { restoreIntegrity } from "./objects/own-properties.ts";
 import type { Constant, Shape } from "./objects/shapes.ts";
@@ -79,10 +79,11 @@ export class HeapLoader {
   /** Whether the state may have values that cannot be decoded. */
   #hasUndecoded = false;
 
-  constructor(heap: Heap, beforeGrowth?: BeforeGrowth) {
+  /** `beforeGrowth` is called before a large Map or Set allocates its next table. It may throw. */
+  constructor(heap: Heap, beforeGrowth: (bytes: number) => void = () => {}) {
     this.#heap = heap;
     this.#images = new ImageReader(heap.shapes);
-    this.#images.beforeGrowth = beforeGrowth;
+    this.#images.tables = new TableWatch({ beforeGrowth, makeRoom: (bytes) => heap.growth.memory?.makeRoom(bytes) });
     this.#growths = new LoadedGrowths(heap.shapes);
   }
 
@@ -102,6 +103,11 @@ export class HeapLoader {
 
   get objectCount(): number {
     return this.#images.loaded.size;
+  }
+
+  /** The most memory that one of the loaded collections needs for a moment, in addition to its own size. */
+  get transientBytes(): number {
+    return this.#images.tables!.transientBytes;
   }
 
   // ---- reading the log

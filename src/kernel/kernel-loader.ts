@@ -290,7 +290,7 @@ export class KernelLoader {
       liveRoots: () => check.liveRoots(),
       skipsDroppedVolatiles: app.hasKeys,
       onProgress: () => this.#gauge?.loading(this.#readBytes),
-      onComplete: () => memory?.loaded(),
+      onComplete: () => memory?.loaded(this.#heap.transientBytes),
       lastCode: () => last,
     });
     check.compare(outdated);

@@ -34,6 +34,7 @@ export class KernelSnapshot {
   readonly #heap: HeapSnapshot;
   readonly atTurn: number;
   readonly #addedBytes: number;
+  readonly #tableBytes: number;
   /** The blocks of spilled outbox messages to which the snapshot refers. They are part of the snapshot. */
   readonly blocks = new Set<number>();
   /**
@@ -52,6 +53,7 @@ export class KernelSnapshot {
     this.#heap = new HeapSnapshot(kernel.heap, awaitsPatches, omitsUnusedNames);
     this.atTurn = kernel.executed;
     this.#addedBytes = kernel.memory.addedBytes;
+    this.#tableBytes = kernel.memory.tableBytes;
     kernel.recorder.snapshotBegins();
     this.#channels = channels[Symbol.iterator]();
   }
@@ -139,6 +141,10 @@ export class KernelSnapshot {
    */
   installed(): void {
     this.#heap.installed();
-    this.#kernel.memory.snapshot = { loadBytes: this.#heap.loadBytes, addedBytes: this.#addedBytes };
+    this.#kernel.memory.snapshot = {
+      loadBytes: this.#heap.loadBytes,
+      addedBytes: this.#addedBytes,
+      tableBytes: this.#tableBytes,
+    };
   }
 }

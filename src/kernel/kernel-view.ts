@@ -36,6 +36,8 @@ export interface KernelView {
 
   /** The number of requests from outside whose turns have not run. */
   readonly waitingRequests: number;
+  /** `hadAny` says whether the last step has ended with large answers. */
+  readonly unsentAnswers: { readonly hadAny: boolean };
   /** Why requests from outside are refused at the moment; undefined when they are accepted. */
   readonly heldBack: string | undefined;
   /**
@@ -66,7 +68,7 @@ export interface KernelView {
     isPaused(peer: string): boolean;
   };
 
-  readonly memory: Readonly<Pick<MemoryUse, "snapshot" | "addedBytes" | "verdict">>;
+  readonly memory: Readonly<Pick<MemoryUse, "snapshot" | "addedBytes" | "tableBytes" | "verdict">>;
   /** It knows no effects unless the kernel runs. */
   readonly effects: QueuedEffectsView;
   /** The inputs that wait for their turns. Only for a kernel that runs. */

@@ -28,12 +28,12 @@ class Guarded {
   readonly sweeper = { sleptCount: 0, hasMeasuredKeys: false };
   readonly notes: string[] = [];
   readonly guard: MemoryGuard;
-  readonly #memory: any = { verdict: enoughMemory, addedBytes: 0, snapshot: undefined };
+  readonly #memory: any = { verdict: enoughMemory, addedBytes: 0, tableBytes: 0, snapshot: undefined };
   #snapshot: { done: () => void; addedBytes: number } | undefined;
   #nowMs = 0;
   #actions: { atMs: number; action: () => void }[] = [];
 
-  constructor({ isDurable = true, loaded = 0, budget = undefined as number | undefined } = {}) {
+  constructor({ isDurable = true, loaded = 0, transient = 0, budget = undefined as number | undefined } = {}) {
     const after = (ms: number, action: () => void): object => ({
       at: this.#actions.push({ atMs: this.#nowMs + ms, action }),
     });
@@ -79,7 +79,7 @@ class Guarded {
     });
     if (loaded > 0) {
       this.live = loaded;
-      this.guard.loaded();
+      this.guard.loaded(transient * mebibyte);
     }
     this.guard.begin();
   }
@@ -298,4 +298,36 @@ test("pretenuring ends only when many keys are cached", () => {
     node.pass(1_000);
     assert.equal(node.isPretenuring, count < 1_000);
   }
+});
+
+test("a table that a start could not make at the end of the log waits for a snapshot", () => {
+  const node = new Guarded({ loaded: 70 });
+  assert.equal(node.guard.startHasRoomFor(48 * mebibyte), true);
+  assert.equal(node.guard.startHasRoomFor(56 * mebibyte), false);
+  node.pass(200);
+  assert.deepEqual([node.state, node.isSnapshotting, node.guard.pausesForGrowth], ["waits", true, true]);
+  // Other turns go on while no snapshot can be written.
+  node.endSnapshot(undefined);
+  assert.equal(node.guard.startHasRoomFor(56 * mebibyte), false);
+  assert.deepEqual([node.state, node.guard.pausesForGrowth], ["runs", false]);
+  node.pass(6_000);
+  node.endSnapshot(54);
+  assert.deepEqual([node.state, node.guard.startHasRoomFor(56 * mebibyte)], ["runs", true]);
+});
+
+test("after a start, the log leaves room for what the largest collection needs for a moment", () => {
+  const turnsUntilWait = (transient: number): number => {
+    const node = new Guarded({ loaded: 70, transient });
+    return node.turns(1, 0, () => node.state === "runs");
+  };
+  assert.equal(turnsUntilWait(0) - turnsUntilWait(28), 28);
+});
+
+test("garbage is collected before a large allocation only if that might not fit", () => {
+  const node = new Guarded();
+  node.garbage = 70;
+  node.guard.makeRoom(30 * mebibyte);
+  assert.equal(node.collections, 0);
+  node.guard.makeRoom(40 * mebibyte);
+  assert.equal(node.collections, 1);
 });

@@ -4,9 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app } from "#maceken/index.js";
+import { app, ref } from "#maceken/index.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import { answerMessage } from "#maceken/node/handover/conversation.js";
+import { jsonBytes } from "#maceken/node/http/json-bytes.js";
 import { decodeAnswer } from "#maceken/turn/state/kept-answers.js";
 import { script, Scripted } from "../lib/services.ts";
 import { type TestNode, TestWorld } from "../lib/test-world.ts";
@@ -48,6 +49,21 @@ test("a hand-over passes on a text of megabytes, and not the answer before it", 
   answerMessage(1, { ok: true, value: "1 other" });
   const { outcome } = answerMessage(2, { ok: true, value: `2 ${"x".repeat(huge)}` }) as { outcome: string };
   assert.deepEqual(summary(decodeAnswer(Buffer.from(outcome, "base64"))), [2, huge]);
+});
+
+test("JSON that is encoded in chunks has the same bytes", () => {
+  const small = [undefined, null, -0, 1e300, true, "", [], {}, [undefined], new Array(2), new Date(5), ref("a/maker")];
+  const texts = ["😀", 'é"\n', "\ud800"].flatMap((text) => [text.repeat(40_000), `x${text.repeat(40_000)}`]);
+  const record = { first: undefined, ...small, 'a"b': texts, toJSON: 1, bare: Object.create(null), last: undefined };
+  for (const value of [...small, ...texts, record, new Array(2_000).fill(small)])
+    assert.ok(jsonBytes(value).equals(Buffer.from(JSON.stringify(value) ?? "null")));
+});
+
+test("a request is refused at its turn if its sender has no room for the answer", () => {
+  const node = start();
+  const refused = node.call("maker.run", [write, 1], { backpressure: () => "the clients do not read" });
+  assert.match(String(refused?.error?.message), /the clients do not read/);
+  assert.deepEqual(summary(node.call("maker.run", [write, 1], { backpressure: () => undefined })), [1, 1]);
 });
 
 const bytes = 10_000;

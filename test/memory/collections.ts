@@ -1,10 +1,26 @@
-/** A program with one large collection of each sort. Run by collections.long.test.ts. */
+/** A program with one large collection of each sort. Run by collections.long.test.ts and restarts.long.test.ts. */
 import { app, type Messages, Service } from "maceken";
 
-export type Sort = "map" | "set" | "array" | "names" | "numbers" | "cache";
+export type Sort = "map" | "set" | "array" | "names" | "numbers" | "ids" | "cache";
+
+/** The engine keeps "numbers" in an array, and "ids" in a hash table. */
+function keyOf(sort: Sort, id: number): string | number {
+  if (sort === "names") return `item${id}`;
+  return sort === "ids" ? id * 1_009 : id;
+}
 
 class Warehouse extends Service {
-  static readonly messages: Messages<Warehouse> = { add: true, addQuietly: true, change: true, count: true };
+  static readonly messages: Messages<Warehouse> = {
+    add: true,
+    addQuietly: true,
+    change: true,
+    count: true,
+    keepText: true,
+    replaceDraft: true,
+  };
+  /** A start loads these before the collections. */
+  readonly texts: string[] = [];
+  draft: object[] = [];
   readonly map = new Map<number, number>();
   readonly set = new Set<number>();
   readonly array: number[] = [];
@@ -27,7 +43,7 @@ class Warehouse extends Service {
     if (sort === "map" || sort === "cache") this.map.set(id, 0);
     else if (sort === "set") this.set.add(id);
     else if (sort === "array") this.array.push(0);
-    else this.object[sort === "names" ? `item${id}` : id] = 0;
+    else this.object[keyOf(sort, id)] = 0;
   }
   /** Changes the collection without making it larger. */
   change(sort: Sort) {
@@ -35,7 +51,15 @@ class Warehouse extends Service {
     if (sort === "set") this.set.delete(id);
     else if (sort === "array") this.array[id] = 1;
     else if (sort === "map" || sort === "cache") this.map.set(id, 1);
-    else this.object[sort === "names" ? `item${id}` : id] = 1;
+    else this.object[keyOf(sort, id)] = 1;
+  }
+  /** Adds a megabyte to the state. */
+  keepText() {
+    for (let i = 0; i < 1_000; i++) this.texts.push(Buffer.alloc(1_000, `${this.texts.length} `).toString());
+  }
+  /** Adds a megabyte to what a start loads, and nothing to the state. */
+  replaceDraft() {
+    this.draft = Array.from({ length: 12_000 }, (_, id) => ({ id }));
   }
   count() {
     return this.added;

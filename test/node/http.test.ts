@@ -29,7 +29,7 @@ test("a message: service, method and arguments arrive, the bare value comes back
   assert.equal(answer.headers.get("content-type"), "application/json");
   assert.deepEqual(answer.body, { sum: 3 });
   // Depends on what else runs in this process.
-  const submitted = edge.submitted.map(({ context: _, ...request }) => request);
+  const submitted = edge.submitted.map(({ context: _, backpressure: _hook, ...request }) => request);
   assert.deepEqual(submitted, [
     {
       service: "bank",

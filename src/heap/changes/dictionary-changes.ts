@@ -4,6 +4,7 @@
  * checks whether the write before it has happened, and if the order of events cannot be known, the whole object is
  * kept. K1.
  */
+import { propertyNames } from "../objects/key-counts.ts";
 import { OwnBefore } from "../objects/own-before.ts";
 import { isIndex, type Properties, setOwn } from "../objects/own-properties.ts";
 import { forgetOrder } from "./key-order.ts";
@@ -43,7 +44,7 @@ export class DictionaryChanges extends KeyedChanges {
   }
 
   override beforeAnything(): void {
-    this.whole ??= new OwnBefore(this.collection, Object.getOwnPropertyNames(this.collection), undefined);
+    this.whole ??= new OwnBefore(this.collection, propertyNames(this.collection), undefined);
   }
 
   /** Whether the recorded operations explain the object's current content. A write that is still to come may change that. */
@@ -89,7 +90,7 @@ export class DictionaryChanges extends KeyedChanges {
   }
 
   protected removeAll(): void {
-    for (const name of Object.getOwnPropertyNames(this.collection)) delete this.collection[name];
+    for (const name of propertyNames(this.collection)) delete this.collection[name];
   }
 
   isOrdered(key: unknown): boolean {
@@ -97,7 +98,7 @@ export class DictionaryChanges extends KeyedChanges {
   }
 
   orderedKeys(): unknown[] {
-    return Object.getOwnPropertyNames(this.collection).filter((name) => !isIndex(name));
+    return propertyNames(this.collection).filter((name) => !isIndex(name));
   }
 
   protected entries(): [unknown, unknown][] {

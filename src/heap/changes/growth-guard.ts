@@ -4,11 +4,14 @@
  *
  * An insert into a Map, a Set or a dictionary is refused before the engine makes a new table. The engine does not say how many
  * elements fit into an array, so a turn that leaves an array longer is refused at its commit.
+ *
+ * A start that replays the turn makes the same table, while it still holds all that earlier turns have dropped. If that would
+ * not fit, the turn is undone too, and runs again after a snapshot.
  */
 import { keyCountOf } from "../objects/key-counts.ts";
 import { isIndex } from "../objects/own-properties.ts";
 import type { GrowthWatch, HeapNote } from "../objects/shapes.ts";
-import { capacityFor, minLargeSize, tableOf } from "./hash-tables.ts";
+import { capacityFor, hasPropertyTable, minLargeSize, propertyTableBytes, tableOf } from "./hash-tables.ts";
 
 /** The port through which the guard asks for memory. */
 export interface GrowthRoom {
@@ -16,6 +19,14 @@ export interface GrowthRoom {
   has(bytes: number): boolean;
   /** Returns the error that ends the running turn. */
   refuse(why: string): Error;
+}
+
+/** The port to the memory of the process, which can also be used between turns. */
+export interface ProcessMemory {
+  /** Collects garbage if that is needed before this much is allocated. */
+  makeRoom(bytes: number): void;
+  /** Whether a start could allocate this much at the end of the log. If it could not, a snapshot becomes due. */
+  startHasRoomFor(bytes: number): boolean;
 }
 
 /** What the guard remembers about a collection. */
@@ -30,7 +41,7 @@ interface History {
   refusedBytes: number;
 }
 
-const slotBytes = { Map: 28, Set: 20, object: 24 } as const;
+const slotBytes = { Map: 28, Set: 20 } as const;
 /** An array grows by half, and the engine can free the old elements before it counts the new ones. */
 const grownElementBytes = 4;
 /** A collection whose size varies by less than this, such as a queue, does not grow. */
@@ -39,6 +50,9 @@ const sizeTolerance = 1_024;
 export class GrowthGuard {
   /** Given while a turn runs that may be refused. */
   room: GrowthRoom | undefined;
+  memory: ProcessMemory | undefined;
+  /** The size of all large tables that turns have made. */
+  tableBytes = 0;
   readonly #histories = new WeakMap<object, History>();
   readonly #warn: (note: HeapNote) => void;
 
@@ -52,7 +66,8 @@ export class GrowthGuard {
     const table = tableOf(collection);
     const history = this.#historyOf(collection, collection.size);
     const nextBytes = (): number => table.nextCapacity * slotBytes[kind];
-    const requireNextTable = (): void => this.#require(history, `a ${kind} of ${collection.size} entries`, nextBytes());
+    const requireNextTable = (): void =>
+      this.#requireTable(history, `a ${kind} of ${collection.size} entries`, nextBytes());
     // Undoing a delete inserts the key again, and those behind it. So a turn can only be refused before its first delete.
     let hasDeleted = false;
     return {
@@ -60,6 +75,7 @@ export class GrowthGuard {
         const free = table.freeSlots(collection.size);
         history.isChurning ||= hasDeleted;
         if (free === 0 && !hasDeleted) requireNextTable();
+        if (free === 0) this.tableBytes += nextBytes();
         if (free > table.capacity / 16 || history.checkedBytes === nextBytes()) return;
         history.checkedBytes = nextBytes();
         if (this.room?.has(nextBytes()) !== false) return;
@@ -75,23 +91,24 @@ export class GrowthGuard {
     };
   }
 
-  /** Like `watchTable`. The engine keeps the table of a dictionary's names at most two thirds full. */
+  /** Like `watchTable`. */
   watchDictionary(dictionary: object): GrowthWatch | undefined {
     let count = keyCountOf(dictionary);
     if (count < minLargeSize) return undefined;
     const history = this.#historyOf(dictionary, count);
-    const tableBytes = (keys: number): number => capacityFor(Math.ceil(1.5 * keys)) * slotBytes.object;
     return {
       beforeInsert: (key) => {
         // Undone inserts leave holes, for which the engine makes a new table too. So further tries end before their first insert.
         if (history.refusedBytes > 0 && count >= keyCountOf(dictionary))
           this.#require(history, `an object of ${count} properties`, history.refusedBytes);
         // The count may be a little too low.
-        const bytes = tableBytes(count + sizeTolerance);
-        const isNew = bytes > tableBytes(count) && bytes !== history.checkedBytes && !isIndex(key as string);
+        const bytes = propertyTableBytes(count + sizeTolerance);
+        const isNew =
+          bytes > propertyTableBytes(count) && bytes !== history.checkedBytes && hasPropertyTable(count, key as string);
         count++;
         if (!isNew) return;
-        this.#require(history, `an object of ${count} properties`, bytes);
+        this.#requireTable(history, `an object of ${count} properties`, bytes);
+        this.tableBytes += bytes;
         history.checkedBytes = bytes;
       },
       beforeDelete: () => {
@@ -108,8 +125,8 @@ export class GrowthGuard {
   }
 
   /**
-   * Call it at the commit of a turn that has added keys to the dictionary, before they are counted. Each snapshot lists the keys.
-   * For that the engine needs a hash table and two arrays, and a string for each key that is a number.
+   * Call it at the commit of a turn that has added keys to the dictionary, before they are counted. Programs and commands list the
+   * keys. For that the engine may need a hash table and two arrays, and a string for each key that is a number.
    */
   checkDictionary(dictionary: object, added: number, lastKey: unknown): void {
     const count = keyCountOf(dictionary) + added;
@@ -132,6 +149,12 @@ export class GrowthGuard {
       this.#histories.set(collection, history);
     }
     return history;
+  }
+
+  #requireTable(history: History, what: string, bytes: number): void {
+    this.#require(history, what, bytes);
+    if (this.room === undefined || this.memory?.startHasRoomFor(bytes) !== false) return;
+    throw this.room.refuse(`${what} cannot grow until a snapshot is written, because a start could not load the log`);
   }
 
   #require(history: History, what: string, bytes: number): void {

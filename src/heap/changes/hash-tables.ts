@@ -3,6 +3,7 @@
  * An insert takes the next slot, and a delete leaves a hole. When no slot is left, the engine makes a new table without the
  * holes, while the old one still exists. Only deletes have to be reported, because the size shows the inserts.
  */
+import { isIndex } from "../objects/own-properties.ts";
 import { countDelete, fillSlots } from "./deleted-keys.ts";
 
 /** A smaller collection needs a few megabytes at most when it grows. */
@@ -10,6 +11,19 @@ export const minLargeSize = 50_000;
 
 export function capacityFor(count: number): number {
   return count <= 4 ? 4 : 2 ** (32 - Math.clz32(count - 1));
+}
+
+/** The size of the table for the properties of a dictionary, which the engine keeps at most two thirds full. */
+export function propertyTableBytes(count: number): number {
+  return capacityFor(Math.ceil(1.5 * count)) * 24;
+}
+
+/**
+ * Whether a dictionary with keys like this one has such a table. The engine keeps integer keys in an array instead, as
+ * long as that is at most twice as large.
+ */
+export function hasPropertyTable(count: number, key: string): boolean {
+  return !isIndex(key) || 8 * Number(key) > 2 * propertyTableBytes(count);
 }
 
 export class HashTable {

@@ -19,6 +19,7 @@ import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { Writer } from "../../codec/writer.ts";
+import { minLargeSize, tableOf } from "../changes/hash-tables.ts";
 import { IdSet } from "../objects/id-set.ts";
 import { idOf, shapeIn } from "../objects/mark.ts";
 import { RepeatedStrings } from "../objects/repeated-strings.ts";
@@ -26,7 +27,7 @@ import { firstPropertyShape, type Shape } from "../objects/shapes.ts";
 import type { AuditedHeap, HeapAudit, UntrackedWrite } from "./heap-audit.ts";
 import { ImageWriter, Refused } from "./image-writer.ts";
 import { isLarge, LargeImage, sizeOf } from "./large-image.ts";
-import { entriesBytes, grownArrayBytes } from "./load-size.ts";
+import { grownArrayBytes, largeTableBytes } from "./load-size.ts";
 import type { OpenSnapshot } from "./logged-objects.ts";
 import { refuseDetached } from "./storable-shape.ts";
 
@@ -290,6 +291,5 @@ function largeBytes(object: object, shape: Shape): number {
   if (kind === "arrayBuffer") return 0;
   const size = sizeOf(object, shape);
   if (kind === "denseArray") return grownArrayBytes(size);
-  // While a table is doubled for the last time, the one before still exists. That matters only for very large tables.
-  return entriesBytes(kind, size) * (size > 200_000 ? 1.5 : 1);
+  return largeTableBytes(kind, size, size > minLargeSize ? tableOf(object as Set<unknown>).capacity : 0);
 }

@@ -16,10 +16,11 @@ import { tag } from "../../codec/tags.ts";
 import type { Writer } from "../../codec/writer.ts";
 import type { Collection } from "../changes/collection-changes.ts";
 import type { DirtyList } from "../changes/dirty-list.ts";
+import type { GrowthGuard } from "../changes/growth-guard.ts";
 import { operation } from "../changes/keyed-changes.ts";
 import { StandInRecord } from "../classes/class-registry.ts";
 import type { EncodedValues } from "../classes/encoded-values.ts";
-import { setKeyCount } from "../objects/key-counts.ts";
+import { keyCountOf, propertyNames, setKeyCount } from "../objects/key-counts.ts";
 import { idOf } from "../objects/mark.ts";
 import type { Properties } from "../objects/own-properties.ts";
 import type { ReferencedConstants } from "../objects/referenced-constants.ts";
@@ -31,6 +32,7 @@ import {
   dictionaryBytes,
   entriesBytes,
   gapBytes,
+  maxListedKeyBytes,
   objectBytes,
   refBytes,
   textBytes,
@@ -58,6 +60,7 @@ export interface ImagedHeap {
   /** The values that are stored as something else. */
   readonly encoded: EncodedValues;
   readonly dirty: DirtyList;
+  readonly growth: GrowthGuard;
   readonly logged: LoggedObjects;
   /** How many classes the program had when this heap was made. */
   readonly classCount: number;
@@ -268,7 +271,8 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
         return;
       case "dictionary":
       case "nullDictionary":
-        this.#writeKeyed(object as Properties, Object.getOwnPropertyNames(object));
+        this.heap.growth.memory?.makeRoom(keyCountOf(object) * maxListedKeyBytes);
+        this.#writeKeyed(object as Properties, propertyNames(object));
         return;
       case "error":
         // New errors no longer get the fixed shape, but older logs contain errors that have it.

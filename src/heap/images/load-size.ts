@@ -6,7 +6,7 @@
  * The sizes are those of V8 with pointers of 8 bytes, for objects as loading/ makes them. test/memory/load-size.test.ts
  * compares them with a real heap.
  */
-import { capacityFor } from "../changes/hash-tables.ts";
+import { capacityFor, hasPropertyTable, propertyTableBytes } from "../changes/hash-tables.ts";
 import { isIndex } from "../objects/own-properties.ts";
 import type { Kind, Shape } from "../objects/shapes.ts";
 
@@ -22,8 +22,10 @@ export const refBytes = 900;
 const maxFastFields = 45;
 /** An entry in the loader's list of objects that it finishes at the end. */
 const listedBytes = 80;
-/** The loader lists the keys and the values of a dictionary before it fills the dictionary. */
-const listedKeyBytes = 2 * addedElementBytes;
+/** The engine lists keys in two arrays, and makes a string for each integer key. */
+const listedNameBytes = 2 * wordBytes;
+const indexTextBytes = 32;
+export const maxListedKeyBytes = listedNameBytes + indexTextBytes;
 /** A guess at the value that the program's `decode` makes. */
 const decodedBytes = 400;
 
@@ -86,13 +88,38 @@ export function grownArrayBytes(length: number): number {
   return capacity * wordBytes;
 }
 
-/** A whole dictionary with these keys, without their text and its values. The engine keeps integer keys with few gaps like an array. */
+/** A whole dictionary with these keys, without their text and its values. */
 export function dictionaryBytes(names: readonly string[]): number {
-  const count = names.length;
-  if (count <= 10_000) return entriesBytes("dictionary", count);
-  const last = names[count - 1]!;
-  const isDense = isIndex(last) && Number(last) < 2 * count;
-  return count * listedKeyBytes + (isDense ? Number(last) * addedElementBytes : entriesBytes("dictionary", count));
+  if (names.length <= 10_000) return entriesBytes("dictionary", names.length);
+  // The growth guard counts the next table this many keys early, and a snapshot must not forget it.
+  const count = names.length + 1_024;
+  const last = names.at(-1)!;
+  const ownBytes = hasPropertyTable(count, last) ? propertyTableBytes(count) : Number(last) * addedElementBytes;
+  // The text of an integer key exists only in a list of the keys, and the caller counts it.
+  const countedBytes = isIndex(last) ? count * textBytes(last.length) : 0;
+  return ownBytes + transientDictionaryBytes(count, last) - countedBytes;
+}
+
+/**
+ * The memory that a large dictionary with keys like this one needs for a moment: for its previous table while it is
+ * loaded, or for the list of its keys while a snapshot or the audit reads it. A quarter of the previous table is not
+ * counted, because a growing table may use more of the heap's margin than the state may.
+ */
+export function transientDictionaryBytes(count: number, key: string): number {
+  const previousTableBytes = hasPropertyTable(count, key) ? propertyTableBytes(count) / 2 : 0;
+  return Math.max(0.75 * previousTableBytes, count * (isIndex(key) ? maxListedKeyBytes : listedNameBytes));
+}
+
+/** A large Map or Set whose table has `capacity` slots in the running process. */
+export function largeTableBytes(kind: Kind, size: number, capacity: number): number {
+  const tableBytes = entriesBytes(kind, size);
+  if (size <= 200_000) return tableBytes;
+  // While a table is doubled for the last time, the one before still exists.
+  const loadedBytes = 1.5 * tableBytes;
+  if (capacity <= capacityFor(size)) return loadedBytes;
+  // Deletes have made the running table double early. The loader's table doubles later, at a turn that does not know it.
+  const freeSlots = capacityFor(size) - size;
+  return Math.max(loadedBytes, 3 * tableBytes - freeSlots * addedEntryBytes);
 }
 
 /** The memory that a Map or Set of this size needs soon, because it doubles its table when that is full. */

@@ -4,13 +4,13 @@
  */
 import type { Reader } from "../../codec/reader.ts";
 import { tag } from "../../codec/tags.ts";
-import { minLargeSize, noteClear, noteDelete, tableOf } from "../changes/hash-tables.ts";
+import { noteClear, noteDelete } from "../changes/hash-tables.ts";
 import { operation } from "../changes/keyed-changes.ts";
-import { entriesBytes } from "../images/load-size.ts";
 import { arrayForm } from "../images/patch-changes.ts";
-import { addToKeyCount } from "../objects/key-counts.ts";
+import { addToKeyCount, keyCountOf } from "../objects/key-counts.ts";
 import { setOwn } from "../objects/own-properties.ts";
 import type { Kind } from "../objects/shapes.ts";
+import type { TableWatch } from "./table-watch.ts";
 
 type ReadSlot = () => unknown;
 
@@ -22,31 +22,17 @@ export interface KeyedTarget {
   clear(): void;
 }
 
-/** Called before a large Map or Set allocates this many bytes for its next table. It may throw. */
-export type BeforeGrowth = (bytes: number) => void;
-
-const { get: mapGet, has: mapHas, set: mapSet, delete: mapDelete, clear: mapClear } = Map.prototype;
-const { add: setAdd, has: setHas, delete: setDelete, clear: setClear } = Set.prototype;
-const mapSize = Object.getOwnPropertyDescriptor(Map.prototype, "size")!.get!;
-const setSize = Object.getOwnPropertyDescriptor(Set.prototype, "size")!.get!;
-
-function announceGrowth(collection: Map<unknown, unknown> | Set<unknown>, key: unknown, announce: BeforeGrowth): void {
-  const isMap = collection instanceof Map;
-  const size: number = (isMap ? mapSize : setSize).call(collection);
-  if (size <= minLargeSize) return;
-  const table = tableOf(collection);
-  if (table.freeSlots(size) > 0 || (isMap ? mapHas : setHas).call(collection, key)) return;
-  announce(entriesBytes(isMap ? "map" : "set", table.nextCapacity));
-}
+const { get: mapGet, set: mapSet, delete: mapDelete, clear: mapClear } = Map.prototype;
+const { add: setAdd, delete: setDelete, clear: setClear } = Set.prototype;
 
 /** Changes a collection with the engine's own methods, because a subclass may override them. */
-export function keyedTarget(object: object, beforeGrowth?: BeforeGrowth): KeyedTarget {
+export function keyedTarget(object: object, tables?: TableWatch): KeyedTarget {
   if (object instanceof Map) {
     return {
       hasValues: true,
       get: (key) => mapGet.call(object, key),
       set(key, value) {
-        if (beforeGrowth !== undefined) announceGrowth(object, key, beforeGrowth);
+        tables?.beforeEntry(object, key);
         mapSet.call(object, key, value);
       },
       delete(key) {
@@ -64,7 +50,7 @@ export function keyedTarget(object: object, beforeGrowth?: BeforeGrowth): KeyedT
       hasValues: false,
       get: () => undefined,
       set(key) {
-        if (beforeGrowth !== undefined) announceGrowth(object, key, beforeGrowth);
+        tables?.beforeEntry(object, key);
         setAdd.call(object, key);
       },
       delete(key) {
@@ -82,7 +68,10 @@ export function keyedTarget(object: object, beforeGrowth?: BeforeGrowth): KeyedT
     hasValues: true,
     get: (key) => dictionary[key as string],
     set(key, value) {
-      if (!Object.hasOwn(dictionary, key as string)) addToKeyCount(dictionary, 1);
+      if (!Object.hasOwn(dictionary, key as string)) {
+        tables?.beforeProperty(keyCountOf(dictionary), key as string);
+        addToKeyCount(dictionary, 1);
+      }
       setOwn(dictionary, key as string, value);
     },
     delete(key) {
@@ -195,10 +184,10 @@ export function readCollection(
   readSlot: ReadSlot,
   object: object,
   kind: Kind,
-  beforeGrowth?: BeforeGrowth,
+  tables?: TableWatch,
 ): void {
   if (kind === "map" || kind === "set") {
-    const target = keyedTarget(object, beforeGrowth);
+    const target = keyedTarget(object, tables);
     const count = reader.u32();
     for (let i = 0; i < count; i++) {
       const key = readSlot();

@@ -8,16 +8,18 @@ import type { Reader } from "../../codec/reader.ts";
 import { refTo } from "../../codec/ref-value.ts";
 import { tag } from "../../codec/tags.ts";
 import { recompile } from "../changes/before-image.ts";
-import { setKeyCount } from "../objects/key-counts.ts";
-import { type Properties, restoreKeys } from "../objects/own-properties.ts";
+import { propertyNames, setKeyCount } from "../objects/key-counts.ts";
+import { type Properties, restoreKeys, setOwn } from "../objects/own-properties.ts";
 import { isFixed, type Kind, type Shape } from "../objects/shapes.ts";
 import { isAppended, keyedTarget, type KeyedTarget, readAppended, readKeyedChanges } from "./change-reader.ts";
 import { StoredClasses } from "./class-resolver.ts";
 import { fillsPlainly } from "./empty-objects.ts";
+import type { TableWatch } from "./table-watch.ts";
 
 export abstract class ContentReader {
   /** The program's classes for the class names in the log. */
   readonly classes = new StoredClasses();
+  tables: TableWatch | undefined;
 
   protected abstract readString(reader: Reader): string;
 
@@ -133,13 +135,10 @@ export abstract class ContentReader {
         return;
       }
       case "dictionary":
-      case "nullDictionary": {
-        const [keys, values] = this.#readKeyed(reader);
-        if (!applies) return;
-        restoreKeys(object, shape.kind, undefined, keys, values);
-        setKeyCount(object, keys.length);
+      case "nullDictionary":
+        if (applies) this.#readDictionary(reader, object as Properties);
+        else this.#skipKeyed(reader);
         return;
-      }
       case "map":
       case "set":
         readKeyedChanges(
@@ -177,6 +176,28 @@ export abstract class ContentReader {
     return values;
   }
 
+  /** Sets each property as it is read, because lists of the keys and values can take more memory than the dictionary. */
+  #readDictionary(reader: Reader, dictionary: Properties): void {
+    const count = reader.count(2);
+    // The names that the object has already stay as long as they come in the same order.
+    const oldNames = propertyNames(dictionary);
+    for (let i = 0; i < count; i++) {
+      const key = reader.string();
+      if (i < oldNames.length && key !== oldNames[i]) deleteFrom(dictionary, oldNames, i);
+      this.tables?.beforeProperty(i, key);
+      setOwn(dictionary, key, this.readSlot(reader));
+    }
+    deleteFrom(dictionary, oldNames, count);
+    setKeyCount(dictionary, count);
+  }
+
+  #skipKeyed(reader: Reader): void {
+    for (let left = reader.count(2); left > 0; left--) {
+      reader.string();
+      this.readSlot(reader);
+    }
+  }
+
   #readKeyed(reader: Reader): [string[], unknown[]] {
     const count = reader.count(2);
     const keys: string[] = [];
@@ -203,10 +224,17 @@ export abstract class ContentReader {
       else privates.push(readAppended(reader, applies ? plan.valueAt(object, i) : undefined));
     }
     if (!applies) return;
+    // A former dictionary may get hidden properties here, which `propertyNames` would not list.
+    if (shape.attributes !== "") setKeyCount(object, 0);
     if (!propertiesAreContent.has(shape.kind))
       restoreKeys(object, shape.kind, record, shape.keys, values, shape.attributes);
     plan?.apply(object, privates);
   }
+}
+
+/** Removes the names from position `start` on, both from the object and from the list. */
+function deleteFrom(object: Properties, names: string[], start: number): void {
+  while (names.length > start) delete object[names.pop()!];
 }
 
 /** Whether the shape's object is a constant that the program has. */

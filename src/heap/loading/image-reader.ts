@@ -16,7 +16,6 @@ import { RepeatedStrings } from "../objects/repeated-strings.ts";
 import { readShapeDefinition, maxShapeNumbers } from "../objects/shape-format.ts";
 import { isFixed, type Shape, type ShapeTable } from "../objects/shapes.ts";
 import {
-  type BeforeGrowth,
   keyedTarget,
   type KeyedTarget,
   readArrayChanges,
@@ -41,7 +40,6 @@ const maxKeptStringsLength = 4 * 1024 * 1024;
 
 export class ImageReader extends ContentReader {
   watch: LoaderWatch | undefined;
-  beforeGrowth: BeforeGrowth | undefined;
   loaded = new LoadedObjects();
   /** The values that are decoded already, because a standby has made the state readable (`HeapLoader.show`). */
   shown: DecodedValues | undefined;
@@ -274,7 +272,7 @@ export class ImageReader extends ContentReader {
   #readCollection(reader: Reader, index: number, shape: Shape): void {
     const object = this.loaded.objects.at(index);
     this.loaded.shapes.set(index, shape);
-    readCollection(reader, this.slotReader(reader), object, shape.kind, this.beforeGrowth);
+    readCollection(reader, this.slotReader(reader), object, shape.kind, this.tables);
     if (reader.u8() === 1 && !isFixed(shape)) this.readOwn(reader, object, shape, true);
   }
 
@@ -287,7 +285,7 @@ export class ImageReader extends ContentReader {
       if (applies && !Array.isArray(object)) reader.fail("elements of something that is no array");
       readArrayChanges(reader, this.slotReader(reader), applies ? (object as unknown[]) : undefined);
     } else if (kind === "dictionaryChanges")
-      readKeyedChanges(reader, this.slotReader(reader), applies ? keyedTarget(object) : undefined, true);
+      readKeyedChanges(reader, this.slotReader(reader), applies ? keyedTarget(object, this.tables) : undefined, true);
     else if (kind === "byteChanges") {
       if (applies && !(object instanceof ArrayBuffer)) reader.fail("bytes of something that is no buffer");
       readByteChanges(reader, applies ? (object as ArrayBuffer) : undefined);
@@ -296,7 +294,7 @@ export class ImageReader extends ContentReader {
   }
 
   protected override targetOf(object: object): KeyedTarget {
-    const target = keyedTarget(object, this.beforeGrowth);
+    const target = keyedTarget(object, this.tables);
     return this.watch === undefined ? target : watched(target, object, this.watch);
   }
 }

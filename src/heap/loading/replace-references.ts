@@ -5,6 +5,7 @@
 import { replaceBy, type ReplacedBy, replaceInside } from "../../codec/decoded-values.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { classOfInstance } from "../classes/class-registry.ts";
+import { propertyNames } from "../objects/key-counts.ts";
 import { ownNames } from "../objects/own-properties.ts";
 import type { ListedObjects } from "./loaded-objects.ts";
 
@@ -21,11 +22,7 @@ export function replaceReferences(loaded: ListedObjects, others: ReplacedBy, whi
 export function replaceInObject(object: object, replace: (value: unknown) => unknown): void {
   if (refAddress(object) !== undefined) return;
   const isView = ArrayBuffer.isView(object);
-  replaceInside(
-    object,
-    isView ? ownNames(object, "typedArray", undefined) : Object.getOwnPropertyNames(object),
-    replace,
-  );
+  replaceInside(object, isView ? ownNames(object, "typedArray", undefined) : propertyNames(object), replace);
   for (const { info } of classOfInstance(object)?.withPrivates ?? []) {
     const before = info!.privates!.get(object);
     const after = before.map(replace);

@@ -4,6 +4,7 @@
  * from the log (image-reader.ts).
  */
 import type { ClassRecord } from "../classes/class-record.ts";
+import { propertyNames } from "./key-counts.ts";
 import { type Kind, sameKeys, type Shape } from "./shapes.ts";
 
 export type Properties = Record<string, unknown>;
@@ -45,7 +46,7 @@ export const trackingDescriptors = new Map<object | null, PropertyDescriptorMap>
  * volatile fields and hidden private ones.
  */
 export function ownNames(object: object, kind: Kind, record: ClassRecord | undefined): string[] {
-  let names = Object.getOwnPropertyNames(object);
+  let names = propertyNames(object);
   if (names.length === 0) return names;
   switch (kind) {
     case "denseArray":

@@ -172,6 +172,8 @@ export interface ExternalRequest {
   readonly effects?: string | undefined;
   /** Called when the request's first turn gives the answer. An error undoes the turn, and becomes the answer. */
   readonly accepts?: AcceptsAnswer | undefined;
+  /** Called when it is the request's turn. Returns why its sender has no room for an answer; the request is then refused. */
+  readonly backpressure?: (() => string | undefined) | undefined;
 }
 
 /**

@@ -93,8 +93,14 @@ export interface MemoryGauge {
   check(): MemoryVerdict;
   /** Called in a turn: whether a large collection can allocate this much at once. May collect garbage. */
   hasRoomFor(bytes: number): boolean;
-  /** Called at a start, at the moment at which the loader needs the most memory. */
-  loaded(): void;
+  /** Collects garbage if that is needed before this much is allocated. */
+  makeRoom?(bytes: number): void;
+  /** Called in a turn: whether a start could allocate this much at the end of the log. If not, a snapshot becomes due. */
+  startHasRoomFor?(bytes: number): boolean;
+  /** Whether the next verdict pauses turns until that snapshot is durable. */
+  readonly pausesForGrowth?: boolean;
+  /** Called at a start, when the loader holds all objects. Their largest collection needs `transientBytes` more at times. */
+  loaded(transientBytes: number): void;
   /** The memory of all objects and buffers in the process, including garbage. */
   usedBytes?(): number;
   /** Whether the start has loaded more than the operator's budget for awake keys. A sweep then begins at once. */

@@ -120,6 +120,8 @@ export class ClientRequests {
   admit(request: ExternalRequest, state: NodeState): Admission {
     const service = this.#app.nameOf(request.service);
     if (service === undefined) return { kind: "answer", outcome: { ok: false, error: keyTooLong() } };
+    const why = request.backpressure?.();
+    if (why !== undefined) return { kind: "answer", outcome: backpressureOutcome(request, why) };
     const key = keyOf(request);
     const { via, caller, accepts, mustRead, trace, context, effects } = request;
     const plain = { kind: "external", request: request.request, key } as const;

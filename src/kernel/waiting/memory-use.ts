@@ -15,10 +15,11 @@ const messageBytes = 260;
 const turnBytes = 128 * 1024;
 const maxTurns = 1_000;
 
-/** How much memory a start needs for a snapshot, and the value of `addedBytes` when the snapshot began. */
+/** How much memory a start needs for a snapshot, and the values of `addedBytes` and `tableBytes` when the snapshot began. */
 export interface SnapshotSize {
   readonly loadBytes: number;
   readonly addedBytes: number;
+  readonly tableBytes: number;
 }
 
 export class MemoryUse {
@@ -36,11 +37,31 @@ export class MemoryUse {
     this.#heap = heap;
     this.#counters = counters;
     this.#gauge = gauge;
+    heap.growth.memory = this;
   }
 
   /** How much memory a start needs for all records that this process has written. */
   get addedBytes(): number {
     return this.#heap.patchLoadBytes + this.#counters.sent * messageBytes;
+  }
+
+  /** How much more a start needs for the tables of the large collections that have grown in these records. */
+  get tableBytes(): number {
+    return this.#heap.growth.tableBytes;
+  }
+
+  makeRoom(bytes: number): void {
+    this.#gauge?.makeRoom?.(bytes);
+  }
+
+  startHasRoomFor(bytes: number): boolean {
+    this.#turnsLeft = 0;
+    return this.#gauge?.startHasRoomFor?.(bytes) !== false;
+  }
+
+  /** Whether turns are about to pause for a snapshot, after which a large collection may grow. */
+  get pausesForGrowth(): boolean {
+    return this.#gauge?.pausesForGrowth === true;
   }
 
   /** Returns whether it is time to poll the gauge. Call it after each turn. During a pause, it is due after each. */

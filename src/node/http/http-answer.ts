@@ -10,6 +10,7 @@ import { withDoubt } from "../../codec/outcome-bytes.ts";
 import type { HttpAnswer, MessageHeaders, HeadFault } from "./http-exchange.ts";
 import { didNotRunHeader, encodeOutcome, statusHeader, valueMediaType } from "./http-protocol.ts";
 import { answerFormat, mayRepeat, type BodyFormat } from "./http-request.ts";
+import { jsonBytes } from "./json-bytes.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { codecOf, shownAs } from "../../codec/value-codec.ts";
 import { fieldText } from "../../observe/format/field-text.ts";
@@ -36,14 +37,17 @@ export interface AnswerOptions {
   readonly allow?: string;
 }
 
-export function outcomeAnswer(outcome: Outcome<unknown>, options: AnswerOptions): HttpAnswer {
+/** JSON that is about `maxTextLength` long or longer is returned as bytes. */
+export function outcomeAnswer(outcome: Outcome<unknown>, options: AnswerOptions, maxTextLength = Infinity): HttpAnswer {
   if (!outcome.ok) return errorAnswer(outcome.error, options);
   const { value } = outcome;
   try {
     if (options.format === "value") return { status: 200, headers: valueHeaders, body: encodeOutcome(outcome) };
     const loss = findLoss(value, options.maxDepth);
-    if (loss === undefined) return { status: 200, headers: jsonHeaders, body: JSON.stringify(value) ?? "null" };
-    return errorAnswer(notAcceptable(`the request was carried out, but ${loss}`, false), options);
+    if (loss !== undefined)
+      return errorAnswer(notAcceptable(`the request was carried out, but ${loss}`, false), options);
+    const body = checkedLength < maxTextLength ? (JSON.stringify(value) ?? "null") : jsonBytes(value);
+    return { status: 200, headers: jsonHeaders, body };
   } catch (error) {
     if (!isTooLong(error)) throw error;
     const what = "the request was carried out, but its answer is too long to be sent";
@@ -133,6 +137,8 @@ const maxHoles = 10_000;
 /** The objects that contain the value being checked, from the root on. Empty between calls. */
 const ancestors: object[] = [];
 let stepsLeft = 0;
+/** About how long the JSON text of the value is that `findLoss` has checked last. */
+let checkedLength = 0;
 
 /**
  * What JSON would lose of the value (a Map, NaN) or cannot express (a bigint, a cycle), in words that begin with its
@@ -140,12 +146,14 @@ let stepsLeft = 0;
  */
 export function findLoss(value: unknown, maxDepth: number): string | undefined {
   stepsLeft = maxSteps;
+  checkedLength = 0;
   const loss = typeof value === "object" && value !== null ? lossOfObject(value, maxDepth) : lossOfPrimitive(value);
   if (ancestors.length > 0) ancestors.length = 0;
   return loss === undefined ? undefined : `answer${loss}`;
 }
 
 function lossOfPrimitive(value: unknown): string | undefined {
+  checkedLength += typeof value === "string" ? value.length : 8;
   if (typeof value === "number") return Number.isFinite(value) ? undefined : ` is ${value}`;
   if (typeof value === "bigint") return " is a bigint";
   return typeof value === "function" || typeof value === "symbol" ? ` is a ${typeof value}` : undefined;
@@ -168,6 +176,7 @@ function lossOfObject(value: object, maxDepth: number): string | undefined {
   if (stepsLeft < 0) return " has too many parts";
   ancestors.push(value);
   for (const key of keys) {
+    checkedLength += key.length;
     const child = (value as Record<string, unknown>)[key];
     const loss = typeof child === "object" && child !== null ? lossOfObject(child, maxDepth) : lossOfPrimitive(child);
     if (loss !== undefined) return `${isArray ? `[${key}]` : fieldText(key)}${loss}`;

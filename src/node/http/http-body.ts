@@ -19,6 +19,10 @@ export class BodyMemory {
     this.#maxBytes = maxBytes;
   }
 
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
   /** Reserves memory for more of a body; returns false if there is not enough left. */
   take(bytes: number): boolean {
     if (this.#usedBytes + bytes > this.#maxBytes) return false;

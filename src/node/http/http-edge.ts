@@ -9,7 +9,12 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { keyTooLong } from "../../base/service-key.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
-import type { Caller, ExternalRequest, Repetition } from "../../kernel/contract/kernel-input.ts";
+import {
+  backpressureOutcome,
+  type Caller,
+  type ExternalRequest,
+  type Repetition,
+} from "../../kernel/contract/kernel-input.ts";
 import { isPageKey } from "../../turn/state/request-keys.ts";
 import type { AnswerCounts, LiveFigures } from "../../observe/state/metrics.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
@@ -24,6 +29,7 @@ import { isTooLarge, BodyMemory } from "./http-body.ts";
 import { refusalStatusOf } from "./http-errors.ts";
 import { identify, webRequest, type Identified } from "./authenticate.ts";
 import {
+  longBodyBytes,
   ParsedBody,
   type HttpAnswer,
   type HttpExchange,
@@ -131,6 +137,8 @@ interface Head {
 
 /** A standby whose state is older gives no live answers: a page would take them for fresh. */
 const oldestLiveMs = 10_000;
+const noBodyMemory =
+  "requests in progress, and answers that clients have not read, use all the memory that is reserved for them";
 
 export class HttpEdge implements HttpHandler {
   readonly limits: HttpLimits;
@@ -388,6 +396,10 @@ export class HttpEdge implements HttpHandler {
     repetition?: Repetition,
     skipped?: readonly number[],
   ): void {
+    // Another process may run the request, and cannot call `backpressure`.
+    const why = this.#backpressure();
+    if (why !== undefined)
+      return exchange.answer(this.#counted(this.#answerTo(backpressureOutcome({ key, session }, why), format, true)));
     const via = session === undefined ? "http" : "client";
     const accepts = isStrict ? this.#acceptsJson : undefined;
     const mustRead = exchange.method !== "POST";
@@ -402,6 +414,7 @@ export class HttpEdge implements HttpHandler {
       skipped,
       session,
       accepts,
+      backpressure: this.#backpressure,
       mustRead,
       via,
       caller,
@@ -410,12 +423,23 @@ export class HttpEdge implements HttpHandler {
       effects,
     } as const;
     const answered = (outcome: Outcome<unknown>): void => {
-      let answer = this.#counted(outcomeAnswer(outcome, this.#optionsFor(outcome, format)));
+      const isRepeatable = mustRead || key !== undefined || session !== undefined;
+      let answer = this.#counted(this.#answerTo(outcome, format, isRepeatable));
       if (caller !== undefined && key !== undefined && isPageKey(key)) answer = withUserTag(answer, caller);
       if (isStandbyRead) return exchange.answer(withAge(answer, this.#options.ageMs!()));
       exchange.answer(mustRead ? withNoStore(answer) : key === undefined ? answer : withTurn(answer, this.#options));
     };
     this.#options.submit(request, boundTo(context, answered));
+  }
+
+  readonly #backpressure = (): string | undefined =>
+    this.memory.usedBytes > this.limits.maxUnreadBytes ? noBodyMemory : undefined;
+
+  /** Backpressure cannot stop the answers of suspended calls and of other parts, so these have a limit here. */
+  #answerTo(outcome: Outcome<unknown>, format: BodyFormat, isRepeatable: boolean): HttpAnswer {
+    const answer = outcomeAnswer(outcome, this.#optionsFor(outcome, format), this.limits.maxJsonTextLength);
+    if (answer.body.length < longBodyBytes || this.memory.usedBytes <= 2 * this.limits.maxUnreadBytes) return answer;
+    return errorAnswer(droppedAnswer(isRepeatable), this.#answerOptions(format));
   }
 
   readonly #acceptsJson = (value: unknown): MaceKenError | undefined => lostInJson(value, this.limits.maxDepth);
@@ -481,10 +505,15 @@ function bodyError(why: RefusedBody, maxBytes: number): MaceKenError {
     return new MaceKenError("MK_TOO_LARGE", `the body is longer than ${maxBytes} bytes`, {
       remedy: "Send a smaller body.",
     });
-  return new MaceKenError(
-    "MK_HELD_BACK",
-    "requests in progress, and answers that clients have not read, use all the memory that is reserved for them",
-  );
+  return new MaceKenError("MK_HELD_BACK", noBodyMemory);
+}
+
+/** Status 503 asks the client to send the request again, so a request that would then run twice must not get it. */
+function droppedAnswer(isRepeatable: boolean): MaceKenError {
+  const message = `the request was carried out, but its answer cannot be sent: ${noBodyMemory}`;
+  if (isRepeatable) return new MaceKenError("MK_HELD_BACK", message, { certainlyDidNotRun: false });
+  const remedy = "Send such requests with an Idempotency-Key, so that you can ask for the answer again.";
+  return new MaceKenError("MK_HTTP_NOT_ACCEPTABLE", message, { remedy, certainlyDidNotRun: false });
 }
 
 function tooHeavy(): MaceKenError {

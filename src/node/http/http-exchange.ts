@@ -16,6 +16,14 @@ export interface HttpAnswer {
   readonly body: string | Buffer;
 }
 
+/** Shorter answers are passed to the operating system immediately. */
+export const longBodyBytes = 64 * 1024;
+
+/** Returns a long text as bytes, because a string would stay in the heap until the client has read it. */
+export function offHeap(body: string | Buffer): string | Buffer {
+  return typeof body === "string" && body.length >= longBodyBytes ? Buffer.from(body) : body;
+}
+
 /** A streamed response, which stays open until `end` is called. */
 export interface AnswerStream {
   /** Backpressure: returns false if the client does not keep up. The text then stays in memory until `drained` is called. */

@@ -14,6 +14,13 @@ export interface HttpLimits {
    * request gets 503 with Retry-After.
    */
   readonly maxBodiesBytes: number;
+  /**
+   * When unread answers have raised that memory to this size, requests that were already accepted get 503 too. At twice
+   * this size, an error replaces each further long answer.
+   */
+  readonly maxUnreadBytes: number;
+  /** A longer answer is encoded in chunks, which is slower but needs no room in the heap. */
+  readonly maxJsonTextLength: number;
   /** If a client reads nothing of a long answer for this long, its connection is closed. */
   readonly unfetchedMs: number;
   /**
@@ -62,6 +69,8 @@ export const defaultHttpLimits: HttpLimits = {
   maxBodyBytes: 16 * 1024 * 1024,
   maxParsedBytes: memoryLimits().parsedBytes,
   maxBodiesBytes: memoryLimits().bodiesBytes,
+  maxUnreadBytes: memoryLimits().heapBytes,
+  maxJsonTextLength: memoryLimits().heapBytes / 64,
   unfetchedMs: 60_000,
   maxDepth: 1000,
   maxHeaderBytes: 16 * 1024,

@@ -10,18 +10,19 @@ import type { IncomingHttpHeaders, IncomingMessage, Server, ServerResponse } fro
 import type { Socket } from "node:net";
 import { clearInterval, setImmediate, setInterval, wallMs } from "../../base/timers-node.ts";
 import { admitPiece, type BodyLimits, type ConnectionShare } from "../http/http-body.ts";
-import type {
-  AnswerStream,
-  HttpAnswer,
-  HttpExchange,
-  HttpHandler,
-  MessageHeaders,
-  RefusedBody,
-  RequestHead,
-  StreamEvents,
+import {
+  longBodyBytes,
+  type AnswerStream,
+  type HttpAnswer,
+  type HttpExchange,
+  type HttpHandler,
+  type MessageHeaders,
+  type RefusedBody,
+  type RequestHead,
+  type StreamEvents,
 } from "../http/http-exchange.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
-import { longBodyBytes, NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
+import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
 import { readFastPathRequest, type FastPathRequest } from "./fast-path-request.ts";
 
 const requestBegins = channel("http.server.request.start");

@@ -6,6 +6,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import { presentContext } from "../../base/async-context-node.ts";
 import { admitPiece, type BodyLimits } from "../http/http-body.ts";
 import {
+  offHeap,
   ParsedBody,
   type AnswerStream,
   type StreamEvents,
@@ -87,7 +88,7 @@ export class FetchExchange implements HttpExchange {
     this.#free();
     this.release();
     const isEmpty = status === 204 || status === 304 || this.method === "HEAD";
-    this.#resolve(new Response(isEmpty ? null : body, { status, headers: inPairs(headers) }));
+    this.#resolve(new Response(isEmpty ? null : offHeap(body), { status, headers: inPairs(headers) }));
   }
 
   stream(headers: readonly string[], { drained, closed }: StreamEvents): AnswerStream {

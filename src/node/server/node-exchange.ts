@@ -7,6 +7,8 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:
 import { presentContext } from "../../base/async-context-node.ts";
 import { discardBody, readBody, type BodyLimits, type BodyMemory, type ConnectionShare } from "../http/http-body.ts";
 import {
+  longBodyBytes,
+  offHeap,
   ParsedBody,
   type AnswerStream,
   type StreamEvents,
@@ -18,10 +20,6 @@ import {
 } from "../http/http-exchange.ts";
 import { faultOf, hostOf, originOf } from "./http-head.ts";
 
-/** Longer texts are sent as bytes: Node joins a text with the head, and a string can have at most 2^29 characters. */
-const maxTextLength = 2 ** 28;
-/** Shorter answers are passed to the operating system immediately. */
-export const longBodyBytes = 64 * 1024;
 /** How long to wait for the end of a request that was answered before its end. */
 const lingerMs = 2000;
 
@@ -107,7 +105,7 @@ export class NodeExchange implements HttpExchange {
   answer({ status, headers, body: given }: HttpAnswer, isEarly = false): void {
     const response = this.#response;
     this.#share?.give(this.#bodyBytes);
-    const body = given.length > maxTextLength ? Buffer.from(given) : given;
+    const body = offHeap(given);
     const head = [...headers];
     if (status !== 204 && status !== 304)
       head.push("content-length", String(typeof body === "string" ? Buffer.byteLength(body) : body.length));
@@ -133,7 +131,7 @@ export class NodeExchange implements HttpExchange {
       write: (text) => {
         // Corking sends the text now. Otherwise Node would send it later, and the time for that could not be measured.
         response.cork();
-        const isTaken = response.write(text);
+        const isTaken = response.write(offHeap(text));
         response.uncork();
         return isTaken;
       },
@@ -146,13 +144,18 @@ export class NodeExchange implements HttpExchange {
 
   /** A long answer stays in memory until its client has read it. */
   #watchFetching(): void {
-    const { socket, writableLength } = this.#response;
-    if (writableLength < longBodyBytes || socket === null) return;
+    const response = this.#response;
+    const { writableLength } = response;
+    if (writableLength < longBodyBytes) return;
+    // The response to a pipelined request gets its socket only when the earlier responses have left.
+    const socket = response.socket ?? this.#request.socket;
+    if (socket.destroyed) return;
     const { memory, unfetchedMs } = this.#options;
     const share = memory.shareOf(socket);
     share.count(writableLength);
-    this.#response.once("close", () => share.give(writableLength));
-    socket.setTimeout(unfetchedMs);
+    response.once("close", () => share.give(writableLength));
+    if (response.socket === null) response.once("socket", () => socket.setTimeout(unfetchedMs));
+    else socket.setTimeout(unfetchedMs);
   }
 
   get fault(): HeadFault | undefined {

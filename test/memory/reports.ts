@@ -1,0 +1,42 @@
+/** A program with large answers. Run by bursts.long.test.ts. */
+import { app, type Messages, Service } from "maceken";
+
+const text = (bytes: number): string => Buffer.alloc(bytes, "report ").toString();
+
+class Reports extends Service {
+  static readonly messages: Messages<Reports> = {
+    write: true,
+    later: true,
+    keep: true,
+    read: { readOnly: true },
+    count: { readOnly: true },
+  };
+  readonly kept: string[] = [];
+  written = 0;
+
+  write(bytes: number): string {
+    this.written++;
+    return text(bytes);
+  }
+
+  async later(bytes: number): Promise<string> {
+    await this.turn.sleep("1 s");
+    return this.write(bytes);
+  }
+
+  read(bytes: number): string {
+    return text(bytes);
+  }
+
+  keep(bytes: number): void {
+    this.kept.push(text(bytes + this.kept.length));
+  }
+
+  count(): number {
+    return this.written;
+  }
+}
+
+export default app({ version: 1 })
+  .service("reports", () => new Reports())
+  .keyed(() => new Reports());
