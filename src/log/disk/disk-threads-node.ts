@@ -27,7 +27,7 @@ const callNumbers = { fdatasync: 1, fsync: 2, read: 3 } as const;
 
 /**
  * This is text, so that a bundled program needs no further file. A call arrives in shared memory: a round trip then takes 24 us of
- * processor time, as in Node's pool, against 32 us with a message.
+ * processor time on a RAM disk, against 32 us with a message.
  */
 const program = `
 const fs = require("node:fs");
