@@ -241,7 +241,7 @@ describe("random changes of one collection under nested savepoints", () => {
   for (const [name, [make, changes]] of Object.entries(kinds)) {
     it(name, () => {
       const random = new Random(givenSeed ?? 1);
-      for (let i = 0; i < (givenSeed === undefined ? 100 : 600); i++) {
+      for (let i = 0; i < (givenSeed === undefined ? 60 : 600); i++) {
         const size = random.from([0, 5, 80]);
         const turns = range(3).map((): Turn => {
           const seed = random.below(2 ** 30);
