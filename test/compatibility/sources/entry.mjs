@@ -5,5 +5,8 @@ import { pathToFileURL } from "node:url";
 let onLoaded;
 const loaded = new Promise((resolve) => (onLoaded = resolve));
 test("loads", () => loaded);
-await import(pathToFileURL(process.argv[2]).href);
+const file = pathToFileURL(process.argv[2]);
+// A new project finds its page relative to its own folder.
+process.chdir(/^projects\/\w+/.exec(process.argv[2])?.[0] ?? ".");
+await import(file.href);
 onLoaded();
