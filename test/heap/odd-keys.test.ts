@@ -141,3 +141,16 @@ test("an object that got another prototype in the turn is written with it, and p
   harness.turn(() => void (target["__proto__"] = Child.prototype));
   assert.ok((harness.recovered().root["target"] as object) instanceof Child);
 });
+
+test("an object that was a large dictionary gets and loses a hidden property", () => {
+  const names = Array.from({ length: 2_000 }, (_, i) => `name${i}`);
+  const target: Odd = Object.fromEntries(names.map((name) => [name, 1]));
+  const harness = HeapHarness.planted({ target });
+  harness.turn(() => {
+    for (const name of names.slice(1)) delete target[name];
+    Object.defineProperty(target, "hidden", { value: 1, configurable: true });
+  });
+  assert.deepEqual(Reflect.ownKeys(harness.recovered().root["target"] as Odd), ["name0", "hidden"]);
+  harness.turn(() => void delete target["hidden"]);
+  assert.deepEqual(Reflect.ownKeys(harness.recovered().root["target"] as Odd), ["name0"]);
+});

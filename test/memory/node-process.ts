@@ -14,6 +14,8 @@ export interface NodeStart {
   readonly port: number;
   /** Default: the engine's own. */
   readonly heapMebibytes?: number;
+  /** Further options of Node. */
+  readonly engine?: readonly string[];
   readonly options?: readonly string[];
 }
 
@@ -23,9 +25,9 @@ export class NodeProcess extends RunningNode {
   readonly #data: string;
   readonly #deaf: Socket[] = [];
 
-  constructor({ program, name, data, port, heapMebibytes, options = [] }: NodeStart) {
-    const engine = heapMebibytes === undefined ? [] : [`--max-old-space-size=${heapMebibytes}`];
-    super([program, "--name", name, "--data", data, "--http", `${port}`, ...options], { engine });
+  constructor({ program, name, data, port, heapMebibytes, engine = [], options = [] }: NodeStart) {
+    const heap = heapMebibytes === undefined ? [] : [`--max-old-space-size=${heapMebibytes}`];
+    super([program, "--name", name, "--data", data, "--http", `${port}`, ...options], { engine: [...heap, ...engine] });
     this.#data = data;
     this.#port = port;
   }

@@ -15,21 +15,23 @@ import { NodeProcess, smallHeapMebibytes as heapMebibytes } from "./node-process
 
 const program = fileURLToPath(new URL("./collections.ts", import.meta.url));
 const batch = 10_000;
+/** A table counts against the heap's limit only once it is old. With a small young generation, that is not left to chance. */
+const engine = ["--max-semi-space-size=1"];
 
 /** "fill" adds texts until the node refuses them. `texts` and `drafts` are megabytes. */
 type Step = "snapshot" | "restart" | "fill" | { growTo: number } | { texts: number } | { drafts: number };
 
 const cases: readonly (readonly [Sort, string, readonly Step[]])[] = [
-  ["names", "the snapshot has the doubled table", [{ growTo: 760_000 }, "fill", "snapshot"]],
+  ["names", "the snapshot has the doubled table", [{ growTo: 700_000 }, "fill", "snapshot"]],
   [
     "names",
     "the table doubles after garbage in the log",
-    [{ texts: 6 }, { growTo: 690_000 }, "snapshot", { drafts: 15 }, { growTo: 710_000 }],
+    [{ growTo: 690_000 }, "snapshot", { drafts: 20 }, { growTo: 700_000 }],
   ],
   [
-    "set",
+    "map",
     "the table doubles after garbage in the log",
-    [{ texts: 44 }, { growTo: 1_040_000 }, "snapshot", { drafts: 12 }, { growTo: 1_050_000 }],
+    [{ texts: 15 }, { growTo: 1_040_000 }, "snapshot", { drafts: 18 }, { growTo: 1_050_000 }],
   ],
   ["map", "the heap fills after a restart", [{ growTo: 1_050_000 }, { texts: 8 }, "restart", "fill", "snapshot"]],
   ["numbers", "the heap fills after a restart", [{ growTo: 1_100_000 }, { texts: 30 }, "restart", "fill", "snapshot"]],
@@ -41,7 +43,7 @@ for (const [sort, name, steps] of cases)
     const root = temporaryDirectory("restarts");
     const [port] = (await freePorts(1)) as [number];
     const data = join(root, "data");
-    const start = (): NodeProcess => new NodeProcess({ program, name: "depot", data, port, heapMebibytes });
+    const start = (): NodeProcess => new NodeProcess({ program, name: "depot", data, port, heapMebibytes, engine });
     let node = start();
     t.after(async () => {
       await node.close();
