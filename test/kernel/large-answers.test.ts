@@ -52,7 +52,20 @@ test("a hand-over passes on a text of megabytes, and not the answer before it", 
 });
 
 test("JSON that is encoded in chunks has the same bytes", () => {
-  const small = [undefined, null, -0, 1e300, true, "", [], {}, [undefined], new Array(2), new Date(5), ref("a/maker")];
+  const small = [
+    undefined,
+    null,
+    -0,
+    1e300,
+    true,
+    "",
+    [],
+    {},
+    [undefined],
+    new Array(2),
+    new Date(5),
+    ref<object>("a/maker"),
+  ];
   const texts = ["😀", 'é"\n', "\ud800"].flatMap((text) => [text.repeat(40_000), `x${text.repeat(40_000)}`]);
   const record = { first: undefined, ...small, 'a"b': texts, toJSON: 1, bare: Object.create(null), last: undefined };
   for (const value of [...small, ...texts, record, new Array(2_000).fill(small)])

@@ -45,7 +45,7 @@ export class TestNode {
   ask(
     target: string,
     args: unknown[] = [],
-    extra: Pick<ExternalRequest, "key" | "session" | "caller" | "accepts" | "mustRead"> = {},
+    extra: Pick<ExternalRequest, "key" | "session" | "caller" | "accepts" | "backpressure" | "mustRead"> = {},
   ): number {
     const [service, method] = target.split(".") as [string, string];
     return this.test.world.request(this.node, { service, method, args, ...extra });
