@@ -101,6 +101,28 @@ for (const { name, method, key, stateMegabytes = 0, readsAtOnce, hasParts } of b
     assert.doesNotMatch(node.stderr, /out of memory/);
   });
 
+test("a node outlives a burst of live queries with large answers", async (t) => {
+  const root = temporaryDirectory("bursts");
+  const [port] = (await freePorts(1)) as [number];
+  const node = new NodeProcess({ program, name: "office", data: join(root, "data"), port, heapMebibytes });
+  t.after(async () => {
+    await node.close();
+    removeDirectory(root);
+  });
+  await node.ready();
+  for (let i = 0; i < 60; i++) assert.equal((await node.ask("reports/keep", [1_000_000])).status, 200);
+  const hasEvent = async (client: number): Promise<boolean> => {
+    const path = `/reports/read?args=[${3_000_000 + client}]`;
+    const asked = request({ host: "127.0.0.1", port, path, headers: { accept: "text/event-stream" } });
+    const [response] = await once(asked.end(), "response");
+    for await (const chunk of response) if (chunk.includes("data: ")) return true;
+    return false;
+  };
+  const heard = await Promise.all(Array.from({ length: clients }, (_, client) => hasEvent(client)));
+  assert.ok(heard.every(Boolean), node.stderr);
+  assert.doesNotMatch(node.stderr, /out of memory|MK_HELD_BACK/);
+});
+
 test("a node outlives a loop that asks node.client for large answers", async (t) => {
   const root = temporaryDirectory("bursts");
   t.after(() => removeDirectory(root));

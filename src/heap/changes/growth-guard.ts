@@ -96,6 +96,7 @@ export class GrowthGuard {
     let count = keyCountOf(dictionary);
     if (count < minLargeSize) return undefined;
     const history = this.#historyOf(dictionary, count);
+    let hasDeleted = false;
     return {
       beforeInsert: (key) => {
         // Undone inserts leave holes, for which the engine makes a new table too. So further tries end before their first insert.
@@ -107,12 +108,15 @@ export class GrowthGuard {
           bytes > propertyTableBytes(count) && bytes !== history.checkedBytes && hasPropertyTable(count, key as string);
         count++;
         if (!isNew) return;
-        this.#requireTable(history, `an object of ${count} properties`, bytes);
+        // Undoing a delete takes much memory too, so such a turn does not wait for the snapshot, which then follows it.
+        if (hasDeleted) this.#require(history, `an object of ${count} properties`, bytes);
+        else this.#requireTable(history, `an object of ${count} properties`, bytes);
         this.tableBytes += bytes;
         history.checkedBytes = bytes;
       },
       beforeDelete: () => {
         count--;
+        hasDeleted = true;
       },
     };
   }

@@ -152,6 +152,12 @@ export function findLoss(value: unknown, maxDepth: number): string | undefined {
   return loss === undefined ? undefined : `answer${loss}`;
 }
 
+/** About how long the value is as JSON, as far as JSON can represent it. */
+export function estimateJsonLength(value: unknown, maxDepth: number): number {
+  findLoss(value, maxDepth);
+  return checkedLength;
+}
+
 function lossOfPrimitive(value: unknown): string | undefined {
   checkedLength += typeof value === "string" ? value.length : 8;
   if (typeof value === "number") return Number.isFinite(value) ? undefined : ` is ${value}`;

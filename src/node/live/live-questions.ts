@@ -13,6 +13,8 @@ import type { Caller } from "../../kernel/contract/kernel-input.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
 import type { LiveNode } from "../http/http-live.ts";
+import { estimateJsonLength } from "../http/http-answer.ts";
+import { defaultHttpLimits } from "../http/http-limits.ts";
 import { statusOf } from "../http/http-errors.ts";
 import { decodeArgumentValues, encodeArgumentValues } from "../http/http-protocol.ts";
 import type { Target } from "../http/http-request.ts";
@@ -121,6 +123,8 @@ export class LiveQuestions {
   size = 0;
   runs = 0;
   slowRuns = 0;
+  /** The outcomes that wait for `#finish`. */
+  readonly #unfinished = { count: 0, length: 0 };
   readonly #options: QuestionsOptions;
   readonly #fields: FieldCache;
   readonly #questions = new ChurnMap<string, Question>();
@@ -304,12 +308,27 @@ export class LiveQuestions {
           return undefined;
         },
       },
-      // The answer is processed in a later job, so that answers to writes go first.
-      (outcome) => finishing.add(() => this.#finish(asked, run, outcome, finishing), true),
+      (outcome) => this.#finishSoon(asked, run, outcome, finishing),
     );
     run.tookMs = performance.now() - beginMs;
     // Mark the message as slow now, before another query of it starts in the quick queue.
     if (run.tookMs > slowMs) this.#markSlow(question.name, run.tookMs, work);
+  }
+
+  /** An outcome is processed in a later job, so that answers to writes go first, unless too much waits in the heap already. */
+  #finishSoon(asked: UserQuestion, run: QuestionRun, outcome: Outcome<unknown>, work: TokenBucketQueue): void {
+    const { maxDepth, maxJsonTextLength } = defaultHttpLimits;
+    const unfinished = this.#unfinished;
+    // One outcome may always wait, so it need not be measured.
+    const length = unfinished.count === 0 ? 0 : estimateJsonLength(outcome.value, maxDepth);
+    if (unfinished.length + length > maxJsonTextLength) return this.#finish(asked, run, outcome, work);
+    unfinished.count++;
+    unfinished.length += length;
+    work.add(() => {
+      unfinished.count--;
+      unfinished.length -= length;
+      this.#finish(asked, run, outcome, work);
+    }, true);
   }
 
   #finish(asked: UserQuestion, run: QuestionRun, outcome: Outcome<unknown>, work: TokenBucketQueue): void {
