@@ -45,5 +45,5 @@ export const keptNames: Readonly<Record<string, string>> = {
   "beat in src/database/": "a column of maceken_nodes",
   "setUpBeats in src/database/": "the thread of the heartbeats is a text, and reads it by this name",
   "mostMs in src/database/": "the same",
-  "isDeadly in src/": "a member of the option `tampering` of simulate()",
+  "isDeadly in src/sim/": "a member of the option `tampering` of simulate()",
 };

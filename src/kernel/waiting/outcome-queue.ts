@@ -29,9 +29,9 @@ export class OutcomeQueue {
     return this.#waiting.length;
   }
 
-  /** `isDeadly`: the effect has crashed the process too often, and becomes a dead letter. */
-  add(key: string, outcome: Outcome<unknown>, isDeadly: boolean): void {
-    this.#waiting.push({ key, input: { kind: "effect", key, outcome, isDeadly } });
+  /** `isPoison`: the effect has crashed the process too often, and becomes a dead letter. */
+  add(key: string, outcome: Outcome<unknown>, isPoison: boolean): void {
+    this.#waiting.push({ key, input: { kind: "effect", key, outcome, isPoison } });
   }
 
   /** The value must be one that a message can carry. */
@@ -44,7 +44,7 @@ export class OutcomeQueue {
   peek(): EffectInput | undefined {
     const first = this.#waiting.peek();
     if (first === undefined) return undefined;
-    first.input ??= { kind: "effect", key: first.key, outcome: decodeAnswer(first.bytes!), isDeadly: false };
+    first.input ??= { kind: "effect", key: first.key, outcome: decodeAnswer(first.bytes!), isPoison: false };
     return first.input;
   }
 

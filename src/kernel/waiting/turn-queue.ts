@@ -263,8 +263,8 @@ export class TurnQueue {
     this.lanes.wake(this.#laneOf.request);
   }
 
-  addEffectOutcome(key: string, outcome: Outcome<unknown>, isDeadly = false): void {
-    this.#effectOutcomes.add(key, outcome, isDeadly);
+  addEffectOutcome(key: string, outcome: Outcome<unknown>, isPoison = false): void {
+    this.#effectOutcomes.add(key, outcome, isPoison);
     this.lanes.wake(this.#laneOf.effect);
   }
 

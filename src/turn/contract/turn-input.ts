@@ -69,8 +69,8 @@ export type TurnInput =
   | { readonly kind: "deferred"; readonly id: number; readonly request: DeferredRequest }
   /** With `need`, its key sleeps, and the kernel begins no turn for it yet. */
   | { readonly kind: "timer"; readonly id: number; readonly need?: DueKeyNeed }
-  /** `isDeadly`: the effect has ended the process too often, and is a dead letter even if a call waits for it. */
-  | { readonly kind: "effect"; readonly key: string; readonly outcome: Outcome<unknown>; readonly isDeadly?: boolean }
+  /** `isPoison`: the effect has ended the process too often, and is a dead letter even if a call waits for it. */
+  | { readonly kind: "effect"; readonly key: string; readonly outcome: Outcome<unknown>; readonly isPoison?: boolean }
   | SystemInput
   /** A peer's message that could not be read, or a note that a one-way message failed: consumed, nothing runs. */
   | { readonly kind: "unusable"; readonly what: string };
