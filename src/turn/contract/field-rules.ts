@@ -3,7 +3,6 @@
  * says what a rollback to a savepoint and a second run of the input do with it. Rollbacks follow these tables. The compiler cannot list
  * private fields, so these classes have no private field that changes, and other files see them as `Readonly` where they can.
  */
-import { savedList } from "../../base/short-list.ts";
 
 export type Rollback = () => void;
 
@@ -39,19 +38,34 @@ type Fields = Record<string, unknown>;
 export function saverOf<T extends object>(rules: FieldRules<T>): (object: T) => Rollback {
   const namesWith = (rule: string): string[] => Object.keys(rules).filter((name) => (rules as Fields)[name] === rule);
   const nested = namesWith("nested");
-  const restored = [...namesWith("restored"), ...nested];
   const truncated = namesWith("truncated");
+  const names = [...nested, ...truncated, ...namesWith("restored")];
+  const firstRestored = nested.length + truncated.length;
+  if (names.length === 0) return () => doNothing;
+  // One array has each value, and behind it the value's own rollback or length. An array for each rule cost a TPC-C transaction 4 %.
   return (object) => {
     const fields = object as Fields;
-    const values = restored.map((name) => fields[name]);
-    const lists = truncated.map((name) => savedList(fields[name] as readonly unknown[]));
-    const rollbacks = nested.map((name) => (fields[name] as { save(): Rollback } | undefined)?.save());
-    return () => {
-      for (const [at, name] of restored.entries()) fields[name] = values[at];
-      for (const [at, name] of truncated.entries()) fields[name] = lists[at]!();
-      for (const rollBack of rollbacks) rollBack?.();
-    };
+    const saved = new Array<unknown>(2 * names.length);
+    for (let i = 0; i < names.length; i++) {
+      const value = fields[names[i]!];
+      saved[2 * i] = value;
+      if (i < nested.length) saved[2 * i + 1] = (value as { save(): Rollback } | undefined)?.save();
+      else if (i < firstRestored) saved[2 * i + 1] = (value as readonly unknown[]).length;
+    }
+    return () => restoreFields(fields, names, saved);
   };
+}
+
+function doNothing(): void {}
+
+function restoreFields(fields: Fields, names: readonly string[], saved: readonly unknown[]): void {
+  for (const [i, name] of names.entries()) {
+    const value = saved[2 * i];
+    const content = saved[2 * i + 1] as Rollback | number | undefined;
+    fields[name] = value;
+    if (typeof content === "number") (value as unknown[]).length = content;
+    else content?.();
+  }
 }
 
 export function resetForRerun<T extends object>(object: T, rules: RerunRules<T>): void {
