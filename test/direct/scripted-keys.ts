@@ -65,7 +65,7 @@ class Plain extends Service {
   }
 }
 
-class Account extends Plain {
+class ScriptedKey extends Plain {
   constructor(_id: string) {
     super();
   }
@@ -74,7 +74,8 @@ class Account extends Plain {
   }
 }
 
-export const callee = (id: string, code: Code, method = "run") => (direct as any)(Account, id)[method](numberOf(code));
+export const callee = (id: string, code: Code, method = "run") =>
+  (direct as any)(ScriptedKey, id)[method](numberOf(code));
 
 export interface Setting {
   readonly defaults?: "0.6" | "0.7";
@@ -87,7 +88,7 @@ export function startKeys({ defaults = "0.6", keys, sleep = true }: Setting = {}
   hooks.restarted = undefined;
   let sleeps = keys === "asleep";
   const shop = (app({ version: 1, defaults, parts: false }) as any)
-    .keyed("accounts/:id", Account, { sleep })
+    .keyed("accounts/:id", ScriptedKey, { sleep })
     .service("desk", () => new Plain());
   const node = new KernelOnFiles(shop, { sleepsNow: () => sleeps });
   const targetOf = (id: string, method: string) => (id === "desk" ? `desk.${method}` : `accounts.--${id}.${method}`);

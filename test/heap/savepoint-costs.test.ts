@@ -13,6 +13,8 @@ import { HeapHarness } from "../lib/heap-harness.ts";
 
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;
+// Other tests of this process list the globals of new contexts.
+setFlagsFromString("--no-expose-gc");
 
 type Step = (savepoints: Savepoints, change: () => unknown, at: number) => void;
 
