@@ -61,7 +61,7 @@ test("a file has shards if it declares tests for one shard, and only then", () =
 });
 
 test("CI runs each file of its tier once: all short ones, the kept releases, PostgreSQL and the crash points", () => {
-  const steps = [...readDocument(".ci/run").matchAll(/^step npm test(?: -- (.*))?$/gm)]
+  const steps = [...readDocument(".ci/run").matchAll(/^(?:\w+=\w+ )?step npm test(?: -- (.*))?$/gm)]
     .map(([, args]) => args?.split(" ") ?? [])
     .filter((args) => !args.includes("--node"));
   assert.deepEqual(steps[0], []);
@@ -70,7 +70,7 @@ test("CI runs each file of its tier once: all short ones, the kept releases, Pos
   const required = /(?<!\.long)\.test\.ts$|^test\/(?:compatibility|postgres|kernel-checking)\//;
   // These do not fit into CI's 35 minutes.
   const tooSlow =
-    /^test\/compatibility\/(?:sources\/sources|parts|parts-deployments|cancelled-timers|defaults|erased-names|throttling)\.long\./;
+    /^test\/compatibility\/(?:sources\/sources|parts|parts-deployments|cancelled-timers|defaults|erased-names|rates|throttling)\.long\./;
   assert.deepEqual(
     all.filter((file) => required.test(file) && !tooSlow.test(file) && !run.includes(file)),
     [],
