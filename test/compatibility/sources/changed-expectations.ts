@@ -84,11 +84,11 @@ export const changedVerdicts: readonly {
 
 /**
  * Assertions that stand in tests of public behaviour, but are about something that no release promises: the wording of text for people, the files
- * in a data directory, or that a later version can do and say no more than this one. A value, a code, an exit code or a field of `--json` that a
+ * in a data directory, the text that the compiler generates, or that a later version can do and say no more than this one. A value, a code, an exit code or a field of `--json` that a
  * working program relies on never belongs here.
  */
 export const unpromisedExpectations: readonly {
-  about: "wording" | "files of the node" | "the absence of a later feature";
+  about: "wording" | "files of the node" | "generated code" | "the absence of a later feature";
   why: string;
   at: Places;
 }[] = [
@@ -166,5 +166,15 @@ export const unpromisedExpectations: readonly {
     about: "the absence of a later feature",
     why: "Since 0.6.0, a turn may change more than 100 keys, and catch more than 100 failed calls.",
     at: { "0.5.0": inFile("direct/calls", 284, 286, 289) },
+  },
+  {
+    about: "generated code",
+    why: "Since 0.7.0, the call of the write barrier also names the property, so that a savepoint need not copy the whole object.",
+    at: {
+      "0.3.0": inFile("pack/next", 61),
+      "0.4.0": inFile("pack/next", 73),
+      "0.5.0": inFile("pack/next", 73),
+      "0.6.0": inFile("pack/next", 73),
+    },
   },
 ];
