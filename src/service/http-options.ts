@@ -115,7 +115,9 @@ export interface HttpOptions<U> {
  * @group Supporting types
  */
 export interface EarlierHttpOptions<U> extends Omit<HttpOptions<U>, "authenticate"> {
+  /** Like `authenticate` of `HttpOptions`, but its optional second parameter is the program's own. */
   authenticate(request: PlatformRequest): Caller<U> | Promise<Caller<U>>;
+  /** The generic twin of that signature. */
   authenticate<_>(request: PlatformRequest): Caller<U> | Promise<Caller<U>>;
 }
 
