@@ -115,3 +115,10 @@ test("a guard that changes its answer is the program's mistake, and no failed as
   node.pass(60_000);
   assert.match(outcome()!.error!.message, /the guard of gate.pass has given two answers/);
 });
+
+test("it ends the node while volatile fields are made again", () => {
+  const keys = startKeys({ keys: "recovered", defaults: "0.7" });
+  hooks.restarted = (key) => key.entries.push(1);
+  hooks.volatile = trip;
+  assert.throws(() => keys.call("a", refuse), failure);
+});

@@ -5,7 +5,7 @@ import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 export type Code = (key: any) => unknown;
 const codes: Code[] = [];
 export const numberOf = (code: Code): number => (codes.includes(code) ? codes.indexOf(code) : codes.push(code) - 1);
-export const hooks: { restarted?: Code | undefined } = {};
+export const hooks: { restarted?: Code | undefined; volatile?: (() => void) | undefined } = {};
 
 export function refuse(): never {
   throw new Rejection("no", { code: "NO" });
@@ -26,7 +26,7 @@ class Plain extends Service {
   entries: unknown[] = [];
   tally = new Tally();
   count = volatile(() => 0);
-  isOpen = volatile(() => false);
+  isOpen = volatile(() => (hooks.volatile?.(), false));
   #hidden = volatile(() => 0);
 
   /** Changes each sort of volatile field. */
@@ -86,6 +86,7 @@ export interface Setting {
 
 export function startKeys({ defaults = "0.6", keys, sleep = true }: Setting = {}) {
   hooks.restarted = undefined;
+  hooks.volatile = undefined;
   let sleeps = keys === "asleep";
   const shop = (app({ version: 1, defaults, parts: false }) as any)
     .keyed("accounts/:id", ScriptedKey, { sleep })

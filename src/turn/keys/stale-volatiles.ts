@@ -18,6 +18,7 @@ import type { EnteredKey } from "../current/entered-keys.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { isShapeOfProgram } from "../sorted/code-tags.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
+import { AssertionFailure } from "../../base/assert.ts";
 
 interface RenewedKeys {
   readonly app: AppDefinition;
@@ -83,9 +84,11 @@ export class StaleVolatiles {
     }
     // The functions of the fields may write to the state, which only a turn allows. Such writes are undone.
     this.#heap.begin(true);
-    const isRenewed = this.#renew(turn, key);
-    this.#heap.undo();
-    if (!isRenewed) return;
+    try {
+      if (!this.#renew(turn, key)) return;
+    } finally {
+      this.#heap.undo();
+    }
     started.delete(service);
     indexes().onRenewal?.(name);
   }
@@ -99,7 +102,9 @@ export class StaleVolatiles {
       const record = classOfInstance(object)!;
       try {
         makeVolatiles(object, { record });
-      } catch {
+      } catch (error) {
+        // Between turns, nothing else would notice a failed assertion.
+        if (error instanceof AssertionFailure) throw error;
         const fields = `the volatile fields of ${shortName(record.name)} keep the changes of a run that was undone`;
         ports.warnOnce?.(`${fields}, because the object is frozen, or the function of a field has thrown`);
       }
