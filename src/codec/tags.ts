@@ -39,6 +39,9 @@ export const tag = {
   /** In the image of a group: the number of an object that has stayed in the heap. */
   shared: 35,
 
+  /** No value begins with this byte. In a list, it announces a row that has words behind its value (turn/rows/row-format.ts). */
+  rowWithWords: 127,
+
   /** 128 + n is the integer n, 0 <= n < 128. */
   smallInteger: 128,
 } as const;

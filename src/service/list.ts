@@ -33,6 +33,8 @@ export interface Listed<G, O, R> {
   readonly order?: O;
   /** What readers get: a copy of at most 4 KB. It can be any value that a message can carry. */
   readonly row: R;
+  /** The text in which `select` searches. Readers do not get it. The rows of one key can have 65,536 characters of it in each list. */
+  readonly text?: string | null | undefined | readonly (string | null | undefined)[];
 }
 
 /**

@@ -22,6 +22,8 @@ export interface CompiledStamp extends Readonly<Record<"group" | "order" | "row"
 
 type StampInsertion = [at: number, text: string];
 
+const entryFields: ReadonlySet<string | undefined> = new Set(["group", "order", "row", "text"]);
+
 /** Where to insert which texts into a module, so that its lists get their stamps. `isOwn`: whether it belongs to the program. */
 export function stampInsertionsOf(program: Node, code: string, isOwn: boolean): StampInsertion[] {
   const stamps = [...stampsOf(program, code)];
@@ -51,7 +53,7 @@ function* stampsForOtherModules(
 function isEntryOfList(node: Node): boolean {
   if (node.type !== "ObjectExpression") return false;
   const names = (node["properties"] as Node[]).map(propertyNameOf);
-  return names.includes("row") && names.every((name) => name === "group" || name === "order" || name === "row");
+  return names.includes("row") && names.every((name) => entryFields.has(name));
 }
 
 /** The stamp as an expression. `hasNames` is false in a finished bundle, where the names of the source no longer exist. */

@@ -5,6 +5,10 @@
  *
  * The first sequence is the *group*, and the second the *position* (sortable.ts). The state and the index in memory share these texts,
  * so a row costs no objects, and a changed row is found by comparing texts.
+ *
+ * A row with the field `text` has this in place of the value. Each of its words (words.ts) has a space on both sides.
+ *
+ *   0x7F   the length of the value, in two bytes   the value   the words
  */
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
@@ -12,6 +16,7 @@ import { formatName } from "../../base/service-key.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
 import { Reader } from "../../codec/reader.ts";
+import { tag } from "../../codec/tags.ts";
 import { temporalNameOf } from "../../codec/temporal.ts";
 import { Writer } from "../../codec/writer.ts";
 import { whileReading } from "../../heap/changes/barrier.ts";
@@ -22,11 +27,16 @@ import { refuseThenable } from "../running/call-handler.ts";
 import type { StoredRows } from "../state/key-tables.ts";
 import { decodeSequence, encodeSortable, endOfSequence, terminator } from "./sortable.ts";
 import { listFunction } from "../current/turn-keys.ts";
+import { foldedWords } from "./words.ts";
 
 const maxRowBytes = 4096;
 export const maxRowsPerKey = 1_000;
 /** The limit for the group and the order of a row together, in UTF-16 code units. */
 const maxSortLength = 4096;
+/** The limit for the `text` of all rows that one key has in a list, in UTF-16 code units. */
+const maxTextLength = 65_536;
+/** In a row with words, the tag and the length come before the value. */
+const headerLength = 3;
 
 /** A key whose rows are computed. */
 export interface ListedKey {
@@ -83,9 +93,10 @@ function encodeRows(list: DeclaredList, params: readonly string[], returned: unk
   const keyText = encodeAll(list.isGlobal ? params : params.slice(1));
   // Rows of one key with the same group and order are numbered, so that each has a position of its own.
   const duplicates = listed.length > 1 ? new Map<string, number>() : undefined;
+  let textLength = 0;
   // Spreading fills the holes of an array, which `map` would skip.
   const rows = [...listed].map((each) => {
-    const { group, order, row } = checkedRow(each);
+    const { group, order, row, texts } = checkedRow(each);
     const sortText = encodeGroup(owner, group, invalidSortable) + encodeOrder(order, invalidSortable);
     if (sortText.length > maxSortLength && writtenLength(group, order) > maxSortLength)
       throw new InvalidRow(
@@ -93,8 +104,12 @@ function encodeRows(list: DeclaredList, params: readonly string[], returned: unk
       );
     const duplicate = duplicates?.get(sortText) ?? 0;
     duplicates?.set(sortText, duplicate + 1);
+    if (texts !== undefined) textLength += texts.reduce((sum, text) => sum + text.length, 0);
+    if (textLength > maxTextLength)
+      throw new InvalidRow(`returned more than ${maxTextLength} characters (UTF-16 code units) as \`text\``);
+    const value = texts === undefined ? encodeValue(row) : withWords(encodeValue(row), texts);
     // Joining makes one flat string, where `+` would keep all pieces in memory.
-    return [sortText, keyText, duplicate === 0 ? "" : encodeSortable(duplicate), terminator, encodeValue(row)].join("");
+    return [sortText, keyText, duplicate === 0 ? "" : encodeSortable(duplicate), terminator, value].join("");
   });
   return storedRowsOf(rows);
 }
@@ -109,15 +124,32 @@ function checkedRow(listed: unknown): {
   readonly group: readonly unknown[];
   readonly order: unknown;
   readonly row: unknown;
+  readonly texts: readonly string[] | undefined;
 } {
   if (typeof listed !== "object" || listed === null || !("row" in listed))
     throw new InvalidRow("returned something other than { group, order, row }, an array of these, or undefined");
   const { group = [], order, row } = listed as { group?: unknown; order?: unknown; row: unknown };
-  const name = Object.keys(listed).find((each) => each !== "group" && each !== "order" && each !== "row");
+  const names = Object.keys(listed);
+  const name = names.find((each) => each !== "group" && each !== "order" && each !== "row" && each !== "text");
   if (name !== undefined) throw new InvalidRow(`returned the unknown field ${JSON.stringify(name)} beside \`row\``);
   if (!Array.isArray(group)) throw new InvalidRow("returned a group that is not an array");
   if (Array.isArray(order) && order.length === 0) throw new InvalidRow("returned an empty array as an order");
-  return { group, order, row };
+  // An inherited `text` is ignored, as it was before 0.7.0.
+  const texts = names.includes("text") ? checkedTexts(Reflect.get(listed, "text")) : undefined;
+  return { group, order, row, texts };
+}
+
+function checkedTexts(text: unknown): string[] {
+  const given: readonly unknown[] = Array.isArray(text) ? text : [text];
+  const texts = given.filter((each) => each !== undefined && each !== null && each !== "");
+  if (texts.every((each) => typeof each === "string")) return texts;
+  throw new InvalidRow("returned a `text` that is neither a string nor an array of strings");
+}
+
+/** Two spaces separate the texts, so that no phrase reaches from one into the next. */
+function withWords(value: string, texts: readonly string[]): string {
+  const header = String.fromCharCode(tag.rowWithWords, value.length >> 8, value.length & 0xff);
+  return `${header}${value} ${texts.map(foldedWords).join("  ")} `;
 }
 
 function invalidSortable(what: string): Error {
@@ -208,9 +240,22 @@ export function splitPosition(position: string, paramCount: number): { order: So
 
 /** A new copy of the value in a row of this group. */
 export function valueOfRow(row: string, group: string): unknown {
-  const start = endOfSequence(row, group.length);
-  for (let at = start; at < row.length; at++) rowBytes[at - start] = row.charCodeAt(at);
-  return readMessageValue(new Reader(rowBytes, 0, row.length - start));
+  return valueBehind(row, endOfSequence(row, group.length));
+}
+
+/** Like `valueOfRow`. `positionEnd` is the index behind the terminator of the row's position. */
+function valueBehind(row: string, positionEnd: number): unknown {
+  const end = startOfWords(row, positionEnd);
+  const start = end === row.length ? positionEnd : positionEnd + headerLength;
+  for (let at = start; at < end; at++) rowBytes[at - start] = row.charCodeAt(at);
+  return readMessageValue(new Reader(rowBytes, 0, end - start));
+}
+
+/** The index of the space before the first word. For a row without the field `text`, it is the length of the row. */
+function startOfWords(row: string, positionEnd: number): number {
+  if (row.charCodeAt(positionEnd) !== tag.rowWithWords) return row.length;
+  const valueLength = (row.charCodeAt(positionEnd + 1) << 8) | row.charCodeAt(positionEnd + 2);
+  return positionEnd + headerLength + valueLength;
 }
 
 export function storedRowsOf(rows: readonly string[]): StoredRows | undefined {

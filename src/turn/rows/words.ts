@@ -1,0 +1,34 @@
+/**
+ * The tokenizer. It turns a text into the *words* that a row stores and a search compares: without case and accents, with one space
+ * between them, and in UTF-8 with a character for each byte. Stored rows depend on these rules, so they use no dictionary and no locale.
+ */
+import { readNarrow } from "../../codec/narrow-text.ts";
+
+declare class TextEncoder {
+  encode(text: string): Uint8Array;
+}
+
+const encoder = new TextEncoder();
+const beyondAscii = /[\x80-\uffff]/;
+/** These two match each run of separators, unless it is a single space already. */
+const asciiSeparators = /[^a-z0-9]{2,}|[^a-z0-9 ]/g;
+const separators = /[^\p{L}\p{N}\p{M}\u00ad]{2,}|[^\p{L}\p{N}\p{M}\u00ad ]/gu;
+/** Accents, Arabic vowel signs, variation selectors and the soft hyphen. */
+const ignoredMarks = /[\u0300-\u036f]|[\u064b-\u065f]|[\ufe00-\ufe0f]|\u00ad/g;
+/** The letters that Unicode does not decompose, with what people type for them. */
+const plainSpellings: Readonly<Record<string, string>> = { ς: "σ", ø: "o", ł: "l", đ: "d", æ: "ae", œ: "oe" };
+const respelledLetters = new RegExp(`[${Object.keys(plainSpellings).join("")}]`, "g");
+/** Thai, Lao, Burmese, Khmer, kana, Han and Hangul, in which each character counts as a word. */
+const singleCharacterWords =
+  /[\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af\u{20000}-\u{3ffff}]/gu;
+
+export function foldedWords(text: string): string {
+  if (!beyondAscii.test(text)) return text.toLowerCase().replace(asciiSeparators, " ").trim();
+  // Symbols are removed before the decomposition, which would turn "™" into letters.
+  const unaccented = text.replace(separators, " ").normalize("NFKD").replace(ignoredMarks, "");
+  // The way through upper case turns "ß" into "ss".
+  const lowerCase = unaccented.toLowerCase().toUpperCase().toLowerCase().normalize("NFC");
+  const respelled = lowerCase.replace(respelledLetters, (letter) => plainSpellings[letter]!);
+  const words = respelled.replace(singleCharacterWords, " $& ").replace(separators, " ").trim();
+  return readNarrow(encoder.encode(words));
+}
