@@ -118,5 +118,17 @@ export interface SortedMerge {
   /** "skip" leaves damaged entries out, and marks them as lost. "unmark" removes the marks. Both need a merge of all files. */
   readonly damage?: "skip" | "unmark" | undefined;
   /** An entry for which this returns true is treated as a tombstone. Of a longer value, it gets only the first MiB. */
-  readonly isExpired?: (key: string, value: Uint8Array) => boolean;
+  readonly isExpired?: ((key: string, value: Uint8Array) => boolean) | undefined;
+  /** The data from which another thread makes the same `isExpired`. */
+  readonly expiry?: EntryExpiry;
+  /** The size of all `files`. Only a merge that is known to be large goes to another thread. */
+  readonly sourceBytes?: number;
+}
+
+/** What the state says about entries that no longer count (turn/sleep/expired-entries.ts). */
+export interface EntryExpiry {
+  /** The last number that a table of rows has got, and the tables that still exist. */
+  readonly rowTables: { readonly last: number; readonly live: ReadonlySet<number> };
+  /** The node time up to which idempotency keys have expired. */
+  readonly expiredUpTo: number | undefined;
 }

@@ -240,6 +240,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "lone-snapshot",
     "manifest",
     "merge-files",
+    "merge-stream",
     "mirrored-disk",
     "outbox-blocks",
     "owner-file-node",

@@ -34,10 +34,13 @@ const noBytes = new Uint8Array(0);
 /** Work that can be paused at each `yield`. */
 export type WritingSteps = Generator<void, void>;
 
+/** A file, or a function that takes its bytes in order and does not keep them. */
+type WriterTarget = DiskFile | ((bytes: Uint8Array) => void);
+
 /** All methods throw DiskErrors. */
 export class SortedFileWriter {
   readonly #disk: Disk;
-  readonly #file: DiskFile;
+  readonly #target: WriterTarget;
   readonly #salt: number;
   readonly #out = new Writer();
   readonly #pointers = new Writer(32);
@@ -49,9 +52,9 @@ export class SortedFileWriter {
   #entries = 0;
   #tombstones = 0;
 
-  constructor(disk: Disk, file: DiskFile, salt: number) {
+  constructor(disk: Disk, target: WriterTarget, salt: number) {
     this.#disk = disk;
-    this.#file = file;
+    this.#target = target;
     this.#salt = salt;
     writeHeader(this.#out, salt);
     this.#seal(0);
@@ -168,7 +171,8 @@ export class SortedFileWriter {
   #flush(): void {
     const out = this.#out;
     if (out.length === 0) return;
-    this.#disk.write(this.#file, this.#writtenBytes, out.bytes, 0, out.length);
+    if (typeof this.#target === "function") this.#target(out.view());
+    else this.#disk.write(this.#target, this.#writtenBytes, out.bytes, 0, out.length);
     this.#writtenBytes += out.length;
     out.reset();
   }

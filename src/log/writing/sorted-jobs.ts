@@ -2,6 +2,8 @@
  * Writes and merges the sorted files of a running node, in slices that the driver schedules. A file is reported only when it
  * and its name are durable, and no record names it before (K8). A job that fails removes its file and leaves its sources, so
  * nothing is lost. Only a failed sync of the directory also stops the log, whose own files it may concern.
+ *
+ * The bytes of a merge may come from another thread (merge-stream.ts). Its slices then only write them.
  */
 import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -12,6 +14,7 @@ import type { DiskWork } from "../disk/disk-work.ts";
 import { listLogFiles, sortedName } from "../disk/file-names.ts";
 import { logFailure } from "../disk/log-error.ts";
 import { mergeSteps } from "../sorted/merge-files.ts";
+import type { MergeOffloader, OffloadedMerge } from "../sorted/merge-stream.ts";
 import { SortedFileWriter, type WritingSteps } from "../sorted/sorted-writer.ts";
 
 const mebibyte = 1024 * 1024;
@@ -31,6 +34,8 @@ const inOrderBytesPerMs = 128 * 1024;
 const backlogMerges = 3;
 /** Each merge has a descriptor and a buffer for each of its sources. Further merges wait. */
 const maxRunningMerges = 4;
+/** From this many merges on, no new file begins while another thread merges, because slices do not slow down for that thread. */
+const maxMerges = 8;
 /** Ends a slice also on a simulated disk, whose clock stands still during it. */
 const stepsPerMs = 32;
 /** A merge is short until it has taken this many steps, which is some MiB. */
@@ -44,6 +49,8 @@ export type SortedJobResult = SortedFileSize | MaceKenError | null;
 
 export interface SortedJobsOptions {
   readonly directory: string;
+  /** Without it, all merges run in this thread. */
+  readonly offloader: MergeOffloader | undefined;
   /** The free space that a job must leave for the log and its next snapshot. */
   reservedBytes(): number;
   onDirectorySyncFailed(error: DiskError): void;
@@ -55,14 +62,18 @@ interface Job {
   readonly id: SortedFileId;
   readonly path: string;
   readonly isMerge: boolean;
+  offload(): OffloadedMerge | undefined;
   stepsOf(writer: SortedFileWriter): WritingSteps;
   done(result: SortedJobResult): void;
   /** Whether an older file with this name was searched for, and removed. */
   isNameCleared: boolean;
-  open: { readonly file: DiskFile; readonly writer: SortedFileWriter; readonly steps: WritingSteps } | undefined;
+  open: { readonly file: DiskFile; readonly steps: Generator<void, SortedFileSize | undefined> } | undefined;
+  /** Set while another thread computes the bytes. */
+  offloaded: OffloadedMerge | undefined;
   /** Set when the last byte is written. */
   size: SortedFileSize | undefined;
   stepCount: number;
+  writtenBytes: number;
   syncedBytes: number;
   isSyncing: boolean;
 }
@@ -90,27 +101,32 @@ export class SortedJobs {
 
   /** Calls `done` exactly once; at once if the log is closed. */
   write(id: SortedFileId, entries: readonly SortedEntry[], done: Job["done"]): void {
-    this.#add(id, false, (writer) => writer.addAll(entries), done);
+    this.#add(id, undefined, (writer) => writer.addAll(entries), done);
   }
 
   /** Calls `done` like `write`. */
   merge(merge: SortedMerge, done: Job["done"]): void {
-    this.#add(merge.into, true, (writer) => mergeSteps(this.#disk, this.#options.directory, merge, writer), done);
+    this.#add(merge.into, merge, (writer) => mergeSteps(this.#disk, this.#options.directory, merge, writer), done);
   }
 
-  #add(id: SortedFileId, isMerge: boolean, stepsOf: Job["stepsOf"], done: Job["done"]): void {
+  #add(id: SortedFileId, merge: SortedMerge | undefined, stepsOf: Job["stepsOf"], done: Job["done"]): void {
     if (this.#isStopped) return done(null);
     assert(![...this.#jobs].some((job) => job.id.number === id.number), "one job at a time writes a sorted file");
     this.#retired.delete(id.number);
+    const { offloader, directory } = this.#options;
+    const offload: Job["offload"] = () => merge && offloader?.begin(directory, merge, () => this.onRunnable());
+    const isMerge = merge !== undefined;
     const progress = {
       isNameCleared: false,
       open: undefined,
+      offloaded: undefined,
       size: undefined,
       stepCount: 0,
+      writtenBytes: 0,
       syncedBytes: 0,
       isSyncing: false,
     };
-    this.#jobs.add({ id, path: this.#pathOf(id.number), isMerge, stepsOf, done, ...progress });
+    this.#jobs.add({ id, path: this.#pathOf(id.number), isMerge, offload, stepsOf, done, ...progress });
     this.onRunnable();
   }
 
@@ -130,16 +146,19 @@ export class SortedJobs {
 
   #runnableJobs(): Job[] {
     const jobs = [...this.#jobs];
-    const mayBeginMerge = jobs.filter((job) => job.isMerge && job.open !== undefined).length < maxRunningMerges;
-    return jobs.filter((job) => this.#canContinue(job) && (mayBeginMerge || !job.isMerge || job.open !== undefined));
+    const merges = jobs.filter((job) => job.isMerge);
+    const mayBeginMerge = merges.filter((job) => job.open !== undefined).length < maxRunningMerges;
+    const mayBeginFile = merges.length < maxMerges || merges.every((job) => job.offloaded === undefined);
+    const isAdmitted = (job: Job): boolean => job.open !== undefined || (job.isMerge ? mayBeginMerge : mayBeginFile);
+    return jobs.filter((job) => this.#canContinue(job) && isAdmitted(job));
   }
 
   #canContinue(job: Job): boolean {
-    if (!this.#jobs.has(job) || job.size !== undefined) return false;
+    if (!this.#jobs.has(job) || job.size !== undefined || job.offloaded?.isReady === false) return false;
     if (job.open === undefined) return !this.#removing.has(job.id.number);
     if (!job.isSyncing && this.#disk.isInOrder !== true) return true;
     let unsyncedBytes = 0;
-    for (const { open, syncedBytes } of this.#jobs) unsyncedBytes += (open?.writer.writtenBytes ?? 0) - syncedBytes;
+    for (const { writtenBytes, syncedBytes } of this.#jobs) unsyncedBytes += writtenBytes - syncedBytes;
     return unsyncedBytes < this.#maxUnsyncedBytes;
   }
 
@@ -172,7 +191,8 @@ export class SortedJobs {
   #step(job: Job): void {
     job.stepCount++;
     if (job.open === undefined) return this.#begin(job);
-    if (job.open.steps.next().done === true) job.size = job.open.writer.finish();
+    const step = job.open.steps.next();
+    if (step.done === true) job.size = step.value;
     this.#considerSync(job);
   }
 
@@ -184,9 +204,37 @@ export class SortedJobs {
     }
     this.#requireSpace(job);
     const file = this.#disk.create(job.path);
-    const writer = new SortedFileWriter(this.#disk, file, job.id.salt);
-    job.open = { file, writer, steps: job.stepsOf(writer) };
+    job.open = { file, steps: this.#writeFile(job, file) };
     raiseFormatForSorted(this.#disk, this.#options.directory);
+  }
+
+  *#writeFile(job: Job, file: DiskFile): Generator<void, SortedFileSize> {
+    const append = (bytes: Uint8Array): void => {
+      this.#disk.write(file, job.writtenBytes, bytes, 0, bytes.length);
+      job.writtenBytes += bytes.length;
+    };
+    const size = yield* this.#writeOffloaded(job, append);
+    assert(job.writtenBytes === (size?.bytes ?? 0), "another thread delivers a whole file, or nothing");
+    if (size !== undefined) return size;
+    const writer = new SortedFileWriter(this.#disk, append, job.id.salt);
+    yield* job.stepsOf(writer);
+    return writer.finish();
+  }
+
+  /** Returns undefined if no other thread takes the job. */
+  *#writeOffloaded(job: Job, append: (bytes: Uint8Array) => void): Generator<void, SortedFileSize | undefined> {
+    job.offloaded = job.offload();
+    if (job.offloaded === undefined) return undefined;
+    try {
+      for (;;) {
+        yield;
+        const end = job.offloaded.take(append);
+        if (end !== undefined) return end === "declined" ? undefined : end;
+      }
+    } finally {
+      job.offloaded.close();
+      job.offloaded = undefined;
+    }
   }
 
   /**
@@ -212,9 +260,9 @@ export class SortedJobs {
   }
 
   #considerSync(job: Job): void {
-    const { file, writer } = job.open!;
+    const { file } = job.open!;
     const { size } = job;
-    const upTo = writer.writtenBytes;
+    const upTo = job.writtenBytes;
     const minBytes = this.#disk.isInOrder === true ? 1 : syncEveryBytes;
     if (job.isSyncing || (size === undefined && upTo - job.syncedBytes < minBytes)) return;
     if (size === undefined) this.#requireSpace(job);
@@ -251,7 +299,7 @@ export class SortedJobs {
   #giveUp(job: Job, error: MaceKenError | null): void {
     this.#jobs.delete(job);
     if (job.open !== undefined) {
-      job.open.steps.return();
+      job.open.steps.return(undefined);
       this.#work.close(job.open.file);
       this.#remove(job.id.number);
     }

@@ -3,6 +3,7 @@
  */
 import type { MaceKenError } from "../../base/error.ts";
 import type { KeptForArchive } from "../disk/kept-for-archive.ts";
+import type { MergeOffloader } from "../sorted/merge-stream.ts";
 import type { HistoryQuota } from "./history.ts";
 import type { BegunSegment } from "./segments.ts";
 import type { SyncPolicy } from "./sync-policy.ts";
@@ -12,6 +13,8 @@ export const defaultFirstSegmentBytes = 1024 * 1024;
 export const defaultSliceBytes = 128 * 1024;
 
 export interface TurnLogOptions {
+  /** Computes merges of sorted files in another thread. It reads the real file system, whatever the log's disk is. */
+  readonly offloader?: MergeOffloader | undefined;
   readonly directory: string;
   /** Everything appended up to this turn is durable. May be called from within `flush`. */
   onDurable(lastTurn: number): void;

@@ -115,6 +115,7 @@ export class TurnLog {
     const { segmentBytes } = this;
     this.sorted = new SortedJobs(disk, this.#work, {
       directory,
+      offloader: options.offloader,
       reservedBytes: () => segmentsBesideSorted * segmentBytes + this.#snapshotBytes,
       onDirectorySyncFailed: (error) => this.#fail(error),
       onGivenUp: (code) => this.#makeRoomAfter(code),

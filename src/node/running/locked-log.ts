@@ -13,6 +13,7 @@ import type { HistoryQuota } from "../../log/writing/history.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import { endedAfterFirstTurn } from "../handover/new-process.ts";
+import { ThreadOffloader } from "../merging/merge-offloader.ts";
 import { crashNoteName } from "../process/crash-note-file.ts";
 import { nodeScheduler } from "../process/node-time.ts";
 import { randomUint32 } from "../process/random-name.ts";
@@ -20,6 +21,8 @@ import type { NodeStorage } from "./storage.ts";
 
 /** How long to wait for the lock of a process that could not take over. */
 const lockAgainMs = 10_000;
+/** The nodes of a process share one thread for their merges. */
+const offloader = new ThreadOffloader();
 
 export class LockedLog {
   readonly #name: string;
@@ -55,6 +58,7 @@ export class LockedLog {
         onFailed: (error) => this.#driver.fail(error),
         onReserved: (reserved) => this.#space.reserved(reserved),
         archive: archive?.kept,
+        offloader,
       },
     );
   }

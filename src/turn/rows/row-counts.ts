@@ -11,7 +11,7 @@ import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { SortedBatch } from "../sorted/write-buffer.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { TableIndex } from "../state/table-watcher.ts";
-import { countKeyOf, findsDroppedRows, isRowKey } from "./row-entries.ts";
+import { countKeyOf, findsDroppedRows, isRowKey, rowTablesOf } from "./row-entries.ts";
 import { ChurnMap, Counts } from "../collections/churn-map.ts";
 
 /**
@@ -90,7 +90,7 @@ export class RowCounts {
    * the files nor whether one of these entries has a tombstone.
    */
   *addTo(state: NodeState, entries: SortedBatch["entries"]): Generator<undefined, void> {
-    const isDropped = findsDroppedRows(state);
+    const isDropped = findsDroppedRows(rowTablesOf(state));
     const changes = new Map<string, number>();
     let work = 0;
     for (const [key, value] of entries) {

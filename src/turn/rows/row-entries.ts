@@ -9,7 +9,7 @@
  * (global-rows.ts). No number is used twice, so the entries of a table that has left the state are invisible at once,
  * and a merge drops them.
  */
-import type { KeyRange } from "../../base/sorted-files.ts";
+import type { EntryExpiry, KeyRange } from "../../base/sorted-files.ts";
 import { readNarrow } from "../../codec/narrow-text.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
@@ -39,10 +39,12 @@ export function* tablesOf({ lists }: NodeState): Iterable<NumberedRows> {
   }
 }
 
+export function rowTablesOf(state: NodeState): EntryExpiry["rowTables"] {
+  return { last: state.lastRowTable ?? 0, live: new Set(Array.from(tablesOf(state), ({ table }) => table)) };
+}
+
 /** Returns a test for the entries of tables that the state no longer has. It stays right when the state changes. */
-export function findsDroppedRows(state: NodeState): (key: string) => boolean {
-  const last = state.lastRowTable ?? 0;
-  const live = new Set(Array.from(tablesOf(state), ({ table }) => table));
+export function findsDroppedRows({ last, live }: EntryExpiry["rowTables"]): (key: string) => boolean {
   return (key) => (key[0] === "r" || key[0] === "o") && tableInKey(key) <= last && !live.has(tableInKey(key));
 }
 
