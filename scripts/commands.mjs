@@ -78,6 +78,7 @@ export const commands = {
       ["growth", "bench/growth.ts", "whether a step gets slower with more keys, timers, waiting calls or data"],
       ["savepoints", "bench/savepoints.ts", "whether a direct call gets slower beside a larger collection"],
       ["lists", "bench/lists.ts", "what a list adds to a write, and how long pages and erasures take"],
+      ["select", "bench/select/main.ts", "searches and sums with `select`, beside SQLite's FTS5 and PostgreSQL"],
       ["import", "bench/import.ts", "the rate and the memory of `maceken import`, beside a minimal HTTP client"],
       ["streams", "bench/streams.ts", "changes beside 10,000 idle web pages, and tokens that stream to pages"],
       ["parts", "bench/parts.ts", "how throughput changes with the number of parts"],

@@ -108,6 +108,7 @@ export const tiers = [
       "protocol/",
       "runner/",
       "scheduling/",
+      "select/",
       "sleep/",
     ],
     long: [],

@@ -21,8 +21,11 @@ export {
   list,
   type List,
   type Listed,
+  type ListFilter,
+  type ListSelection,
   type Order,
   type Pageable,
+  select,
   type Sortable,
 } from "./service/list.ts";
 export { effect, type EffectOptions } from "./service/effect.ts";

@@ -2,11 +2,11 @@
 import type { TicketRow } from "./helpdesk.ts";
 
 /** The byte order mark makes Excel read the file as UTF-8. */
-const header = "\ufeffid,title,priority,status,opened\r\n";
+const header = "\ufeffid,title,priority,status,opened,minutes\r\n";
 
 export function toCsv(tickets: readonly TicketRow[], { hasHeader }: { hasHeader: boolean }): string {
-  const lines = tickets.map(({ id, title, priority, status, openedAt }) =>
-    [id, asText(title), priority, status, `${new Date(openedAt).toISOString()}\r\n`].join(","),
+  const lines = tickets.map(({ id, title, priority, status, openedAt, minutes }) =>
+    [id, asText(title), priority, status, new Date(openedAt).toISOString(), `${minutes}\r\n`].join(","),
   );
   return (hasHeader ? header : "") + lines.join("");
 }

@@ -1,5 +1,5 @@
 // A help desk for many customers. Each customer is an organisation, and its tickets are keys below it.
-import { app, direct, list, type Messages, Service, type Timer } from "maceken";
+import { app, direct, list, type Messages, select, Service, type Timer } from "maceken";
 import { z } from "zod";
 import { toCsv } from "./csv.ts";
 import { effects } from "./effects.ts";
@@ -9,6 +9,12 @@ const Status = z.enum(["open", "late", "closed"]);
 const Priority = z.enum(["normal", "urgent"]);
 const Text = z.string().trim().min(1).max(200);
 const Cursor = z.string().optional();
+const Filter = z.object({
+  search: z.string().optional(),
+  priority: Priority.optional(),
+  minMinutes: z.number().optional(),
+});
+type Filter = z.infer<typeof Filter>;
 type Status = z.infer<typeof Status>;
 type Priority = z.infer<typeof Priority>;
 
@@ -20,7 +26,7 @@ export class Org extends Service<typeof effects> {
     // Only this message makes an organisation, so a late request cannot bring a deleted one back.
     signUp: { creates: true, args: [Text, z.email().max(254)], guard: (org) => org.name === "" },
     open: { args: [Text, Priority], guard: (org) => !org.isLeaving },
-    overview: { readOnly: true, args: [Status, Cursor] },
+    overview: { readOnly: true, args: [Status, Cursor, Filter.optional()] },
     csv: { readOnly: true, args: [Cursor] },
     escalate: { from: "peers" },
     leave: { guard: (org) => !org.isLeaving },
@@ -49,14 +55,23 @@ export class Org extends Service<typeof effects> {
     return direct(Ticket, this.id, `${this.lastTicket}`).create(title, priority);
   }
 
-  /** Everything that the page shows, in one answer, so that the rows and the counts agree. */
-  overview(status: Status, after?: string) {
-    const { byStatus } = Ticket.lists; // has only the tickets of this organisation
-    const { rows, next } = byStatus(status).page({ reverse: true, limit: 10, after });
+  /** Everything that the page shows, in one answer, so that the rows, the counts and the sums agree. */
+  overview(status: Status, after?: string, { search, priority, minMinutes = 0 }: Filter = {}) {
+    // The list has only the tickets of this organisation.
+    const matching = (group: Status) =>
+      select(Ticket.lists.byStatus(group), {
+        search,
+        where: (row) => (priority === undefined || row.priority === priority) && row.minutes >= minMinutes,
+      });
+    const { rows, next } = matching(status).page({ reverse: true, limit: 10, after });
     return {
       name: this.name,
-      counts: { open: byStatus("open").count(), late: byStatus("late").count(), closed: byStatus("closed").count() },
-      rows: this.ticketsOf(rows),
+      counts: { open: matching("open").count(), late: matching("late").count(), closed: matching("closed").count() },
+      minutes: matching(status).sumBy(
+        (row) => row.priority,
+        (row) => row.minutes,
+      ),
+      rows: this.ticketsOf(rows.map(({ id }) => id)),
       next,
     };
   }
@@ -88,7 +103,7 @@ export class Org extends Service<typeof effects> {
     this.turn.erase(); // the organisation, its tickets and their timers
   }
 
-  /** A join: the lists have only IDs, and the tickets supply the rest. It wakes no ticket, and a live page follows each of them. */
+  /** A join: the lists give the IDs, and the tickets supply the rest. It wakes no ticket, and a live page follows each of them. */
   private ticketsOf(ids: readonly string[]): TicketRow[] {
     return ids.map((id) => direct(Ticket, this.id, id).summary());
   }
@@ -98,13 +113,19 @@ export class Ticket extends Service {
   static readonly messages: Messages<Ticket> = {
     create: { creates: true, from: "peers" },
     summary: { readOnly: true, from: "peers" },
+    work: { args: [z.int().min(1).max(1440)] },
     close: true,
     reopen: true,
   };
   // The node stores the rows in the same turn as the ticket, so no code has to update them.
   static readonly lists = {
     all: list((ticket: Ticket) => ({ order: Number(ticket.id), row: ticket.id })),
-    byStatus: list((ticket: Ticket) => ({ group: [ticket.status], order: Number(ticket.id), row: ticket.id })),
+    byStatus: list((ticket: Ticket) => ({
+      group: [ticket.status],
+      order: Number(ticket.id),
+      text: [ticket.id, ticket.title], // for the search box
+      row: { id: ticket.id, priority: ticket.priority, minutes: ticket.minutes }, // for the filters and sums
+    })),
   };
   readonly org: string;
   readonly id: string;
@@ -112,6 +133,7 @@ export class Ticket extends Service {
   priority: Priority = "normal";
   status: Status = "open";
   openedAt = 0;
+  minutes = 0;
   deadline: Timer | undefined;
 
   constructor(org: string, id: string) {
@@ -129,8 +151,12 @@ export class Ticket extends Service {
   }
 
   summary(): TicketRow {
-    const { id, title, priority, status, openedAt } = this;
-    return { id, title, priority, status, openedAt };
+    const { id, title, priority, status, openedAt, minutes } = this;
+    return { id, title, priority, status, openedAt, minutes };
+  }
+
+  work(minutes: number): void {
+    this.minutes += minutes;
   }
 
   close(): void {
@@ -152,9 +178,9 @@ export class Ticket extends Service {
   }
 }
 
-export type TicketRow = Pick<Ticket, "id" | "title" | "priority" | "status" | "openedAt">;
+export type TicketRow = Pick<Ticket, "id" | "title" | "priority" | "status" | "openedAt" | "minutes">;
 
-export default app({ version: 1, defaults: "0.6" })
+export default app({ version: 1, defaults: "0.7" })
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/tickets/:id", Ticket)
   .outside(effects)

@@ -5,7 +5,13 @@ import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { noCounts } from "#maceken/log/writing/turn-log-options.js";
-import { backlogMetricsText, keyMetricsText, sleepMetricsText, metricsText } from "#maceken/observe/state/metrics.js";
+import {
+  backlogMetricsText,
+  keyMetricsText,
+  scanMetricsText,
+  sleepMetricsText,
+  metricsText,
+} from "#maceken/observe/state/metrics.js";
 import { partsMetricsText } from "#maceken/observe/state/part-metrics.js";
 import { AppDefinition } from "#maceken/service/app.js";
 
@@ -30,7 +36,9 @@ export function metricsPage(): string {
   const { progress: archive } = new KeptForArchive();
   const log = { counters: noCounts(), liveBytes: 0, reserved: true, syncTimes: new Histogram(), archive } as never;
   const kinds = [{ name: "tickets", path: "tickets/:id", keys: 0 }];
-  const ofKeys = keyMetricsText({ kinds, lists: [{ name: "tickets.byStatus", global: true, rows: 0 }] }, 0);
+  const ofKeys =
+    keyMetricsText({ kinds, lists: [{ name: "tickets.byStatus", global: true, rows: 0 }] }, 0) +
+    scanMetricsText({ scannedRows: new Map([["tickets.byStatus", 0]]), cacheBytes: 0 });
   const page = metricsText(kernel, {
     live: { listeners: 0, questions: 0, runs: 0, slowRuns: 0, turnedAway: 0, spentMs: 0, bytes: 0 },
     unanswered: 0,

@@ -276,9 +276,9 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
 }
 
 function ListView({ overview, query }: { readonly overview: Overview; readonly query: Query }) {
-  const { list, owner, group, reverse, after } = query;
+  const { list, owner, group, search, reverse, after } = query;
   const { answer, error } = useAnswer<OfParts<ListTable>>(
-    { command: "list table", list: list!, owner, group, reverse: reverse !== undefined || undefined, after },
+    { command: "list table", list: list!, owner, group, search, reverse: reverse !== undefined || undefined, after },
     everyMs,
     true,
   );
@@ -292,23 +292,31 @@ function ListView({ overview, query }: { readonly overview: Overview; readonly q
   return (
     <WithTables overview={overview} current={list}>
       <h2>{shown(list!)}</h2>
-      {owner === undefined && group === undefined ? (
+      {owner === undefined && group === undefined && search === undefined ? (
         <span class="beside soft">{figures && counted(figures.rows, "row")}</span>
       ) : (
         <a class="beside" href={linkToData({ list, reverse })}>
           All rows
         </a>
       )}
-      <a class="beside" href={linkToData({ list, owner, group, reverse: reverse === undefined ? "yes" : undefined })}>
+      <a
+        class="beside"
+        href={linkToData({ list, owner, group, search, reverse: reverse === undefined ? "yes" : undefined })}
+      >
         {reverse === undefined ? "Last row first" : "First row first"}
       </a>
       {figures?.global === false && (
         <SearchForm
           title={`Only this ${params[0]}`}
           value={owner}
-          linkFor={(text) => linkToData({ list, owner: ownerIn(text), reverse })}
+          linkFor={(text) => linkToData({ list, owner: ownerIn(text), search, reverse })}
         />
       )}
+      <SearchForm
+        title="Words in the text"
+        value={search}
+        linkFor={(text) => linkToData({ list, owner, group, search: text, reverse })}
+      />
       {group !== undefined && (
         <p>
           Only the group <code>{shown(group.slice(1, -1))}</code>
@@ -323,7 +331,7 @@ function ListView({ overview, query }: { readonly overview: Overview; readonly q
 }
 
 function ListRows({
-  table: { list, rows },
+  table: { list, rows, search },
   params,
   reverse,
 }: {
@@ -353,7 +361,7 @@ function ListRows({
             {hasGroups && (
               <td class="cell">
                 {group.length > 0 && (
-                  <a href={linkToData({ list: list.name, owner, group: JSON.stringify(group), reverse })}>
+                  <a href={linkToData({ list: list.name, owner, group: JSON.stringify(group), search, reverse })}>
                     <code>{shown(JSON.stringify(group).slice(1, -1))}</code>
                   </a>
                 )}

@@ -33,6 +33,8 @@ const waitNoteIntervalMs = 10 * 60_000;
  * young. So pretenuring ends at this many cached keys, which saves 8 % of a write to a sleeper.
  */
 const maxPretenuredKeys = 250;
+/** Caches grow only while the heap, with its garbage, is below this share of the size at which requests are refused. */
+const maxShareWithCaches = 0.8;
 const mebibyte = 1024 * 1024;
 const remedy = "start the node with a larger --max-old-space-size";
 
@@ -190,6 +192,13 @@ export class MemoryGuard implements MemoryGauge {
     engine.allowNearlyFull();
     engine.collectYoung();
     if (!this.#pressure.hasRoomFor(bytes)) engine.collectAll();
+  }
+
+  freeCacheBytes(): number {
+    const { engine, limits } = this.#ports;
+    return this.#pressure.level === "none"
+      ? Math.max(0, maxShareWithCaches * limits.fullBytes - engine.usedBytes())
+      : 0;
   }
 
   startHasRoomFor(bytes: number): boolean {

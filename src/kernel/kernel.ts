@@ -42,8 +42,8 @@ export interface Kernel {
    * "rolling", the driver calls this between steps. Returns false when a walk through the heap is done.
    */
   audit(maxObjects: number): boolean;
-  /** Makes the audits let go of the objects that they have yet to check, which later turns may have dropped. */
-  releaseAudited(): void;
+  /** Empties the scan cache, and makes the audits let go of the objects that they have yet to check, which later turns may have dropped. */
+  releaseMemory(): void;
   /** With the audit "amortised", checks the turns that it has not checked yet. Errors: MK_HEAP_UNTRACKED_WRITE. */
   catchUpAudit(report: (note: Note) => void): void;
   /** Begins a snapshot, which the caller takes in slices between steps. */

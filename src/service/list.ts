@@ -1,4 +1,4 @@
-/** `list`, which declares a list of the keys of a kind, and the types with which programs read one. turn/lists/ keeps the rows. */
+/** `list`, which declares a list of the keys of a kind, and `select` and the types with which programs read one. turn/lists/ keeps the rows. */
 import { MaceKenError } from "../base/error.ts";
 import { runningTurn } from "./turn-context.ts";
 
@@ -206,4 +206,78 @@ export function list<T, R, const G extends readonly Sortable[] = [], O extends O
   read.anyOf = (groups: unknown): object => runningTurn("a list").openUnion(definition, groups);
   definitions.set(read, definition);
   return read as KindList<G, O, R>;
+}
+
+/**
+ * Which rows `select` takes. A row must meet all conditions that are given.
+ * @example
+ * const filter: ListFilter<number, { cents: number }> = { search: "taxi", where: (row) => row.cents > 0 };
+ */
+export interface ListFilter<O, R> extends Pick<Bounds<O>, "from" | "below"> {
+  /** Gets a copy of each row. It cannot write, send, wait, call `direct` or read a list. */
+  readonly where?: ((row: R) => boolean) | undefined;
+  /**
+   * The text that a user has typed. Each term must begin a word of the row's `text`, whatever its case and accents. Quotes ask for whole
+   * words in sequence. A blank search takes all rows. More than 32 terms or 1,000 characters are rejected with MK_ARGUMENTS_INVALID.
+   */
+  readonly search?: string | undefined;
+  /** One term of `search` is enough. */
+  readonly anyTerm?: boolean | undefined;
+}
+
+/**
+ * What `select` returns. Each call of a method scans the rows again. It cannot be stored, sent, or kept across an `await`.
+ * @group Supporting types
+ */
+export interface ListSelection<R> {
+  /** One page in the order of the list, with the list's cursors. Every page but the last is full. `offset` skips up to 10,000 matches. */
+  page(bounds?: Omit<Bounds<never>, "from" | "below"> & { readonly offset?: number | undefined }): {
+    rows: R[];
+    next?: string;
+  };
+  /** The rows that are most relevant to `search`, by BM25: 20 by default, and at most 1,000. Ties keep the order of the list. */
+  best(limit?: number): R[];
+  /** The number of matching rows. */
+  count(): number;
+  /** The exact sum, rounded once; 0 without rows. A value that is not a finite number of at most 1e300 throws MK_USAGE. */
+  sum(value: (row: R) => number): number;
+  /** The count and the sum for each result of `by`, sorted by these results. Without `value`, the sums are 0. */
+  sumBy<B extends Sortable>(by: (row: R) => B, value?: (row: R) => number): { by: B; count: number; sum: number }[];
+}
+
+/**
+ * Filters, searches and sums a group of a list, or the groups of `anyOf`. It sees the same rows as `page`, also in a live query, and wakes no key.
+ *
+ * It uses no index, but scans the rows between `from` and `below`, so its time grows with their number. A call that would pass 100,000 rows
+ * or 64 MiB throws MK_LIST_REFUSED, and never returns a partial answer. While the rows are being rebuilt, the turn waits.
+ * @example
+ * class Expense extends Service {
+ *   static readonly lists = {
+ *     all: list(({ id, day, purpose, cents }: Expense) => ({ order: day, text: purpose, row: { id, cents } })),
+ *   };
+ *   readonly id: string;
+ *   day = "2030-01-31";
+ *   purpose = "";
+ *   cents = 0;
+ *   constructor(id: string) {
+ *     super();
+ *     this.id = id;
+ *   }
+ * }
+ * class Report extends Service {
+ *   static readonly messages: Messages<Report> = { find: { readOnly: true } };
+ *   find(search: string, after?: string) {
+ *     const found = select(Expense.lists.all(), { search, where: (row) => row.cents > 0 });
+ *     return { ...found.page({ limit: 25, after }), cents: found.sum((row) => row.cents) };
+ *   }
+ * }
+ * app({ version: 1 })
+ *   .keyed("expenses/:id", Expense)
+ *   .service("report", () => new Report());
+ */
+export function select<O, R>(
+  rows: Group<O, R> | Pageable<O, R>,
+  filter?: ListFilter<NoInfer<O | Prefix<O>>, NoInfer<R>>,
+): ListSelection<R> {
+  return runningTurn("select").select(rows, filter) as ListSelection<R>;
 }

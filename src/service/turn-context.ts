@@ -384,6 +384,7 @@ export interface RunningTurn {
   callDirect(call: DirectCall): unknown;
   openList(list: { readonly isGlobal: boolean }, group: readonly unknown[]): object;
   openUnion(list: { readonly isGlobal: boolean }, groups: unknown): object;
+  select(rows: unknown, filter: unknown): object;
   facadeOf(service: object): Turn<Outside>;
 }
 

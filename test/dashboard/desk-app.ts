@@ -23,6 +23,7 @@ export class Ticket extends Service {
     byStatus: list((ticket: Ticket) => ({
       group: [ticket.status],
       order: ticket.minutes,
+      text: ticket.title,
       row: { title: ticket.title },
     })),
   };

@@ -126,9 +126,9 @@ test("links lead from kinds and lists to rows, owners and keys, and no key wakes
     browser.evaluate(
       `[...document.querySelectorAll("main a")].find((a) => a.textContent.startsWith(${JSON.stringify(text)})).click()`,
     );
-  const search = (text: string): Promise<unknown> =>
+  const search = (text: string, form = 0): Promise<unknown> =>
     browser.evaluate(
-      `document.querySelector("input").value = ${JSON.stringify(text)}; document.querySelector("form").requestSubmit()`,
+      `document.forms[${form}].text.value = ${JSON.stringify(text)}; document.forms[${form}].requestSubmit()`,
     );
 
   await browser.visit(url);
@@ -166,6 +166,8 @@ test("links lead from kinds and lists to rows, owners and keys, and no key wakes
   await shows(/Only the group "open".*"ticket 22"/s);
   await click("Next page");
   await shows(/"ticket 2"\s+First page\s*$/);
+  await search("TICK 10", 1);
+  await shows(/Only the group "open"[^"]*"open"[^"]*"ticket 108".*"ticket 10"\s*$/s);
 
   assert.equal(await browser.evaluate("document.querySelectorAll('img').length"), 0);
   assert.deepEqual(browser.errors, []);

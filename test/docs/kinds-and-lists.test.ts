@@ -1,16 +1,19 @@
-/** Goal: the programs on the guide's pages about kinds, lists and transactions do what the pages say. Method: their code, as it stands there, in simulated nodes. */
+/** Goal: the programs on the guide's pages about kinds, lists, selections and transactions do what the pages say. Method: their code, as it stands there, in simulated nodes. */
 import assert from "node:assert/strict";
+import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { startSystem } from "maceken/testing";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 
 const folder = temporaryDirectory("kinds-and-lists");
 after(() => removeDirectory(folder));
 writeFiles(folder, { "package.json": '{ "type": "module" }' });
-for (const page of ["kinds", "lists", "transactions"])
+mkdirSync(join(folder, "node_modules"));
+symlinkSync(join(repository, "node_modules/zod"), join(folder, "node_modules/zod"));
+for (const page of ["kinds", "lists", "select", "transactions"])
   for (const [name, { text }] of modules(readDocument(`docs/guide/${page}.md`)))
     writeFiles(folder, { [join(page, name)]: text });
 
@@ -34,6 +37,22 @@ test("the tickets of a customer who leaves are gone", async () => {
   assert.equal(system.read("desk/tickets")("acme", id)?.title, "No sound");
   await acme.leave();
   await assert.rejects(system.client("desk/tickets")("acme", id).close(), { code: "MK_NO_SUCH_KEY" });
+});
+
+test("the table of expenses has the rows and the monthly sums of its filter", async () => {
+  await using system = await start("select/expenses");
+  const firm = system.client("desk/firms")("acme");
+  await firm.signUp();
+  for (const [id, day] of ["2029-12-31", "2030-01-05", "2030-01-20", "2030-02-01", "2030-02-02"].entries()) {
+    const claim = { day, payee: id < 4 ? "Taxi" : "Hotel", note: "in Zürich", cents: 100 * id };
+    await system.client("desk/expenses")("acme", `${id}`).file(claim);
+  }
+  const { rows, months } = await firm.table({ since: "2030-01-01", search: "tax zur" });
+  assert.equal(rows.map(({ id }: Untyped) => id).join(), "3,2,1");
+  assert.deepEqual(months, [
+    { by: "2030-01", count: 2, sum: 300 },
+    { by: "2030-02", count: 1, sum: 300 },
+  ]);
 });
 
 test("a transfer changes both accounts or neither", async () => {

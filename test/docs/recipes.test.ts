@@ -198,7 +198,7 @@ test("a user with too many requests gets 429, and others do not", async () => {
 
 test("a running total agrees with the tickets", async () => {
   const effects = { a: { addOrg() {}, saveTicket() {} } };
-  await using system: Anything = await startSystem({ a: await appOf("joins-sums-search/desk") }, { effects });
+  await using system: Anything = await startSystem({ a: await appOf("totals-and-sql/desk") }, { effects });
   const acme = system.client("a/orgs")("acme");
   await acme.signUp("gold");
   for (const id of ["1", "2"]) await acme.open(id, "No sound");
@@ -322,18 +322,22 @@ test("a room is booked or moved exactly if no other booking overlaps", async () 
   assert.deepEqual(rivals.map(({ status }) => status).sort(), ["fulfilled", "rejected"]);
 });
 
-test("a search finds each name that contains the text once, in its own clinic", async () => {
-  await using system: Anything = await startSystem({ a: await appOf("name-search/clinic") });
-  const north = system.client("a/clinics")("north");
-  const found = async (typed: string): Promise<string[]> =>
-    (await north.search(typed)).patients.map(({ id }: Anything) => id).sort();
-  for (const name of ["Anna Müller", "Hannah Mann", "Jo Weiß", "𠮷田", "한".repeat(100)]) await north.admit(name);
-  await system.client("a/clinics")("south").admit("Tom Keller");
-  const expected = { mull: ["1"], LLER: ["1"], ann: ["1", "2"], "a mü": ["1"], eiss: ["3"], 田: ["4"], tom: [] };
-  for (const [typed, ids] of Object.entries(expected)) assert.deepEqual(await found(typed), ids, typed);
-  assert.equal((await north.search("한")).hasMore, true);
-  await system.client("a/patients")("north", "1").rename("Anna Roth");
-  assert.deepEqual([await found("mull"), await found("oth")], [[], ["1"]]);
+test("a search finds pieces of words, and each title once through the index of words", async () => {
+  await using system: Anything = await startSystem({ a: await appOf("search/library") });
+  const north = system.client("a/libraries")("north");
+  await north.open();
+  for (const [id, title] of ["Anna Müller", "Anne and Anna", "Jo Weiß", "한".repeat(100)].entries())
+    await system.client("a/books")("north", `${id}`).name(title);
+  for (const [typed, ids] of Object.entries({ LLER: "0", nn: "0,1", "ull nna": "0", eiss: "2", tom: "" }))
+    assert.equal(String(await north.findInside(typed)), ids, typed);
+  for (const [typed, ids] of Object.entries({ ann: "0,1", "mu anna": "0", weiss: "2", ller: "", "?": "" }))
+    assert.equal(String(await north.findByIndex(typed)), ids, typed);
+});
+
+test("only single words without quotes are cut to their stems", async () => {
+  const { toStems } = await moduleOf("search/stems");
+  const stem = (word: string): string => word.replace(/s$/, "").replace(/y$/, "i");
+  assert.equal(toStems('Happy cats "two dogs here" news-7 s', stem), 'happ cat "two dogs here" news-7 s');
 });
 
 test("one account has a role in each of its clinics, and loses only the one that is revoked", async () => {

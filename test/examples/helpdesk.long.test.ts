@@ -73,6 +73,12 @@ async function openPage(t: TestContext, url: string) {
       await browser.evaluate(`document.forms["${form}"].${name}.value = ${JSON.stringify(value)}`);
     await click(`#${form} button`);
   };
+  const filterBy = (name: string, value: string): Promise<unknown> =>
+    browser.evaluate(`{
+      const field = document.forms.filter.${name};
+      field.value = ${JSON.stringify(value)};
+      field.dispatchEvent(new Event("input", { bubbles: true }));
+    }`);
   /** Returns the new access key. */
   const signUp = async (organisation: string, email: string): Promise<string> => {
     await shows(/Start a help desk/);
@@ -92,13 +98,13 @@ async function openPage(t: TestContext, url: string) {
     const folder = process.env["MACEKEN_PICTURES"];
     if (folder !== undefined) writeFileSync(join(folder, `helpdesk-${name}.png`), await browser.picture());
   };
-  return { browser, shows, click, submit, signUp, download, savePicture };
+  return { browser, shows, click, submit, filterBy, signUp, download, savePicture };
 }
 
 for (const options of [[], ["--parts", "4"]])
   test(`two customers use the page ${options.length === 0 ? "in one piece" : "in four parts"}`, { skip }, async (t) => {
     const { project, url, printed, output } = await startHelpdesk(t, options);
-    const { browser, shows, click, submit, signUp, download, savePicture } = await openPage(t, url);
+    const { browser, shows, click, submit, filterBy, signUp, download, savePicture } = await openPage(t, url);
     const post = (accessKey: string, path: string, ...args: unknown[]): Promise<Response> =>
       fetch(`${url}/nodes/helpdesk/orgs/${path}`, {
         method: "POST",
@@ -121,9 +127,21 @@ for (const options of [[], ["--parts", "4"]])
     await shows(/Open 11 Late 0 Closed 0 #11 .* #2 [^#]* Page 1/);
     await click("#older");
     await shows(/Closed 0 #1 [^#]* Page 2/);
-    await click("#tickets button");
+    await click("#tickets .toggle");
     await shows(/Open 10 Late 0 Closed 1 #11 .* Page 1/);
     assert.equal((await post(rivalKey, `${acme}/tickets/2/close`)).status, 401);
+
+    // The search and the filters combine, and a ticket that begins to match appears with its time.
+    await filterBy("search", "JAM flöor 1");
+    await shows(/Open 2 Late 0 Closed 1 #11 [^#]* #10 [^#]* Page 1 Spent 0:00 h on normal/);
+    await click("#tickets .work");
+    await filterBy("minMinutes", "15");
+    await shows(/Open 1 Late 0 Closed 0 #11 [^#]* 0:15 h [^#]* Page 1/);
+    for (const id of [9, 10]) await post(acmeKey, `${acme}/tickets/${id}/work`, 60);
+    await shows(/Open 2 Late 0 Closed 0 #11 [^#]* #10 [^#]* Spent 1:15 h on normal/);
+    await savePicture("filter");
+    await filterBy("priority", "urgent");
+    await shows(/Open 0 Late 0 Closed 0 Page 1/);
 
     // A title stays text, and a ticket that is opened while the node is down is opened once.
     await submit("open", { subject: markup, priority: "urgent" });
@@ -150,7 +168,7 @@ for (const options of [[], ["--parts", "4"]])
       lines.slice(1).map((line) => Number.parseInt(line, 10)),
       Array.from({ length: 1013 }, (_, index) => index + 1),
     );
-    assert.equal(lines[0], "id,title,priority,status,opened");
+    assert.equal(lines[0], "id,title,priority,status,opened,minutes");
     assert.ok(lines[13]!.startsWith(`13,"'=HYPERLINK(""http://example.test"",""Принтер 印刷"")",normal,open,`));
 
     // Deleting stores the same export, ends the login, and leaves the other customer alone.
@@ -188,7 +206,7 @@ test("the page returns to the first tickets when a deployment changes their orde
   await click("#older");
   await shows(/#2 .* #1 [^#]* Page 2/);
   const file = join(project, "helpdesk.ts");
-  writeFileSync(file, readFileSync(file, "utf8").replace("[ticket.status], order: ", "$&100 - "));
+  writeFileSync(file, readFileSync(file, "utf8").replace(/\[ticket.status\],\s+order: /, "$&100 - "));
   await shows(/Live .* Closed 0 #1 .* #10 [^#]* Page 1/);
 });
 

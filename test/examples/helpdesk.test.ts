@@ -55,6 +55,26 @@ for (const parts of [1, 4])
       assert.deepEqual((await desk.rival.overview("open", first.next)).rows, []);
     });
 
+    test("the rows, counts and sums follow the search and the filters", async () => {
+      await using desk = await startHelpdesk(parts);
+      await desk.rival.open("Printer in Zürich", "normal");
+      for (const title of ["Printer in Zürich", "Zurich: no printing", "Phone in Zürich"])
+        for (const priority of ["normal", "urgent"] as const) {
+          const id = await desk.acme.open(title, priority);
+          await desk.ticket(id).work(10 * Number(id));
+        }
+      await desk.ticket("4").close();
+      const { counts, minutes } = await desk.acme.overview("open", undefined, { search: "zurich print" });
+      assert.deepEqual(counts, { open: 3, late: 0, closed: 1 });
+      assert.deepEqual(minutes, [
+        { by: "normal", count: 2, sum: 40 },
+        { by: "urgent", count: 1, sum: 20 },
+      ]);
+      const filter = { search: "print", priority: "normal", minMinutes: 15 } as const;
+      const { rows } = await desk.acme.overview("open", undefined, filter);
+      assert.equal(rows.map(({ id }) => id).join(), "3");
+    });
+
     test("a ticket that stays open is escalated once, also after a crash", async () => {
       await using desk = await startHelpdesk(parts);
       for (const priority of ["urgent", "urgent", "normal"] as const) await desk.acme.open("printer", priority);
@@ -154,7 +174,9 @@ test("a title stays one cell of text in the export", () => {
     "a;=1\t=2\n=3": `"a;'=1\t'=2\n'=3"`,
   };
   for (const [title, cell] of Object.entries(cells)) {
-    const csv = toCsv([{ id: "7", title, priority: "normal", status: "open", openedAt: 0 }], { hasHeader: false });
-    assert.equal(csv, `7,${cell},normal,open,1970-01-01T00:00:00.000Z\r\n`);
+    const csv = toCsv([{ id: "7", title, priority: "normal", status: "open", openedAt: 0, minutes: 15 }], {
+      hasHeader: false,
+    });
+    assert.equal(csv, `7,${cell},normal,open,1970-01-01T00:00:00.000Z,15\r\n`);
   }
 });

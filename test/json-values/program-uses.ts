@@ -1,5 +1,5 @@
 /** What a program does with a value: in calls of its node, in handlers, in effects and in hooks. */
-import { finalCall, MaceKenError, nodeOf, peer, peerKeys, ref, Rejection, serviceOf } from "#maceken/index.js";
+import { finalCall, MaceKenError, nodeOf, peer, peerKeys, ref, Rejection, serviceOf, select } from "#maceken/index.js";
 import { chosen, Item, Org } from "./app.ts";
 import type { TriedNode } from "./trial.ts";
 import type { Use, Uses } from "./values.ts";
@@ -130,6 +130,11 @@ export const turnUses: Uses<TriedNode> = {
   "an argument of an effect": inTurn((value, { turn }) => turn.outside("echo", value)),
   "the group of a list": inTurn((value) => (Item.lists.all as any)(value).count()),
   "the bounds of a page": inTurn((value) => rows().page(value)),
+  "the rows of a selection": inTurn((value) => select(value).count()),
+  "the filter of a selection": inTurn((value) => select(rows(), value).count()),
+  "the search of a selection": inTurn((value) => select(rows(), { search: value }).best()),
+  "the bounds of a selection's page": inTurn((value) => select(rows()).page(value)),
+  "the label of a sum": inTurn((value) => select(rows()).sumBy(() => value)),
   ...Object.fromEntries(bounds),
 };
 
@@ -165,6 +170,7 @@ export const hookUses: Uses<TriedNode> = {
   "the group of a row": listed((value) => ({ group: value, row: 1 })),
   "a value in the group of a row": listed((value) => ({ group: [value], row: 1 })),
   "the order of a row": listed((value) => ({ order: value, row: 1 })),
+  "the text of a row": listed((value) => ({ text: value, row: 1 })),
   "a row": listed((value) => ({ row: value })),
   "the key of perKey": (_, tried) => clientOf(tried, "ann").effect("perKey"),
   // A long pause is what the error asks for, so only the first try is waited for.

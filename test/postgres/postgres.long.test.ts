@@ -292,7 +292,7 @@ describe("beside PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }
   });
 
   test("a copy of keys answers a join with a sum and a search, and a late copy does not bring a customer back", async () => {
-    const page = readDocument("docs/recipes/joins-sums-search.md");
+    const page = readDocument("docs/recipes/totals-and-sql.md");
     const [tables, question] = codeBlocks(page).filter(({ language }) => language === "sql");
     await pool.query(tables!.text);
     const { effects, pool: own, default: desk } = await recipe(page, "desk.ts");

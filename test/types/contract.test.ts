@@ -40,6 +40,7 @@ before(() => {
   cpSync(join(repository, "test/types/temporal-uses.ts"), join(project, "temporal-uses.ts"));
   cpSync(join(repository, "test/types/option-readers.ts"), join(project, "option-readers.ts"));
   cpSync(join(repository, "test/types/direct-uses.ts"), join(project, "direct-uses.ts"));
+  cpSync(join(repository, "test/types/select-uses.ts"), join(project, "select-uses.ts"));
   cpSync(join(repository, "test/types/wrappers.ts"), join(project, "wrappers.ts"));
   writeFiles(project, {
     "unmarked.ts": uses.replaceAll("@ts-expect-error", "refused:"),
@@ -61,6 +62,7 @@ before(() => {
       "temporal-uses.ts",
       "option-readers.ts",
       "direct-uses.ts",
+      "select-uses.ts",
       "signal.ts",
     ],
     {
@@ -92,12 +94,16 @@ test("the package's own declarations are whole", () => {
 });
 
 test("an app's own declarations can be emitted", () => {
-  const { ok, output } = typeCheck(project, ["uses.ts", "kind-clients.ts", "generic-uses.ts", "direct-uses.ts"], {
-    noEmit: false,
-    declaration: true,
-    emitDeclarationOnly: true,
-    outDir: "declarations",
-  });
+  const { ok, output } = typeCheck(
+    project,
+    ["uses.ts", "kind-clients.ts", "generic-uses.ts", "direct-uses.ts", "select-uses.ts"],
+    {
+      noEmit: false,
+      declaration: true,
+      emitDeclarationOnly: true,
+      outDir: "declarations",
+    },
+  );
   assert.ok(ok, output);
   writeFiles(project, {
     "peer.ts": [

@@ -3,6 +3,13 @@ import { browserClient } from "maceken/browser";
 
 const $ = (id) => document.getElementById(id);
 const notify = (text) => ($("notice").textContent = text);
+const formatMinutes = (minutes) =>
+  `${Math.floor(minutes / 60).toLocaleString()}:${`${minutes % 60}`.padStart(2, "0")} h`;
+
+function chosenFilter() {
+  const { search, priority, minMinutes } = $("filter").elements;
+  return { search: search.value, priority: priority.value || undefined, minMinutes: Number(minMinutes.value) };
+}
 
 /** Returns the ID of the organisation that has this key, as login.ts computes it, and a client that sends the key. */
 async function connect(accessKey) {
@@ -63,10 +70,17 @@ async function showDesk(accessKey) {
   const { api, org } = await connect(accessKey);
   const tabs = document.querySelectorAll("[data-status]");
   let stopListening = () => {};
+  let typingPause;
 
-  /** Listens to one page of tickets. `cursors` has the cursor of each page after the first, up to this one. */
+  /** Listens to one page of the tickets that match the filter. `cursors` has the cursor of each page after the first, up to this one. */
   function listen(status, cursors) {
-    const live = api.orgs(org).overview.live(status, cursors.at(-1));
+    const live = api.orgs(org).overview.live(status, cursors.at(-1), chosenFilter());
+    clearTimeout(typingPause);
+    // Each new filter makes the node scan the tickets, so the page waits for a pause in the typing.
+    $("filter").oninput = () => {
+      clearTimeout(typingPause);
+      typingPause = setTimeout(() => listen(status, []), 150);
+    };
     stopListening();
     stopListening = live.subscribe(() => {
       const { value, error, isFresh } = live.now();
@@ -82,7 +96,7 @@ async function showDesk(accessKey) {
     });
   }
 
-  function draw({ name, counts, rows, next }, status, cursors) {
+  function draw({ name, counts, minutes, rows, next }, status, cursors) {
     $("welcome").hidden = true;
     $("desk").hidden = false;
     $("name").textContent = name;
@@ -97,16 +111,23 @@ async function showDesk(accessKey) {
     for (const [at, row] of wanted.entries())
       if (list.children[at] !== row) list.insertBefore(row, list.children[at] ?? null);
     $("page-number").textContent = `Page ${cursors.length + 1}`;
+    const sums = minutes.map(({ by, sum }) => `${formatMinutes(sum)} on ${by}`);
+    $("sums").textContent = sums.length === 0 ? "" : `Spent ${sums.join(" and ")} tickets`;
     $("newer").disabled = cursors.length === 0;
     $("older").disabled = next === undefined;
     $("newer").onclick = () => listen(status, cursors.slice(0, -1));
     $("older").onclick = () => listen(status, [...cursors, next]);
   }
 
-  /** A row never changes: a ticket with another status gets another one. */
-  function drawTicket({ id, title, priority, status, openedAt }) {
-    const rowId = `${status}-${id}`;
-    if ($(rowId) !== null) return $(rowId);
+  /** Only the time of a row changes. A ticket with another status gets another row. */
+  function drawTicket(ticket) {
+    const rowId = `${ticket.status}-${ticket.id}`;
+    const row = $(rowId) ?? newRow(rowId, ticket);
+    row.querySelector(".minutes").textContent = formatMinutes(ticket.minutes);
+    return row;
+  }
+
+  function newRow(rowId, { id, title, priority, status, openedAt }) {
     const row = $("ticket").content.firstElementChild.cloneNode(true);
     row.id = rowId;
     row.querySelector(".id").textContent = `#${id}`;
@@ -117,8 +138,9 @@ async function showDesk(accessKey) {
       timeStyle: "short",
     });
     const ticket = api.tickets(org, id);
-    row.querySelector("button").textContent = status === "closed" ? "Reopen" : "Close";
-    row.querySelector("button").onclick = action(() => (status === "closed" ? ticket.reopen() : ticket.close()));
+    row.querySelector(".work").onclick = action(() => ticket.work(15));
+    row.querySelector(".toggle").textContent = status === "closed" ? "Reopen" : "Close";
+    row.querySelector(".toggle").onclick = action(() => (status === "closed" ? ticket.reopen() : ticket.close()));
     return row;
   }
 
@@ -135,10 +157,12 @@ async function showDesk(accessKey) {
   }
 
   for (const tab of tabs) tab.onclick = () => listen(tab.dataset.status, []);
+  $("filter").onsubmit = (event) => event.preventDefault();
   $("open").onsubmit = action(async (form) => {
     const title = form.subject.value;
     await api.orgs(org).open(title, form.priority.value);
     if (form.subject.value === title) form.reset(); // the user may already be typing the next one
+    $("filter").reset(); // so that the new ticket shows
     listen("open", []);
   });
   $("export").onclick = action(download);

@@ -6,7 +6,7 @@ import { formatName } from "../../base/service-key.ts";
 import type { CommandAnswer } from "../../node/operators/command-table.ts";
 import { formatListState } from "../../observe/format/list-state.ts";
 import type { ListFigures } from "../../observe/state/key-figures.ts";
-import type { RowReport } from "../../observe/state/row-pages.ts";
+import { requireSearched, type RowReport } from "../../observe/state/row-pages.ts";
 import type { Sortable } from "../../service/list.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
@@ -36,6 +36,7 @@ export const command: CommandSpec = {
       multiple: true,
       help: "only groups that begin with these values; numbers, true, false, null and quoted texts are read as JSON",
     },
+    search: { type: "string", value: "TEXT", help: "only rows whose `text` has words that begin with these terms" },
     reverse: { type: "boolean", help: "begin with the last row" },
     limit: limitOption,
     after: { type: "string", value: "CURSOR", help: "begin after this row" },
@@ -51,7 +52,14 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const list = input.arguments["LIST"];
   const isRebuild = flags["rebuild"] === true;
   if (list !== undefined && !isRebuild) return showRows(input, node, list);
-  const choices = [values["owner"], lists["group"]![0], flags["reverse"], numbers["limit"], values["after"]];
+  const choices = [
+    values["owner"],
+    lists["group"]![0],
+    values["search"],
+    flags["reverse"],
+    numbers["limit"],
+    values["after"],
+  ];
   if (choices.some((given) => given !== undefined))
     throw usage(command, isRebuild ? "--rebuild takes a whole list, and no choice of rows" : "LIST is missing");
   if (isRebuild) return rebuild(node, list, flags["json"] === true);
@@ -82,6 +90,7 @@ async function showRows(input: CommandInput, node: AskedNode, list: string): Pro
     list,
     owner: input.values["owner"],
     group: input.lists["group"]!.map(parseGroupValue),
+    search: input.values["search"],
     reverse: input.flags["reverse"] === true || undefined,
   } as const;
   let figures: ListFigures | undefined;
@@ -89,6 +98,7 @@ async function showRows(input: CommandInput, node: AskedNode, list: string): Pro
     input,
     async (after, limit) => {
       const { answer } = await node.read("list rows", { ...query, after, limit });
+      requireSearched(answer, query.search);
       figures = answer.list;
       return [answer.rows, answer.more];
     },

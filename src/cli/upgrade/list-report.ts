@@ -22,6 +22,8 @@ export function listWaitRows({ rebuiltLists, listWaits }: UpgradeTrial): string[
     const wait = listWaits.find(({ list }) => list === name);
     return `${name}  ${wait === undefined ? "nobody: its pages are computed from their keys" : formatWait(wait, keys)}`;
   });
+  if (rows.length > 0)
+    rows.push("Selections (`select`) always wait until the rows of their owner, or of a global list, are rebuilt.");
   if (listWaits.length === 0) return rows;
   rows.push(
     "A request that has waited for 10 seconds gets 503.",

@@ -93,6 +93,8 @@ export interface MemoryGauge {
   check(): MemoryVerdict;
   /** Called in a turn: whether a large collection can allocate this much at once. May collect garbage. */
   hasRoomFor(bytes: number): boolean;
+  /** How much a cache may grow without bringing the heap near a shortage. */
+  freeCacheBytes?(): number;
   /** Collects garbage if that is needed before this much is allocated. */
   makeRoom?(bytes: number): void;
   /** Called in a turn: whether a start could allocate this much at the end of the log. If not, a snapshot becomes due. */
@@ -178,6 +180,8 @@ export interface KernelLimits {
    */
   readonly pinnedBytes: number;
   readonly backlogBytes: number;
+  /** Memory for the rows that selections have scanned (turn/scan/scan-cache.ts). */
+  readonly scanCacheBytes: number;
   /** Limit for deferred messages of the node. When it is reached, a guard's "defer" becomes a rejection. */
   readonly maxDeferred: number;
   /** Limit for suspended handlers. When it is reached, a handler that would have to wait is refused. */
@@ -245,6 +249,7 @@ export const defaultLimits: KernelLimits = {
   awakeBytes: 512 * 1024 * 1024,
   pinnedBytes: Infinity,
   backlogBytes: 2 * 1024 * 1024 * 1024,
+  scanCacheBytes: 64 * 1024 * 1024,
   maxDeferred: 100_000,
   maxSuspended: 1_000_000,
   maxDeadLetters: 100_000,

@@ -81,8 +81,11 @@ export class KernelSleep {
     if (operation.kind !== "flushSorted" && operation.kind !== "compact") return false;
     const compacts = operation.kind === "compact";
     const answer: OnListed = (failure) => {
-      // The keys of a damaged block may be gone now.
-      if (compacts && operation.damage !== undefined) this.#ports.executor.keyIndexes?.cache.clear();
+      // The keys and rows of a damaged block may be gone now.
+      if (compacts && operation.damage !== undefined) {
+        this.#ports.executor.keyIndexes?.cache.clear();
+        this.#ports.executor.keyIndexes?.lists.scans.cache.clear();
+      }
       this.#ports.emitWhenDurable({ kind: "answer", request, outcome: outcomeOf(failure) });
     };
     this.sweeper.flush((failure) =>

@@ -146,6 +146,7 @@ const dashboardTable: Readonly<Record<string, DashboardRow>> = {
       list: text,
       owner: optional(text),
       group: optional(text),
+      search: optional(text),
       reverse: optional(exactly(true)),
       after: optional(text),
     },

@@ -123,6 +123,7 @@ export interface ListTableQuery {
   readonly owner?: string | undefined;
   /** The first values of the group, as a JSON array. */
   readonly group?: string | undefined;
+  readonly search?: string | undefined;
   readonly reverse?: true | undefined;
   readonly after?: string | undefined;
 }

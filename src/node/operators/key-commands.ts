@@ -3,7 +3,7 @@ import { compareTexts } from "../../base/first-items.ts";
 import { keyFigureRules, keyFigures } from "../../observe/state/key-figures.ts";
 import { keyPage } from "../../observe/state/key-pages.ts";
 import { merged } from "../../observe/state/merged.ts";
-import { compareRows, requireList, rowPage } from "../../observe/state/row-pages.ts";
+import { compareRows, requireList, requireSearched, rowPage } from "../../observe/state/row-pages.ts";
 import type { Sortable } from "../../service/list.ts";
 import { type Check, exactly, listOf, naturalNumber, optional, reads, text, writes } from "./command-row.ts";
 import { inSlices } from "../process/slices.ts";
@@ -41,15 +41,18 @@ export const keyCommands = {
       list: text,
       owner: optional(text),
       group: optional(listOf(sortable)),
+      search: optional(text),
       reverse: optional(exactly(true)),
       after: optional(text),
       limit: pageLimit,
     },
     answer: ({ kernel, process }, args) => rowPage(kernel, process === undefined ? args : bounded(args), inSlices),
-    merge(answers, { limit, reverse }) {
+    merge(answers, { limit, reverse, search }) {
+      for (const { answer } of answers) requireSearched(answer, search);
       const pages = answers.map(({ part, answer: { rows, more } }) => ({ part, entries: rows, more }));
       const { entries, more } = mergePages(pages, limit, reverse ? (a, b) => compareRows(b, a) : compareRows);
-      return { list: merged(answers.map(({ answer }) => answer.list)), rows: entries, more };
+      const list = merged(answers.map(({ answer }) => answer.list));
+      return { list, rows: entries, more, ...(search !== undefined && { search }) };
     },
   }),
 

@@ -23,6 +23,8 @@ export interface MemoryLimits {
   readonly backlogBytes: number;
   /** The cache for blocks of sorted files. It lies outside the heap. */
   readonly cacheBytes: number;
+  /** Limit for the scan cache. It uses only memory that is free, and is emptied before the heap is judged to be full. */
+  readonly scanCacheBytes: number;
   /** Limit for dead letters. */
   readonly letterBytes: number;
   /** Limit for answers that wait for a sync, by their encoded length. As objects they may take far more. */
@@ -53,6 +55,7 @@ export function memoryLimits(givenBytes?: number): MemoryLimits {
     maxAwakeBytes: awakeRoomBytes,
     backlogBytes: 0.75 * Math.max(fullBytes - programBytes, fullBytes / 2),
     cacheBytes: Math.min(heapBytes / 8, 128 * mebibyte),
+    scanCacheBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     letterBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     unsentAnswerBytes: heapBytes / 64,
     parsedBytes: heapBytes / 4,

@@ -260,11 +260,12 @@ function limitsOf(
     throw new MaceKenError("MK_USAGE", `keepAnswers is a time such as "7 d", not ${formatGiven(keepAnswers)}`, {
       remedy: durationRemedy,
     });
-  const { keyBytes, letterBytes, awakeBytes, backlogBytes, unsentAnswerBytes } = memoryLimits();
+  const { keyBytes, letterBytes, awakeBytes, backlogBytes, scanCacheBytes, unsentAnswerBytes } = memoryLimits();
   return {
     keyMemoryBytes: keyBytes,
     awakeBytes,
     backlogBytes,
+    scanCacheBytes,
     ...(budgetBytes === undefined ? {} : { awakeBytes: budgetBytes, pinnedBytes: budgetBytes / 2 }),
     unsentAnswerBytes,
     maxDeadLetterBytes: letterBytes,

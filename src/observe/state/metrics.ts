@@ -6,6 +6,7 @@ import { performance } from "node:perf_hooks";
 import { histogramBounds, type Histogram, type Histograms } from "../../base/histogram.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { ChannelView, KernelView } from "../../kernel/kernel-view.ts";
+import type { ScanFigures } from "../../turn/view/key-view.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import type { ProgramMetric } from "./program-metrics.ts";
 import { type KeyFigures, keyFigures, type ListFigures } from "./key-figures.ts";
@@ -176,6 +177,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   );
   if (kernel.hasState && kernel.state.keyed !== undefined)
     text += keyMetricsText(keyFigures(kernel), kernel.keys.totals().keys);
+  if (kernel.hasState && kernel.state.lists !== undefined) text += scanMetricsText(kernel.keys.scanFigures);
   if (kernel.hasState && (kernel.options.app.hasSleepingKeys || hasSleepFigures(kernel)))
     text += sleepMetricsText(sleepFigures(kernel), kernel.memory.verdict.shortage !== undefined);
   if (kernel.hasState) text += backlogMetricsText(queueFigures(kernel));
@@ -242,6 +244,14 @@ export function keyMetricsText({ kinds = [], lists = [], erasing = [] }: KeyFigu
     ],
   ];
   return gauges.map((gauge) => metricText("gauge", ...gauge)).join("");
+}
+
+export function scanMetricsText({ scannedRows, cacheBytes }: ScanFigures): string {
+  const byList = Array.from(scannedRows, ([name, rows]): Sample => [`{list=${quoted(name)}}`, rows]);
+  return (
+    metricText("counter", "list_scanned_rows", "Rows of the list that selections have scanned.", byList) +
+    metricText("gauge", "scan_cache_bytes", "Memory of the rows that are cached for selections, at most.", cacheBytes)
+  );
 }
 
 export function backlogMetricsText(queues: readonly QueueFigures[]): string {

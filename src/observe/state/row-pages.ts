@@ -20,6 +20,8 @@ export interface RowPage {
   readonly list: ListFigures;
   readonly rows: readonly RowReport[];
   readonly more: boolean;
+  /** Repeats the search of the query. */
+  readonly search?: string;
 }
 
 /** Returns the name under which the list is stored. Errors: MK_USAGE. */
@@ -37,8 +39,17 @@ export function requireList({ state, keys: { kinds } }: KernelView, name: string
 /** Errors: MK_USAGE. */
 export async function rowPage(kernel: KernelView, query: RowQuery, scan: Scan): Promise<RowPage> {
   const list = requireList(kernel, query.list);
+  const { search } = query;
   const { items, more } = await kernel.keys.rows({ ...query, list }, scan);
-  return { list: listFigures(kernel, list), rows: items.map(rowReport), more };
+  return { list: listFigures(kernel, list), rows: items.map(rowReport), more, ...(search !== undefined && { search }) };
+}
+
+/** A node or part before 0.7.0 ignores a search, and returns all rows. Errors: MK_USAGE. */
+export function requireSearched(page: RowPage, search: string | undefined): void {
+  if (page.search === search) return;
+  throw new MaceKenError("MK_USAGE", "the node runs a version of MaceKen that cannot search lists", {
+    remedy: "Search again when all of its processes run 0.7.0 or later.",
+  });
 }
 
 /** The order of the rows of several parts. */

@@ -56,6 +56,8 @@ export interface TurnLists<Turn> {
   open(turn: Turn, list: ListDefinition, group: readonly unknown[]): object;
   /** Like `open`, for `anyOf`. */
   openUnion(turn: Turn, list: ListDefinition, groups: unknown): object;
+  /** Returns the selection for the program. Errors: MK_USAGE. */
+  select(rows: unknown, filter: unknown): object;
   /** The number of rows in a group, in part 0 with those of the other parts. Postpones the turn if a rebuild may change it. */
   count(turn: Turn, id: string, owner: string | undefined, group: string): number;
   /** The rows from which a page is read. During a rebuild it computes them, or else postpones the turn. */

@@ -136,7 +136,7 @@ function readUnlessOutdated(
   return { rows, last, read, mismatch, sources, age };
 }
 
-function outdatedCursor({ list }: ListGroup): Error {
+export function outdatedCursor({ list }: Pick<ListGroup, "list">): Error {
   return invalidCursor(`is a cursor from before a rebuild moved the rows of the list ${list}; begin at the first page`);
 }
 

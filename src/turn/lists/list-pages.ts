@@ -91,7 +91,7 @@ function isCursorGiven(cursor: unknown): boolean {
 }
 
 /** The range up to and including a position, in the direction of reading. */
-function rangeUntil(range: Range, position: string): Range {
+export function rangeUntil(range: Range, position: string): Range {
   if (range.reverse) return position > range.from ? { ...range, from: position } : range;
   const below = `${position}\x01`;
   return below < range.below ? { ...range, below } : range;
@@ -168,7 +168,7 @@ function findPage(sources: readonly RowSource[], group: string, range: Range): E
   return { rows: found.slice(offset, limit), last, read: { first: start, last: end } };
 }
 
-function findMismatch(rows: readonly string[], group: string, range: Range): string | undefined {
+export function findMismatch(rows: readonly string[], group: string, range: Range): string | undefined {
   if (rows.length === 0) return undefined;
   const types = range.types ?? typesOfOldLoop(range);
   // Rows are sorted by type, so the first and the last one are enough.

@@ -244,7 +244,7 @@ export function valueOfRow(row: string, group: string): unknown {
 }
 
 /** Like `valueOfRow`. `positionEnd` is the index behind the terminator of the row's position. */
-function valueBehind(row: string, positionEnd: number): unknown {
+export function valueBehind(row: string, positionEnd: number): unknown {
   const end = startOfWords(row, positionEnd);
   const start = end === row.length ? positionEnd : positionEnd + headerLength;
   for (let at = start; at < end; at++) rowBytes[at - start] = row.charCodeAt(at);
@@ -252,7 +252,7 @@ function valueBehind(row: string, positionEnd: number): unknown {
 }
 
 /** The index of the space before the first word. For a row without the field `text`, it is the length of the row. */
-function startOfWords(row: string, positionEnd: number): number {
+export function startOfWords(row: string, positionEnd: number): number {
   if (row.charCodeAt(positionEnd) !== tag.rowWithWords) return row.length;
   const valueLength = (row.charCodeAt(positionEnd + 1) << 8) | row.charCodeAt(positionEnd + 2);
   return positionEnd + headerLength + valueLength;

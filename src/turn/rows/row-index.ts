@@ -7,6 +7,8 @@ import { groupOfRow, rowsIn } from "./row-format.ts";
 import { Counts } from "../collections/churn-map.ts";
 
 export class RowIndex implements TableIndex<string, StoredRows>, RowSource {
+  /** The scan cache sets this. It gets each row that is added or removed. */
+  onChange: ((row: string) => void) | undefined;
   readonly #rows = new SortedTexts();
   readonly #counts = new Counts<string>();
 
@@ -15,11 +17,16 @@ export class RowIndex implements TableIndex<string, StoredRows>, RowSource {
   }
 
   add(_name: string, rows: StoredRows): void {
-    for (const row of rowsIn(rows)) if (this.#rows.add(row)) this.#counts.add(groupOfRow(row), 1);
+    for (const row of rowsIn(rows)) if (this.#rows.add(row)) this.#noteChange(row, 1);
   }
 
   remove(_name: string, rows: StoredRows): void {
-    for (const row of rowsIn(rows)) if (this.#rows.delete(row)) this.#counts.add(groupOfRow(row), -1);
+    for (const row of rowsIn(rows)) if (this.#rows.delete(row)) this.#noteChange(row, -1);
+  }
+
+  #noteChange(row: string, change: 1 | -1): void {
+    this.#counts.add(groupOfRow(row), change);
+    this.onChange?.(row);
   }
 
   count(group: string): number {

@@ -31,6 +31,11 @@ export interface KeyCount {
   readonly asleep: number;
 }
 
+export interface ScanFigures {
+  readonly scannedRows: ReadonlyMap<string, number>;
+  readonly cacheBytes: number;
+}
+
 /** A key that a scan has found, and has not decoded yet. */
 export interface FoundKey {
   readonly name: string;
@@ -283,6 +288,15 @@ export class KeyView {
   /** The number of those rows. */
   countRows(list: string): number {
     return countRows(this.#source.state.lists!.get(list)!, this.#indexes?.lists.stored);
+  }
+
+  /** How many rows the selections of this process have scanned, by the name of each list, and the memory of the scan cache. */
+  get scanFigures(): ScanFigures {
+    const { kinds } = this;
+    const scans = this.#indexes?.lists.scans;
+    const scannedRows = new Map<string, number>();
+    for (const id of kinds.lists.keys()) scannedRows.set(kinds.spellList(id, "name"), scans?.scannedRows.get(id) ?? 0);
+    return { scannedRows, cacheBytes: scans?.cache.bytes ?? 0 };
   }
 }
 

@@ -5,18 +5,25 @@
 import type { Sortable } from "../../service/list.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { compareTexts, FirstItems, type Scan } from "../../base/first-items.ts";
+import { Rejection } from "../../base/rejection.ts";
 import { escapeText, unescapeText } from "../../base/service-key.ts";
 import type { KindDefinition, Kinds } from "../../service/kinds.ts";
+import type { RowSource } from "../current/turn-keys.ts";
 import { type Range, rangeAfter } from "../lists/list-pages.ts";
 import { isRowKey, rowInEntry, tableInKey } from "../rows/row-entries.ts";
-import { groupOfRow, positionOfRow, rowsIn, splitPosition, valueOfRow } from "../rows/row-format.ts";
+import { groupOfRow, positionOfRow, rowsIn, splitPosition, valueOfRow, withoutValue } from "../rows/row-format.ts";
 import { scanRowsOnDisk } from "../rows/rows-on-disk.ts";
 import { decodeSequence, encodeSortable, endOfSequence, terminator } from "../rows/sortable.ts";
 import type { StoredLists } from "../rows/stored-lists.ts";
+import { ScannedRow } from "../scan/scanned-row.ts";
+import { parseSearch, type TextSearch } from "../scan/text-search.ts";
+import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { StoredList } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import type { KeySource, ViewPage } from "./key-source.ts";
+
+const searchBatchRows = 256;
 
 export interface RowQuery {
   readonly list: string;
@@ -24,6 +31,8 @@ export interface RowQuery {
   readonly owner?: string | undefined;
   /** The first values of the group. */
   readonly group?: readonly Sortable[] | undefined;
+  /** Only rows that `select` would find with this search. */
+  readonly search?: string | undefined;
   readonly reverse?: true | undefined;
   /** The cursor of the last row of the previous page. */
   readonly after?: string | undefined;
@@ -50,24 +59,55 @@ export async function firstRows(
   scan: Scan,
 ): Promise<ViewPage<FoundRow>> {
   const list = state.lists!.get(query.list)!;
-  const { from, below, reverse, limit } = rangeOfQuery(list, query);
+  const range = rangeOfQuery(list, query);
+  const { from, below, reverse, limit } = range;
+  const search = searchOf(query);
   // One row more than the limit shows whether there is a next page.
   const found = new FirstItems<string>(limit + 1, reverse ? (a, b) => compareTexts(b, a) : compareTexts);
-  for (const row of scanRowsOnDisk(sleepers.store, list, { from, below, reverse })) {
-    found.add(row);
-    if (found.count > limit) break;
-  }
+  const consider = (row: string): void => {
+    if (search === undefined || search.matches(new ScannedRow(row, groupOfRow(row)))) found.add(row);
+  };
   const index = indexes?.indexOf(list.rows);
-  if (index !== undefined)
-    for (const row of reverse ? index.last(limit + 1, from, below) : index.first(limit + 1, from, below))
-      found.add(row);
-  else
+  const batchRows = search === undefined ? limit + 1 : searchBatchRows;
+  let unread: Range | undefined = { ...range, limit: batchRows };
+  // Turns may move rows between the heap and the files during a long search, so each batch is read from both at once.
+  function* orderedRows(): Iterable<string> {
+    while (unread !== undefined && found.count <= limit) {
+      const rows = readBatch(sleepers.store, list, index, unread);
+      unread = rows.length < batchRows ? undefined : rangeAfter(unread, withoutValue(rows.at(-1)!).slice(0, -1));
+      yield* rows;
+    }
+  }
+  await scan(orderedRows(), consider);
+  if (index === undefined)
     await scan(list.rows.values(), (rows) => {
-      for (const row of rowsIn(rows)) if (row >= from && row < below) found.add(row);
+      for (const row of rowsIn(rows)) if (row >= from && row < below) consider(row);
     });
   const kind = kinds.ofList(query.list)!;
   const items = found.first.slice(0, limit).map((row) => decodeRow(row, list, kinds, kind));
   return { items, more: found.count > limit };
+}
+
+/** The first rows of a range that the files and the index have. */
+function readBatch(store: SortedStore, list: StoredList, index: RowSource | undefined, range: Range): string[] {
+  const { from, below, reverse, limit } = range;
+  const rows = index?.[reverse ? "last" : "first"](limit, from, below) ?? [];
+  const maxLength = rows.length + limit;
+  for (const row of scanRowsOnDisk(store, list, { from, below, reverse })) {
+    rows.push(row);
+    if (rows.length === maxLength) break;
+  }
+  rows.sort();
+  return (reverse ? rows.reverse() : rows).slice(0, limit);
+}
+
+function searchOf({ list, search = "" }: RowQuery): TextSearch | undefined {
+  try {
+    return parseSearch(list, search, false);
+  } catch (error) {
+    if (!(error instanceof Rejection)) throw error;
+    throw new MaceKenError("MK_USAGE", error.message, { remedy: "Search for fewer words." });
+  }
 }
 
 export function countRows({ rows, rowsOnDisk = 0 }: StoredList, indexes: StoredLists | undefined): number {

@@ -1,5 +1,6 @@
 /** The fields of a key in the twins' programs, the changes that scripts make to them, and the rows that they give. Imports nothing of MaceKen. */
 import type { Change } from "./program.ts";
+import { topics } from "./selection-judge.ts";
 
 export interface Box {
   count: number;
@@ -10,6 +11,8 @@ export interface Box {
 
 export class Data {
   value = 0;
+  /** Chooses the text in which selections search. */
+  topic = 0;
   /** The unique list is by `label` in odd versions, and by `alias` in even ones. */
   label = "";
   alias = "";
@@ -73,6 +76,9 @@ export const changes: Readonly<Record<Change, (data: Data, n: number, turn: stri
   },
   add(data) {
     data.value++;
+  },
+  topic(data, n) {
+    data.topic = (data.value + n) % topics.length;
   },
   label(data, n) {
     data.label = labels[n % labels.length]!;

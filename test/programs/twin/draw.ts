@@ -4,7 +4,8 @@
  */
 import { Random } from "../../lib/random.ts";
 import { members, moments, owners, paths } from "./program.ts";
-import type { Event, Kill, Message, Program, Query, Script, Step } from "./program.ts";
+import type { Event, Kill, Message, Program, Query, Script, Selection, Step } from "./program.ts";
+import { searches } from "./selection-judge.ts";
 
 type Operation = Step["op"];
 
@@ -27,14 +28,18 @@ const themes: readonly (readonly [operations: string, events: string])[] = [
   ["refuse throw finally finally try overflow ifValue", "message"],
   ["restless restless read read join grow", "desk desk desk desk"],
   ["learn learn learn restless restless box freeze label holders count refuse", "rebuild upgrade"],
+  ["select select select select topic topic topic", "request rebuild compact"],
+  ["select select select select topic topic erase make", "request upgrade"],
 ];
-const reading = new Set(words("show page count holders global read join try finally ifValue ifCount ifResult refuse"));
+const reading = new Set(
+  words("show page select count holders global read join try finally ifValue ifCount ifResult refuse"),
+);
 const loops = new Set(words("entries each join drain crowd"));
 const calling = new Set(words("call make read ifResult"));
 const withOther = new Set(words("finally ifValue ifCount ifResult"));
 const nesting = new Set([...loops, ...calling, ...withOther, ...words("try hold timer")]);
 /** A turn may have only 100 failed calls that freeze or delete, and the others would make long answers. */
-const notInBulk = new Set([...nesting, ...words("freeze delete show global page")]);
+const notInBulk = new Set([...nesting, ...words("freeze delete show global page select")]);
 const withoutOperand = new Set(
   words("add swap show global refuse throw freeze brittle restless alarm stop release cancel end erase"),
 );
@@ -155,7 +160,7 @@ class Drawing {
       (!onlyReads || reading.has(op)) &&
       !(isInLoop && loops.has(op)) &&
       !(isBulk && notInBulk.has(op));
-    const operations = [...this.#operations, ...(onlyReads ? words("read join count") : [])].filter(fits);
+    const operations = [...this.#operations, ...(onlyReads ? words("read join count select") : [])].filter(fits);
     const script = this.#some(1, depth === 0 ? 5 : 3, () => this.#step(this.#random.from(operations), context));
     if (depth > 0 || onlyReads || this.#crowdsLeft === 0 || this.#random.chance(70)) return script;
     this.#crowdsLeft--;
@@ -181,6 +186,19 @@ class Drawing {
     };
   }
 
+  #selection(): Selection {
+    const random = this.#random;
+    const { from: _, ...query } = this.#query(1 + random.below(4));
+    return {
+      ...query,
+      ask: random.from(words<Selection["ask"]>("pages pages best best count sum sumBy")),
+      ...(random.chance(20) && { from: random.below(3) }),
+      ...(random.chance(20) && { below: 1 + random.below(4) }),
+      ...(random.chance(40) && { hidden: random.below(4) }),
+      ...(random.chance(60) && { search: random.from(Object.keys(searches)), anyTerm: random.chance(40) }),
+    };
+  }
+
   /** A script that often fails after its other steps. */
   #failing(context: Context): Script {
     const failure: Step = { op: this.#random.chance(75) ? "refuse" : "throw" };
@@ -197,6 +215,8 @@ class Drawing {
     switch (op) {
       case "page":
         return { op, query: this.#query(1 + random.below(5)) };
+      case "select":
+        return { op, selection: this.#selection() };
       case "each":
         return { op, query: this.#query(3), body: this.#failing(inner) };
       case "join":

@@ -3,7 +3,16 @@
  * on MaceKen (services.ts) and on the reference model (model-turn.ts), and imports neither.
  */
 import { changes, type Data, groupOf, show } from "./data.ts";
-import { type Change, crowdSize, ownerOf, type Query, type Script, type Step, type Work } from "./program.ts";
+import {
+  type Change,
+  crowdSize,
+  ownerOf,
+  type Query,
+  type Script,
+  type Selection,
+  type Step,
+  type Work,
+} from "./program.ts";
 
 export interface Row {
   readonly path: string;
@@ -32,6 +41,7 @@ export interface Host {
   readonly data: Data;
   direct(to: string, method: DirectMethod, call: Call): Result;
   page(query: Query): readonly Row[];
+  select(selection: Selection): unknown;
   count(kind: Query["kind"], group: number): number;
   /** The keys in a group of the unique list. */
   holders(kind: Query["kind"], label: string): readonly string[];
@@ -78,7 +88,7 @@ class Interpreter {
     this.lines.push(`${op} in ${this.#host.path}: ${value}`);
   }
 
-  #step({ op, n = 0, to = "", query, body = [], other = [] }: Step): void {
+  #step({ op, n = 0, to = "", query, selection, body = [], other = [] }: Step): void {
     const host = this.#host;
     const { data } = host;
     const kind = n < 8 ? "items" : "tasks";
@@ -87,6 +97,8 @@ class Interpreter {
         return this.#see(op, show(data));
       case "page":
         return this.#see(op, show(host.page(query!)));
+      case "select":
+        return this.#see(op, show(host.select(selection!)));
       case "count":
         return this.#see(op, host.count(kind, groupOf(n)));
       case "holders":

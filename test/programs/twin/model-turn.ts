@@ -5,13 +5,14 @@
 import { clone, Data, groupOf, orderOf } from "./data.ts";
 import { type Call, type DirectMethod, type Host, interpret, type Result, type Row } from "./interpreter.ts";
 import { alarmTickAfter, kindOf, ownerOf, paths, type Program, type Query, type Script, type Work } from "./program.ts";
+import { judgeSelection } from "./selection-judge.ts";
 
 export interface Key {
   readonly path: string;
   readonly data: Data;
   version: number;
   /** What the lists show of the key. */
-  listed?: { readonly value: number; readonly label: string } | undefined;
+  listed?: { readonly value: number; readonly topic: number; readonly label: string } | undefined;
   /** The group of the unique list that the key has rightly entered, and has not left since. */
   admitted: string;
   /** The value that its aspect has last seen. */
@@ -139,7 +140,7 @@ export class ModelTurn {
       return;
     }
     const label = labelOf(data, this.#world.version);
-    key.listed = { value: data.value, label };
+    key.listed = { value: data.value, topic: data.topic, label };
     if (label !== key.admitted) key.admitted = "";
     if (!isOutermost) return;
     if (label !== key.admitted && this.#holders(path, kindOf(path), label).length > 1) throw failure("MK_NOT_UNIQUE");
@@ -187,6 +188,10 @@ export class ModelTurn {
       changing,
       direct: (to, method, call) => this.call(to, method, call),
       page: (query) => this.#page(path, query),
+      select: (selection) => {
+        const keys = this.#listed(selection.kind, ownerOf(path)).map((each) => ({ path: each.path, ...each.listed! }));
+        return judgeSelection(keys, selection);
+      },
       count: (kind, group) => this.#page(path, { kind, groups: [group], limit: Infinity }).length,
       holders: (kind, label) => this.#holders(path, kind, label),
       globalRows: () => {

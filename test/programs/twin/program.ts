@@ -26,6 +26,7 @@ export const alarmTickAfter = (tick: number): number => tick + 4 - (tick % 4);
 export type Change =
   | "set"
   | "add"
+  | "topic"
   | "label"
   | "alias"
   | "swap"
@@ -60,6 +61,7 @@ export type Work =
 export type Control =
   | "show"
   | "page"
+  | "select"
   | "count"
   | "holders"
   | "global"
@@ -91,6 +93,18 @@ export interface Query {
   readonly from?: readonly [number];
 }
 
+export interface Selection extends Omit<Query, "from"> {
+  /** `pages` reads one page, and the next one if there is a cursor. */
+  readonly ask: "pages" | "best" | "count" | "sum" | "sumBy";
+  readonly from?: number;
+  readonly below?: number;
+  /** `where` rejects the values that leave this remainder when divided by 4. */
+  readonly hidden?: number;
+  /** One of the searches of selection-judge.ts. */
+  readonly search?: string;
+  readonly anyTerm?: boolean;
+}
+
 export interface Step {
   readonly op: Change | Work | Control;
   /** The operand. Default: 0. */
@@ -98,6 +112,7 @@ export interface Step {
   /** The callee: a path, one of `members`, or `back` for the key that has begun the turn. */
   readonly to?: string;
   readonly query?: Query;
+  readonly selection?: Selection;
   readonly body?: Script;
   /** The `catch`, `finally` or `else` block. */
   readonly other?: Script;

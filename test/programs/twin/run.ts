@@ -121,7 +121,8 @@ class Run {
           .call(event.to, event.via, argumentsOf(turn, event))
           .then((outcome) => node.outputs.push([`answer to ${turn}`, ...linesOf(outcome)]));
       case "rebuild":
-        for (const id of ["items.byValue", "items.unique", "tasks.byValue"]) node.operate({ kind: "rebuildList", id });
+        for (const id of ["items.byValue", "items.unique", "items.searchable", "tasks.byValue"])
+          node.operate({ kind: "rebuildList", id });
         return this.#send(turn, event);
       case "message":
         return this.#send(turn, event);

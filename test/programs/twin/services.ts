@@ -8,6 +8,7 @@ import {
   type Outcome,
   ref,
   Rejection,
+  select,
   Service,
   type Timer,
   volatile,
@@ -24,7 +25,8 @@ import {
   type Row,
 } from "./interpreter.ts";
 import { alarmTickAfter, kindOf, moments, paths, tickMs, timerGapMs } from "./program.ts";
-import type { Message, Program, Query, Script, Work } from "./program.ts";
+import type { Message, Program, Query, Script, Selection, Work } from "./program.ts";
+import { groupsOf, summandOf, topics } from "./selection-judge.ts";
 
 /** What the services know of the present run, and report to it. No undo and no crash touches it. */
 export interface Stage {
@@ -77,10 +79,10 @@ let itemClass: typeof Item;
 let taskClass: typeof Task;
 const classOf = (kind: string): any => ({ orgs: Org, items: itemClass, tasks: taskClass })[kind];
 
-/** The third list has only rows of the other two, unless they show half of a turn. */
+/** The third list has only rows of the other two, unless they show half of a turn, or its selection is out of date. */
 function globalRows(): string[] {
   const { even, odd, all } = Item.lists;
-  return [...new Set<string>([even, odd, all].flatMap((rows) => rows().page({ limit: 1_000 }).rows))];
+  return [...new Set<string>([even(), odd(), select(all())].flatMap((rows) => rows.page({ limit: 1_000 }).rows))];
 }
 
 class Member extends Service<typeof effects> {
@@ -195,6 +197,7 @@ class Member extends Service<typeof effects> {
       data,
       direct: callDirectly,
       page,
+      select: runSelection,
       globalRows,
       count: (kind, group) => classOf(kind).lists.byValue(group).count(),
       holders: (kind, label) => classOf(kind).lists.unique(label).page({ limit: 1_000 }).rows,
@@ -269,6 +272,30 @@ function callDirectly(to: string, method: DirectMethod, call: Call): Result {
 function page({ kind, groups, ...bounds }: Query): Row[] {
   const { byValue } = classOf(kind).lists;
   return (groups.length === 1 ? byValue(groups[0]) : byValue.anyOf(groups.map((group) => [group]))).page(bounds).rows;
+}
+
+function runSelection(selection: Selection): unknown {
+  const { kind, groups, from, below, hidden, search, anyTerm, limit, offset, reverse } = selection;
+  const { searchable } = classOf(kind).lists;
+  const rows = groups.length === 1 ? searchable(groups[0]) : searchable.anyOf(groups.map((group) => [group]));
+  const where = hidden === undefined ? undefined : ({ value }: Row) => value % 4 !== hidden;
+  const found = select<number, Row>(rows, { from, below, where, search, anyTerm });
+  const summand = ({ value }: Row): number => summandOf(value);
+  switch (selection.ask) {
+    case "count":
+      return found.count();
+    case "sum":
+      return found.sum(summand);
+    case "sumBy":
+      return found.sumBy(({ value }) => value > 5, summand);
+    case "best":
+      return found.best(limit).map(({ path }) => path);
+    case "pages": {
+      const first = found.page({ limit, offset, reverse });
+      const pages = first.next === undefined ? [first] : [first, found.page({ limit, reverse, after: first.next })];
+      return pages.map((each) => each.rows.map(({ path }) => path));
+    }
+  }
 }
 
 class Org extends Member {
@@ -424,6 +451,14 @@ function listsOf(version: number, isGlobal: boolean) {
       order: orderOf(value),
       row: { path, value },
     })),
+    searchable: list(({ path, data: { value, topic } }: Member) =>
+      groupsOf({ value, topic }).map((group) => ({
+        group: [group],
+        order: value % 5,
+        text: topics[topic]!.text,
+        row: { path, value },
+      })),
+    ),
     overflowing: list(({ data }: Member) => (data.overflows ? { row: tooLong } : undefined)),
   };
 }

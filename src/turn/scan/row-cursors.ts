@@ -1,0 +1,106 @@
+/** Reads the rows of several groups and tables in the order of their positions, with a tree of two-way merges. */
+import { assert } from "../../base/assert.ts";
+import type { ScanRange, SpanReader } from "./row-spans.ts";
+import { comparePositions, type ScannedRow } from "./scanned-row.ts";
+
+/** A scan may end early, so its first reads are short. Each further one is twice as long, within the two other limits. */
+const firstReadRows = 32;
+const maxReadRows = 256;
+const maxReadAheadBytes = 2 * 1024 * 1024;
+
+export interface RowCursor {
+  /** Undefined after the last row. */
+  next(): ScannedRow | undefined;
+}
+
+/** Reads each range from each reader. All ranges must have the same direction. */
+export function openCursor(readers: readonly SpanReader[], ranges: readonly ScanRange[]): RowCursor {
+  const share = 1 / (readers.length * ranges.length);
+  const cursors = readers.flatMap((reader) => ranges.map((range) => new GroupCursor(reader, range, share)));
+  return cursors.length === 0 ? { next: () => undefined } : mergeCursors(cursors, ranges[0]!.reverse);
+}
+
+function mergeCursors(cursors: readonly RowCursor[], reverse: boolean): RowCursor {
+  if (cursors.length === 1) return cursors[0]!;
+  const half = cursors.length >> 1;
+  const left = mergeCursors(cursors.slice(0, half), reverse);
+  const right = mergeCursors(cursors.slice(half), reverse);
+  return new TwoWayMerge(left, right, reverse);
+}
+
+class GroupCursor implements RowCursor {
+  readonly #read: SpanReader;
+  readonly #maxBytes: number;
+  #unread: ScanRange;
+  #limit: number;
+  /** The rows of the current span, in the direction of the scan. */
+  #rows: readonly ScannedRow[] = [];
+  #at = 0;
+  /** The length of those among them that were returned. */
+  #bytes = 0;
+
+  /** `share`: how much of the scan's read-ahead this cursor may use. */
+  constructor(read: SpanReader, range: ScanRange, share: number) {
+    this.#read = read;
+    this.#unread = range;
+    this.#limit = Math.ceil(firstReadRows * share);
+    this.#maxBytes = maxReadAheadBytes * share;
+  }
+
+  next(): ScannedRow | undefined {
+    while (this.#at === this.#rows.length) {
+      if (this.#unread.from >= this.#unread.below) return undefined;
+      this.#readNextSpan();
+    }
+    const row = this.#rows[this.#at++]!;
+    this.#bytes += row.length;
+    return row;
+  }
+
+  #readNextSpan(): void {
+    if (this.#rows.length > 0) {
+      const fittingRows = Math.ceil((this.#maxBytes * this.#rows.length) / this.#bytes);
+      this.#limit = Math.min(2 * this.#limit, maxReadRows, fittingRows);
+    }
+    const { group, from, below, reverse } = this.#unread;
+    const span = this.#read(this.#unread, this.#limit);
+    assert(reverse ? span.below === below : span.from === from, "the spans of a scan follow each other without a gap");
+    this.#unread = { group, from: reverse ? from : span.below, below: reverse ? span.from : below, reverse };
+    this.#rows = reverse ? span.rows.toReversed() : span.rows;
+    this.#at = 0;
+    this.#bytes = 0;
+  }
+}
+
+class TwoWayMerge implements RowCursor {
+  readonly #left: RowCursor;
+  readonly #right: RowCursor;
+  readonly #reverse: boolean;
+  #leftRow: ScannedRow | undefined;
+  #rightRow: ScannedRow | undefined;
+
+  constructor(left: RowCursor, right: RowCursor, reverse: boolean) {
+    this.#left = left;
+    this.#right = right;
+    this.#reverse = reverse;
+    this.#leftRow = left.next();
+    this.#rightRow = right.next();
+  }
+
+  next(): ScannedRow | undefined {
+    const left = this.#leftRow;
+    const right = this.#rightRow;
+    if (left !== undefined && (right === undefined || isBefore(left, right) !== this.#reverse)) {
+      this.#leftRow = this.#left.next();
+      return left;
+    }
+    if (right !== undefined) this.#rightRow = this.#right.next();
+    return right;
+  }
+}
+
+/** Rows with the same position are ordered by their values, as in a page of `anyOf`. */
+function isBefore(a: ScannedRow, b: ScannedRow): boolean {
+  const order = comparePositions(a, b);
+  return order === 0 ? a.encoded.slice(a.positionEnd) < b.encoded.slice(b.positionEnd) : order < 0;
+}
