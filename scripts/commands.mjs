@@ -71,6 +71,7 @@ export const commands = {
     programs: [
       ["sleep", "bench/sleep.ts", "memory, writes, pages and restarts of a node whose keys sleep"],
       ["export", "bench/export.ts", "time and memory of `maceken export` and `maceken sql` over sleeping keys"],
+      ["pause", "bench/pause/main.ts", "how long requests wait at a kill, a take-over or a failover"],
       ["tpcc", "bench/tpcc/main.ts", "transactions derived from TPC-C, beside PostgreSQL"],
       ["backlog", "bench/backlog.ts", "rate, memory and the latency of a small tenant under a large backlog"],
       ["plots", "bench/sweeps.ts", "throughput and latency under growing load"],
