@@ -36,13 +36,13 @@ export class KernelFollower {
   #mustPrune = false;
 
   /** Reads the newest snapshot and what follows it. Errors: MK_LOG_READ_FAILED, MK_LOG_DAMAGED. */
-  constructor(kernel: Kernel, disk: Disk, directory: string, salt: number) {
+  constructor(kernel: Kernel, disk: Disk, directory: string, salt: number, memory?: FollowerMemory) {
     this.#kernel = kernel;
     this.loader = new KernelLoader(kernel);
     this.#log = new LogFollower(disk, directory, salt);
     for (const chunk of this.#log.chunks()) this.loader.snapshotChunk(chunk);
     this.catchUp();
-    this.prepare();
+    this.prepare(memory);
     this.#objects = this.loader.objectCount;
   }
 
@@ -72,6 +72,7 @@ export class KernelFollower {
     this.#uncheckedBytes = 0;
     if (this.hasSortedFiles && objectCount > minGrowth * this.#objects && memory.isCrowded)
       this.#mustPrune ||= memory.hasRoomToPrune(objectCount);
+    if (memory.mayBeFull) this.loader.dropIndexes();
     if (!this.#mustPrune && memory.mayBeFull && this.#log.hasNewerSnapshot() && memory.isFull())
       throw new MaceKenError("MK_LOG_READ_FAILED", "there is no memory for more of the log since an older snapshot");
   }
@@ -91,7 +92,7 @@ export class KernelFollower {
   /** Do not call `catchUp` until this resolves. See HeapLoader.prune. */
   async prune(pause: () => Promise<void>, collect: () => void, memory?: FollowerMemory): Promise<void> {
     // Prepare the objects that were read since the last call, because all that survive the pruning count as prepared.
-    this.prepare();
+    this.loader.prepare();
     await this.loader.prune(pause, () => {
       collect();
       memory?.pruned();
@@ -106,8 +107,8 @@ export class KernelFollower {
   }
 
   /** Does as much of the work of `finish` as possible in advance. */
-  prepare(): void {
-    this.loader.prepare();
+  prepare(memory?: FollowerMemory): void {
+    prepareStart(this.loader, memory);
   }
 
   /** Starts the kernel. Call it when this process owns the log; `found` is the complete log. */
@@ -120,6 +121,13 @@ export class KernelFollower {
     found.requireAnswers(kernel.view.state.answers?.files.keys() ?? []);
     return effects;
   }
+}
+
+/** The work that a hand-over does before its pause. The indexes need room beside the log's garbage, and are otherwise left to `finish`. */
+export function prepareStart(loader: KernelLoader, memory: FollowerMemory | undefined): void {
+  loader.prepare();
+  if (memory?.isHalfFull !== true) loader.indexInAdvance();
+  else if (memory.mayBeFull) loader.dropIndexes();
 }
 
 /** Does a dry run of the first turn, and of some sleeping keys, on a kernel that is not used afterwards. Returns how long the turn took, in ms. */

@@ -12,6 +12,7 @@ import { assert } from "../base/assert.ts";
 import type { Reader } from "../codec/reader.ts";
 import type { CodecFailure } from "../codec/value-codec.ts";
 import { isTracked, track } from "./changes/tracked-collections.ts";
+import { StandInRecord } from "./classes/class-registry.ts";
 import type { Content } from "./classes/encoded-values.ts";
 import { noteUnusual } from "./classes/unusual-objects.ts";
 import type { Heap } from "./heap.ts";
@@ -51,10 +52,10 @@ interface FinishOptions {
    * The values from which code of the program can still reach objects; by default the root. If classes have changed,
    * no initialisers run for any other object, and it gets no volatile fields.
    */
-  readonly liveRoots?: () => Iterable<unknown>;
+  readonly liveRoots?: (wanted: readonly object[]) => Iterable<unknown>;
   /** Leaves out the volatile fields of such objects even if no class has changed, which may cost a walk of the heap. */
   readonly skipsDroppedVolatiles?: boolean;
-  /** Only objects of this class are passed to `each`. */
+  /** Only objects of exactly this class are passed to `each`. */
   readonly type?: Type;
   /** Called from time to time while objects get their marks, which may make the engine copy their properties. */
   readonly onProgress?: () => void;
@@ -71,6 +72,8 @@ interface Unfinished {
 export class HeapLoader {
   /** Constants whose content has changed in the program. Known after `finish`. */
   readonly changedConstants: Constant[] = [];
+  /** The loaded objects of classes that the program does not have. Known after `finish`, if that was given `lastCode`. */
+  readonly standIns: object[] = [];
   /** Stored fields that the program may misread. Known after `finish`, if that was given `lastCode`. */
   risks: FieldRisks | undefined;
   readonly #heap: Heap;
@@ -87,8 +90,13 @@ export class HeapLoader {
     this.#growths = new LoadedGrowths(heap.shapes);
   }
 
-  set watch(watch: LoaderWatch) {
-    this.#images.watch = watch;
+  set watches(watches: readonly LoaderWatch[]) {
+    this.#images.watches = watches;
+  }
+
+  /** See ImageReader. */
+  get progress(): Readonly<Pick<ImageReader, "lastImageTurn" | "classChanges">> {
+    return this.#images;
   }
 
   /** The program's classes for the class names in the log. */
@@ -143,7 +151,7 @@ export class HeapLoader {
    */
   dropGarbage(uses: LastUses, turn: number): void {
     this.#images.replaceReleased();
-    const { loaded, watch } = this.#images;
+    const { loaded, watches } = this.#images;
     markUnprepared(loaded);
     const ordinary: object[] = [];
     loaded.each("all", (object, shape) => {
@@ -153,7 +161,7 @@ export class HeapLoader {
     reachable.search([this.root, ...ordinary.filter((object) => uses.turnOf(idOf(object)) > turn)]);
     this.#images.loaded = loaded.filter((object, shape) => isProgramConstant(shape) || reachable.has(object));
     for (const object of ordinary) {
-      if (!reachable.has(object)) watch?.dropped?.(object);
+      if (!reachable.has(object)) for (const watch of watches) watch.dropped?.(object);
       unmark(object);
     }
   }
@@ -185,15 +193,19 @@ export class HeapLoader {
     mark(object, ids.at(index), growth?.to ?? shape);
   }
 
+  /** Puts decoded values and replaced objects where they belong. From now on, `prepare` does that too. */
+  resolveReferences(): void {
+    if (this.#images.shown !== undefined) return;
+    this.#images.shown = new WeakMap();
+    this.#putValues(this.#images.shown, "all");
+  }
+
   /**
    * Lets the program read the state between patches, when `prepare` has been called. Writes to it are refused, as long as no turn runs. False if it
    * has values that cannot be decoded.
    */
   show(): boolean {
-    if (this.#images.shown === undefined) {
-      this.#images.shown = new WeakMap();
-      this.#putValues(this.#images.shown, "all");
-    }
+    this.resolveReferences();
     if (this.#hasUndecoded) return false;
     this.#heap.show(this.root!);
     return true;
@@ -253,6 +265,11 @@ export class HeapLoader {
     const outdated = new OutdatedObjects(this.#heap.shapes, { constructed: last?.constructed });
     this.risks = last && new FieldRisks(this.#heap.shapes.all, last, (shape) => outdated.changeOf(shape));
     this.risks?.collect(loaded);
+    if (last !== undefined && this.classes.missing.length > 0)
+      loaded.eachWhere(
+        ({ record }) => record instanceof StandInRecord,
+        (index) => this.standIns.push(loaded.objects.at(index)),
+      );
     for (const index of loaded.changed) this.#prepareAt(index);
     if (options.grows === true) outdated.grown = this.#growths.giveNow(loaded);
     const hasMarks = loaded.prepared > 0 || this.#growths.hasPast;
@@ -311,11 +328,11 @@ export class HeapLoader {
   ): void {
     const { loaded } = this.#images;
     const withVolatiles = unfinished.volatile.map(([object]) => object);
-    const wanted = [outdated.objects, withVolatiles, [...(this.risks?.objects() ?? [])]];
-    if (wanted.every((objects) => objects.length === 0)) return;
+    const wanted = [outdated.objects, withVolatiles, [...(this.risks?.objects() ?? [])]].flat();
+    if (wanted.length === 0) return;
     markUnprepared(loaded, onProgress);
-    const reachable = this.#reachable(wanted.flat());
-    reachable.search(liveRoots?.() ?? [root]);
+    const reachable = this.#reachable(wanted);
+    reachable.search(liveRoots?.(wanted) ?? [root]);
     unfinished.volatile = unfinished.volatile.filter(([object]) => reachable.has(object));
     this.risks?.keepOnly(reachable.has);
     const notLive = outdated.objects.filter((object) => object !== root && !reachable.has(object));
@@ -344,37 +361,28 @@ export class HeapLoader {
   /** Does for each object what can be done at once, and returns those that need more. */
   #visitAll(each: (object: object) => void, options: FinishOptions, outdated: OutdatedObjects): Unfinished {
     const { volatiles = true, asItIs = false, type = Object } = options;
-    const { ids, objects, shapes, prepared } = this.#images.loaded;
+    const { loaded } = this.#images;
+    const { ids, objects } = loaded;
     const { volatile, frozen }: Unfinished = { volatile: [], frozen: [] };
-    /** The shapes whose prepared objects need no further work. */
-    const ready = new Set<Shape>();
-    let last: Shape | undefined;
-    for (let i = 0; i < objects.length; i++) {
-      const shape = shapes.at(i);
-      if (i < prepared) {
-        // Usually several objects of a shape follow each other.
-        if (shape === last) continue;
-        if (ready.has(shape) || (isReady(shape, type) && !outdated.concerns(shape))) {
-          ready.add(shape);
-          last = shape;
-          continue;
-        }
-      }
+    const visit = (i: number, shape: Shape): void => {
       const object = objects.at(i);
       if (shape.constant?.hasChanged === true) this.changedConstants.push(shape.constant);
       if (isProgramConstant(shape)) {
         this.#heap.constants.restore(object, ids.at(i), shape);
-        continue;
+        return;
       }
-      if (isTracked(shape.kind)) track(object, shape.kind);
+      if (i >= loaded.prepared && isTracked(shape.kind)) track(object, shape.kind);
       if (shape.attributes !== "") noteUnusual(object);
       if (shape.record !== undefined) {
         if (!asItIs) outdated.see(object, shape);
         if (shape.record.volatiles.size > 0 && volatiles) volatile.push([object, shape]);
       }
       if (shape.integrity !== 0) frozen.push([object, shape]);
-      if (type === Object || object instanceof type) each(object);
-    }
+      if (type === Object || shape.prototype === type.prototype) each(object);
+    };
+    const needsVisit = (shape: Shape): boolean => !isReady(shape, type) || outdated.concerns(shape);
+    // An object that is not prepared may also need its tracking methods.
+    loaded.eachWhere((shape) => needsVisit(shape) || (isTracked(shape.kind) && loaded.prepared < loaded.size), visit);
     return { volatile, frozen };
   }
 }
@@ -392,5 +400,5 @@ function isReady(shape: Shape, type: Type): boolean {
   const { record, prototype } = shape;
   if (shape.constant !== undefined || shape.attributes !== "" || shape.integrity !== 0) return false;
   if (record !== undefined && (!shape.isCurrent || record.assignsFields || record.volatiles.size > 0)) return false;
-  return type !== Object && prototype !== type.prototype && !(prototype instanceof type);
+  return type !== Object && prototype !== type.prototype;
 }

@@ -8,6 +8,7 @@ import type { Channel } from "../protocol/channel.ts";
 import { HeapLoader, type LastUses } from "../heap/heap-loader.ts";
 import type { TurnClock } from "../turn/contract/turn-ports.ts";
 import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
+import { AdvanceStart } from "./start/advance-start.ts";
 import { StartCheck, type StartFindings } from "../turn/start/start-check.ts";
 import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
 import { callOf } from "../turn/state/payload.ts";
@@ -83,6 +84,7 @@ export class KernelLoader {
   readonly #check: StartCheck;
   #watch: LogWatch | undefined;
   #onState: ((state: NodeState) => void) | undefined;
+  #advance: AdvanceStart | undefined;
   #now = 0;
   #skew = 0;
   readonly #names = new RecordNames();
@@ -116,8 +118,13 @@ export class KernelLoader {
 
   /** Observes all turns from now on. Returns the root of what is already loaded; undefined before the birth. */
   watch(watch: LogWatch): object | undefined {
-    this.#watch = this.#heap.watch = watch;
+    this.#watch = watch;
+    this.#updateWatches();
     return this.#heap.root;
+  }
+
+  #updateWatches(): void {
+    this.#heap.watches = [this.#watch, this.#advance].filter((watch) => watch !== undefined);
   }
 
   /** `onState` sees the loaded state before the app is checked against it, for tools that say what will become of it. */
@@ -223,6 +230,7 @@ export class KernelLoader {
       if (head.skew !== undefined) this.#skew = head.skew;
       this.#applyChannels(head);
       const patchBytes = patch.remaining;
+      const { classChanges } = this.#heap.progress;
       // A record that contains only an event of the process has no patch.
       if (!patch.done && !this.#skipsHeap) {
         this.#heap.patch(patch, head.turn);
@@ -232,6 +240,12 @@ export class KernelLoader {
       if (grown !== this.#grown) {
         this.#grown = grown;
         if (grown !== undefined) this.#heap.grow(grown);
+      }
+      // The first turn of a process may change what any entry means, and so may another class.
+      if (head.run?.kind === "began" || classChanges !== this.#heap.progress.classChanges) this.dropIndexes();
+      if (this.#advance !== undefined) {
+        this.#heap.prepare();
+        this.#advance.afterTurn();
       }
       this.#watch?.turn(head, this.#heap.root!, this.#now, patchBytes);
     }
@@ -247,6 +261,22 @@ export class KernelLoader {
    */
   prepare(): void {
     this.#heap.prepare();
+  }
+
+  /** Call it after `prepare`. Surveys and indexes the state for `finish`, unless that is done. Later records keep both up to date. */
+  indexInAdvance(): void {
+    if (this.#advance !== undefined || this.#heap.root === undefined) return;
+    if (this.#kernel.executed < this.#heap.progress.lastImageTurn) return;
+    this.#heap.resolveReferences();
+    this.#advance = new AdvanceStart(this.state, this.#kernel.executor.indexInAdvance(this.state));
+    this.#updateWatches();
+  }
+
+  /** Undoes `indexInAdvance`. */
+  dropIndexes(): void {
+    this.#advance?.indexes.abandon();
+    this.#advance = undefined;
+    this.#updateWatches();
   }
 
   /** See HeapLoader.show. */
@@ -287,7 +317,7 @@ export class KernelLoader {
     const outdated = this.#heap.finish((reply) => waiting.push(reply as ReplyState), {
       type: ReplyState,
       grows: true,
-      liveRoots: () => check.liveRoots(),
+      liveRoots: (wanted) => check.liveRoots(wanted),
       skipsDroppedVolatiles: app.hasKeys,
       onProgress: () => this.#gauge?.loading(this.#readBytes),
       onComplete: () => memory?.loaded(this.#heap.transientBytes),
@@ -295,7 +325,8 @@ export class KernelLoader {
     });
     check.compare(outdated);
     this.#onState?.(kernel.state);
-    const work = check.requireFit(outdated);
+    const { indexes, timers } = this.#advance ?? {};
+    const work = check.requireFit(outdated, indexes?.survey);
     const { size: letters } = kernel.state.dead;
     if (letters > 0)
       kernel.note({
@@ -307,7 +338,7 @@ export class KernelLoader {
     const adoptIncarnation = (): void => {
       if (restoredAs !== undefined) kernel.restarts.restoredAs(restoredAs);
     };
-    const effects = kernel.resume(time, this.recorded, { ...work, adoptIncarnation });
+    const effects = kernel.resume(time, this.recorded, { ...work, indexes: indexes?.keys, adoptIncarnation }, timers);
     const clock = (): TurnClock => ({ now: kernel.clock.now, turnNumber: kernel.executed + 1, lastId: kernel.lastId });
     const notes = check.judgeSleepers(clock);
     return [...effects, ...notes.map((note) => ({ kind: "note", note }) as const)];

@@ -300,6 +300,11 @@ export class AppDefinition {
     return this.perKey !== undefined && keyOfName(name) !== undefined;
   }
 
+  /** Like `has`, but false for the other spellings of a key's name. */
+  isStoredName(name: string): boolean {
+    return this.kinds.ofPlainName(name) !== undefined || (this.has(name) && this.kinds.storedName(name) === name);
+  }
+
   /** Whether the name stands for a key, and not for a service that the app names. */
   isKeyed(name: string): boolean {
     if (!this.hasKeys || this.factories.has(name) || name === upkeepService) return false;
@@ -318,7 +323,7 @@ export class AppDefinition {
 
   /** Whether the key with this stored name may sleep. */
   maySleep(name: string): boolean {
-    return this.kinds.keyOf(name)?.kind.sleeps ?? this.perKeySleeps;
+    return this.kinds.kindOf(name)?.sleeps ?? this.perKeySleeps;
   }
 
   /** Errors: MK_APP_INVALID if the app has `parts: false`. */

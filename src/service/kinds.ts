@@ -8,6 +8,7 @@ import {
   escapeText,
   isPathName,
   keyOfName,
+  maxKeyLength,
   nameOfKey,
   pathOfName,
   pathSeparator,
@@ -99,6 +100,8 @@ export class Kinds {
   readonly #named: ReadonlySet<string>;
   /** The last result of `keyOf`, because a turn asks for its key several times. */
   #lastName: string | undefined;
+  #plainPaths: readonly PlainPath[] | undefined;
+  #lastPlain: PlainPath | undefined;
   #lastKey: KindKey | undefined;
 
   constructor(kinds: readonly KindDefinition[] = [], named: Iterable<string> = []) {
@@ -245,6 +248,21 @@ export class Kinds {
     return this.#lastKey;
   }
 
+  /** Like `keyOf`, for a caller that needs no parameters. */
+  kindOf(name: string): KindDefinition | undefined {
+    return (name === this.#lastName ? undefined : this.ofPlainName(name)) ?? this.keyOf(name)?.kind;
+  }
+
+  /** The kind of a stored path that needs no escapes; undefined for any other name. */
+  ofPlainName(name: string): KindDefinition | undefined {
+    if (name.length > maxKeyLength) return undefined;
+    if (this.#lastPlain?.pattern.test(name) !== true) {
+      this.#plainPaths ??= [...this.all.values()].filter(({ wasUnnamed }) => !wasUnnamed).map(plainPathOf);
+      this.#lastPlain = this.#plainPaths.find(({ pattern }) => pattern.test(name));
+    }
+    return this.#lastPlain?.kind;
+  }
+
   #parse(name: string): KindKey | undefined {
     if (!isPathName(name)) {
       const key = this.unnamed === undefined || this.#named.has(name) ? undefined : keyOfName(name);
@@ -329,6 +347,19 @@ export function segmentsOfKey({ kind: { owner, name }, params }: KindKey): strin
 /** The path that the kind would have under this name, below the first name of its owner. By default, the path of its stored names. */
 export function storedPathOf({ owner, params, storedAs }: KindDefinition, name = storedAs): string {
   return owner === undefined ? `${name}/:${params[0]}` : `${owner.storedAs}/:${params[0]}/${name}/:${params[1]}`;
+}
+
+/** The stored names of a kind that need no escapes. */
+interface PlainPath {
+  readonly kind: KindDefinition;
+  readonly pattern: RegExp;
+}
+
+function plainPathOf(kind: KindDefinition): PlainPath {
+  const path = storedPathOf(kind)
+    .replace(/:[^/]*/g, "[\\w-]+")
+    .replaceAll("/", pathSeparator);
+  return { kind, pattern: new RegExp(`^${path.replaceAll(".", "\\.")}$`) };
 }
 
 function readOptions(

@@ -97,6 +97,7 @@ function makeLong(node: TestNode, count: number): void {
     kind: "system",
     what: "as before",
     run() {
+      delete touch(state).usesFormatsOf;
       for (const [key, entry] of state.keys) touch(entry).outcome = { ok: true, value: `${key} ${"z".repeat(2_000)}` };
     },
   });

@@ -127,6 +127,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   ],
   turn: [
     "active-turn",
+    "advance-indexes",
     "birth-and-restart",
     "churn-map",
     "code-outline",
@@ -403,6 +404,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "document",
     "effect-commands",
     "effect-try",
+    "engine-heap",
     "find-client",
     "handle-channel",
     "http-edge",
@@ -416,6 +418,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "local-client",
     "mace-node",
     "machines-table",
+    "memory-limits",
     "merge-answers",
     "method-proxy",
     "node",

@@ -65,6 +65,11 @@ export class KernelOnFiles {
     return this.#node.kernel!;
   }
 
+  /** The durable appends of the log. */
+  get records(): Uint8Array[] {
+    return this.#node.durable.map(({ bytes }) => bytes);
+  }
+
   /** Loses all but the records and the files. */
   restart(app: unknown = this.#node.options.app, { settles = true } = {}): void {
     this.#world.crash(this.#node, "all");

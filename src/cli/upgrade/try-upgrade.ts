@@ -44,6 +44,10 @@ import {
   UpgradeTurn,
 } from "./upgrade-changes.ts";
 import { requireDirectory, requireIntactLog, loadInto } from "../../observe/log/read-directory.ts";
+import { FollowerMemory } from "../../driver/follower-memory.ts";
+import { prepareStart } from "../../driver/kernel-follower.ts";
+import { engineHeap } from "../../node/process/engine-heap.ts";
+import { memoryLimits } from "../../node/process/memory-limits.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 import { LastOutline } from "../../turn/state/code-outline.ts";
 import { type ChangedDefaults, changedDefaults } from "./changed-defaults.ts";
@@ -205,6 +209,7 @@ function tryWith(
     reportMs = performance.now() - startMs;
   });
   try {
+    if (objects >= minObjectsForPause) prepareStart(loader, new FollowerMemory(engineHeap, memoryLimits()));
     const startMs = performance.now();
     effects = loader.finish({ monotonicMs: startMs, wallMs: Date.now() });
     if (objects >= minObjectsForPause) pauseMs = Math.round(performance.now() - startMs - reportMs);

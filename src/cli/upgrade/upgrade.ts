@@ -266,7 +266,7 @@ function pauseRows({ pauseMs }: UpgradeTrial): string[] {
   if (pauseMs === undefined) return [];
   return [
     `all requests wait for the first turn, which has taken ${(pauseMs / 1000).toFixed(1)} s here`,
-    "It grows with the data in memory. For keys, `awakeMemoryBytes` or --awake-memory limits those.",
+    "It grows with the objects in memory that the upgrade changes. For keys, `awakeMemoryBytes` or --awake-memory limits those.",
   ];
 }
 

@@ -39,7 +39,11 @@ import { replaceReferences } from "./replace-references.ts";
 const maxKeptStringsLength = 4 * 1024 * 1024;
 
 export class ImageReader extends ContentReader {
-  watch: LoaderWatch | undefined;
+  watches: readonly LoaderWatch[] = [];
+  /** A snapshot is written while turns run, so the loaded objects agree with each other only from this turn on. */
+  lastImageTurn = 0;
+  /** How often a patch has given an object another class. */
+  classChanges = 0;
   loaded = new LoadedObjects();
   /** The values that are decoded already, because a standby has made the state readable (`HeapLoader.show`). */
   shown: DecodedValues | undefined;
@@ -115,6 +119,7 @@ export class ImageReader extends ContentReader {
       if ((flags & entryFlag.part) !== 0) this.#readCollection(reader, index, shape);
       else this.#readImage(reader, index, shape, true);
       this.loaded.imageTurns.set(index, turn);
+      if (turn > this.lastImageTurn) this.lastImageTurn = turn;
     }
     this.#made.length = 0;
     this.#madeShapes.length = 0;
@@ -132,14 +137,14 @@ export class ImageReader extends ContentReader {
       const shape = this.#readShape(reader);
       const index = this.#indexOf(reader, id);
       const applies = this.loaded.imageTurns.at(index) < turn;
-      if (applies) this.watch?.image(this.loaded.objects.at(index), shape, false);
+      if (applies) for (const watch of this.watches) watch.image(this.loaded.objects.at(index), shape, false);
       this.#readImage(reader, index, shape, applies);
       if (index < this.loaded.prepared) this.loaded.changed.push(index);
     }
     for (let i = 0; i < this.#made.length; i++) {
       const index = this.#indexOf(reader, this.#made[i]!);
       if (index < this.loaded.prepared) this.loaded.changed.push(index);
-      this.watch?.image(this.loaded.objects.at(index), this.#madeShapes[i]!, true);
+      for (const watch of this.watches) watch.image(this.loaded.objects.at(index), this.#madeShapes[i]!, true);
       this.#readImage(reader, index, this.#madeShapes[i]!, this.loaded.imageTurns.at(index) < turn);
     }
     this.#made.length = 0;
@@ -230,6 +235,7 @@ export class ImageReader extends ContentReader {
     // The program has the content of its constants.
     const applies = isNewer && !isProgramConstant(shape);
     const current = this.loaded.shapes.at(index);
+    if (applies && shape.kind === "instance" && current.record !== shape.record) this.classChanges++;
     if (applies && (isProgramConstant(current) || missesPrivates(current, shape))) this.#release(index, shape);
     const object = this.loaded.objects.at(index);
     if (this.#readChangesOnly(reader, object, shape, applies)) return;
@@ -294,8 +300,9 @@ export class ImageReader extends ContentReader {
   }
 
   protected override targetOf(object: object): KeyedTarget {
-    const target = keyedTarget(object, this.tables);
-    return this.watch === undefined ? target : watched(target, object, this.watch);
+    let target = keyedTarget(object, this.tables);
+    for (const watch of this.watches) target = watched(target, object, watch);
+    return target;
   }
 }
 

@@ -25,22 +25,43 @@ function strideOf(id: number): number {
 
 /** A list of shapes that stores a number for each, because many objects have few different shapes. */
 class ShapeList {
-  readonly #numbers = new NumberList();
+  #numbers = new Int32Array(16);
+  #length = 0;
   readonly #shapes: Shape[] = [];
   readonly #known = new Map<Shape, number>();
+  /** How many items have each number. */
+  readonly #counts: number[] = [];
   #last: Shape | undefined;
   #lastNumber = 0;
 
   push(shape: Shape): void {
-    this.#numbers.push(this.#numberOf(shape));
+    const number = this.#numberOf(shape);
+    this.#counts[number]!++;
+    if (this.#length === this.#numbers.length) {
+      const numbers = new Int32Array(4 * this.#length);
+      numbers.set(this.#numbers);
+      this.#numbers = numbers;
+    }
+    this.#numbers[this.#length] = number;
+    this.#length++;
   }
 
   at(index: number): Shape {
-    return this.#shapes[this.#numbers.at(index)]!;
+    return this.#shapes[this.#numbers[index]!]!;
   }
 
   set(index: number, shape: Shape): void {
-    this.#numbers.set(index, this.#numberOf(shape));
+    const number = this.#numberOf(shape);
+    this.#counts[this.#numbers[index]!]!--;
+    this.#counts[number]!++;
+    this.#numbers[index] = number;
+  }
+
+  eachWhere(isWanted: (shape: Shape) => boolean, see: (index: number, shape: Shape) => void): void {
+    const wanted = this.#shapes.map((shape, number) => this.#counts[number]! > 0 && isWanted(shape));
+    if (!wanted.includes(true)) return;
+    const numbers = this.#numbers;
+    for (let index = 0; index < this.#length; index++) if (wanted[numbers[index]!] === true) see(index, this.at(index));
   }
 
   #numberOf(shape: Shape): number {
@@ -49,6 +70,7 @@ class ShapeList {
     if (number === undefined) {
       number = this.#shapes.push(shape) - 1;
       this.#known.set(shape, number);
+      this.#counts.push(0);
     }
     this.#last = shape;
     this.#lastNumber = number;
@@ -121,18 +143,15 @@ export class LoadedObjects {
 
   /** Calls `see` with every object whose shape is in `found`, and with what is found there. */
   eachOf<T>(found: ReadonlyMap<Shape, T>, see: (index: number, what: T) => void): void {
-    const { shapes, size } = this;
-    let last: Shape | undefined;
-    let what: T | undefined;
-    for (let i = 0; i < size; i++) {
-      const shape = shapes.at(i);
-      // Usually several objects of a shape follow each other.
-      if (shape !== last) {
-        last = shape;
-        what = found.get(shape);
-      }
-      if (what !== undefined) see(i, what);
-    }
+    this.eachWhere(
+      (shape) => found.has(shape),
+      (index, shape) => see(index, found.get(shape)!),
+    );
+  }
+
+  /** Calls `see` with every object whose shape is wanted, in the order of arrival. `isWanted` is asked once for each shape. */
+  eachWhere(isWanted: (shape: Shape) => boolean, see: (index: number, shape: Shape) => void): void {
+    this.shapes.eachWhere(isWanted, see);
   }
 
   /**

@@ -1,4 +1,4 @@
-/** Lets tools that describe a log to people see what the patches change. */
+/** Lets the indexes of a standby, and tools that describe a log to people, see what the patches change. */
 import { type KeyedOperation, operation } from "../changes/keyed-changes.ts";
 import type { Shape } from "../objects/shapes.ts";
 import type { KeyedTarget } from "./change-reader.ts";

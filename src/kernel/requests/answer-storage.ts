@@ -84,11 +84,13 @@ export class AnswerStorage {
 
   /** Called after birth or recovery. */
   begin(): void {
-    const { answers, keys } = this.#ports.state();
+    const { answers, keys, usesFormatsOf } = this.#ports.state();
     this.#lastFile = answers?.lastFile ?? 0;
+    const mayHaveLongValues = usesFormatsOf === undefined;
+    if (!mayHaveLongValues && (answers?.memoryBytes ?? 0) === 0) return;
     for (const [key, entry] of keys) {
       if (typeof entry.answer === "object") this.#inMemory.push(key);
-      else if (hasLongValue(entry)) this.#unconverted ??= keys.entries();
+      else if (mayHaveLongValues && hasLongValue(entry)) this.#unconverted ??= keys.entries();
     }
   }
 

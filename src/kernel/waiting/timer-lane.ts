@@ -86,7 +86,7 @@ export class TimerLane {
   readonly #maxAsleep: number;
   #asleepCount = 0;
   /** The timers in the heap that have not been dealt. */
-  readonly #undealt = new TimerQueue();
+  #undealt = new TimerQueue();
   /** Reads the timers of sleeping keys that have not been dealt. All entries before `#dealtBelow` have. */
   #cursor: TimerCursor | undefined;
   #dealtBelow = "";
@@ -133,6 +133,11 @@ export class TimerLane {
   *dueEntries(time: number): Iterable<DueEntry> {
     yield* this.#undealt.dueBy(time);
     for (const { due } of this.#owners.all) yield* due.dueBy(time);
+  }
+
+  /** At a start: takes a queue that has all timers in the heap. */
+  adopt(timers: TimerQueue): void {
+    this.#undealt = timers;
   }
 
   /** Forgets all timers. */

@@ -227,8 +227,8 @@ export class TurnQueue {
     for (const timer of this.#ports.state().timers.values()) this.timers.add(timer);
   }
 
+  /** Call it when `timers` has the stored timers. */
   restore(): void {
-    this.timersMoved();
     this.local.restore();
     this.#deferred.restore(this.#ports.state());
     for (const lane of [this.#laneOf.local, this.#laneOf.timer, this.#laneOf.deferred]) this.lanes.wake(lane);

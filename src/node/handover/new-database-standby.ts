@@ -157,11 +157,11 @@ export class Standby implements Predecessor {
 
   async take(node: Successor): Promise<TakenNode> {
     const { kernel, makeCopy, atStart, openLog, listen, bindPorts } = node;
-    const { found: database, followed, log, gate, asks } = this.#options;
+    const { found: database, followed, log, gate, asks, memory } = this.#options;
     const { directory } = database;
     const { disk } = this.#ports;
     const { salt } = readManifest(disk, directory)!;
-    const load = (into: Kernel): KernelFollower => new KernelFollower(into, disk, directory, salt);
+    const load = (into: Kernel): KernelFollower => new KernelFollower(into, disk, directory, salt, memory);
     let http = await listen();
     const line = http === undefined && bindPorts === undefined ? undefined : this.#options.line;
     // The heartbeat thread is started early, because that takes some time.
@@ -223,7 +223,7 @@ export class Standby implements Predecessor {
         }
         this.#closeReplaced(follower, sorted);
         const beginMs = this.#ports.nowMs();
-        follower.prepare();
+        follower.prepare(memory);
         if (this.#reads !== undefined) this.#pauseAfter(beginMs);
         if (this.#options.reads) this.#openReads(kernel, follower, onNote);
         if (follower.isBloated(memory)) {

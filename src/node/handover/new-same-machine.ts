@@ -209,7 +209,8 @@ export class TakeOver implements Predecessor {
   /** Errors: those of a start, MK_TAKE_OVER_FAILED. */
   async take({ kernel, makeCopy, atStart, openLog, bindPorts, onNote }: Successor): Promise<TakenNode> {
     const { salt } = readManifest(this.#disk, this.#directory)!;
-    const load = (into: Kernel): KernelFollower => new KernelFollower(into, this.#disk, this.#directory, salt);
+    const memory = new FollowerMemory(engineHeap, memoryLimits());
+    const load = (into: Kernel): KernelFollower => new KernelFollower(into, this.#disk, this.#directory, salt, memory);
     const { bytes } = this.#old!;
     if (bytes > noticeableBytes)
       onNote({
@@ -226,7 +227,6 @@ export class TakeOver implements Predecessor {
         message: `the first turn of this version takes about ${(rehearsedMs / 1000).toFixed(1)} s: requests wait for it`,
       });
     const follower = load(kernel);
-    const memory = new FollowerMemory(engineHeap, memoryLimits());
     const known = new KnownSegments();
     known.open = follower.segment ?? 0;
     await this.read(() => openLog(known));
@@ -303,7 +303,7 @@ export class TakeOver implements Predecessor {
 /** Reads what the old process has written, until little is left. */
 async function catchUp(follower: KernelFollower, memory: FollowerMemory): Promise<void> {
   for (let round = 0, tookMs = Infinity; tookMs > caughtUpMs && round < maxRounds; round++) {
-    follower.prepare();
+    follower.prepare(memory);
     await delay(0);
     const beganMs = performance.now();
     // The log of a node without sorted files has no later snapshot, so the old process sees to it that all of it fits.

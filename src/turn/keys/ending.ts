@@ -10,7 +10,14 @@ import { touch } from "../../heap/changes/barrier.ts";
 import { Service } from "../../service/service.ts";
 import { classOfService } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { DeferredState, EventState, type NodeState, type ReplyState, TimerState } from "../state/node-state.ts";
+import {
+  DeferredState,
+  EventState,
+  type NodeState,
+  type ReplyState,
+  TimerState,
+  type WorkTables,
+} from "../state/node-state.ts";
 import { findService, nameOfService } from "../state/service-table.ts";
 import { callsAbove, promiseOfTimer, SuspendedCall } from "../state/suspended-call.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
@@ -161,8 +168,8 @@ function noteWaitingCaller({ outputs }: ActiveTurn, name: string): void {
 }
 
 /** The ended keys in which a handler still waits, and that `ended` does not list because a release before 0.4.0 has ended them. */
-export function* endedOfOldReleases(state: NodeState): Iterable<[service: object, name: string]> {
-  for (const { promise, what } of state.suspended ?? []) {
+export function* endedOfOldReleases(state: NodeState, suspects: WorkTables): Iterable<[service: object, name: string]> {
+  for (const { promise, what } of suspects.suspended ?? []) {
     const service = (promise.source as { readonly $this?: unknown } | null)?.$this;
     if (isUnlisted(state, service) && findService(state, splitHandler(what).service) === undefined)
       yield [service, splitHandler(what).service];
@@ -170,9 +177,9 @@ export function* endedOfOldReleases(state: NodeState): Iterable<[service: object
 }
 
 /** In the first turn of a process. Releases before 0.4.0 also kept the timers of ended keys until they were due. */
-export function adoptEndedOfOldReleases(state: NodeState): void {
-  for (const [id, { service }] of state.timers) if (isUnlisted(state, service)) state.timers.delete(id);
-  for (const [service, name] of [...endedOfOldReleases(state)]) noteEnded(state, service, name, false);
+export function adoptEndedOfOldReleases(state: NodeState, suspects: WorkTables): void {
+  for (const [id, { service }] of suspects.timers) if (isUnlisted(state, service)) state.timers.delete(id);
+  for (const [service, name] of [...endedOfOldReleases(state, suspects)]) noteEnded(state, service, name, false);
 }
 
 /** Whether the value is a service that the state no longer lists, because a release before 0.4.0 has ended its key. */

@@ -1,11 +1,12 @@
 /** The indexes in memory over one state's keys: their names, their work, and the rows of their lists. Each start builds them again. */
 import type { Heap } from "../../heap/heap.ts";
+import type { AppDefinition } from "../../service/app.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { Lists } from "../lists/lists.ts";
 import { KeyNames } from "../state/key-names.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { indexServiceNames, keyRecordOf } from "../state/service-table.ts";
-import { type TableIndex, TableWatcher } from "../state/table-watcher.ts";
+import { type LoadedChanges, type TableIndex, TableWatcher } from "../state/table-watcher.ts";
 import { KeyWork } from "../work/key-work.ts";
 import { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
@@ -27,13 +28,21 @@ export class KeyIndexes {
   readonly recent = new RecentKeys();
   readonly cache: KeyCache;
   readonly visits: Visits;
-  /** False on a standby, whose state changes without turns. Its indexes stay empty. */
+  /** False for the indexes that the reads of a standby see. They stay empty. */
   readonly isLive: boolean;
   /** For the simulator: called when a key in the heap has got new volatile fields (stale-volatiles.ts). */
   onRenewal: ((name: string) => void) | undefined;
-  readonly #heap: Heap;
+  readonly #app: AppDefinition;
+  readonly #state: () => NodeState;
+  readonly #hasSleepingKeys: boolean;
   /** Follows the table of keys that are awake. */
   readonly #awakeKeys: TableIndex<string, object> = {
+    fill: (keyed) => {
+      for (const [name, service] of keyed.entries()) {
+        this.names.add(name);
+        this.#noteLoaded(name, service);
+      }
+    },
     add: (name) => this.names.add(name),
     remove: (name, service) => {
       this.names.remove(name);
@@ -41,24 +50,28 @@ export class KeyIndexes {
     },
   };
 
-  constructor(heap: Heap, kinds: Kinds, sleepers: Sleepers, isLive: boolean) {
+  /** `loaded`: a state that the heap does not have yet. */
+  constructor(heap: Heap, app: AppDefinition, sleepers: Sleepers, isLive: boolean, loaded?: NodeState) {
+    const { kinds } = app;
+    this.#app = app;
+    this.#state = () => loaded ?? (heap.root as NodeState);
+    this.#hasSleepingKeys = app.hasSleepingKeys && sleepers.store.isAvailable;
     this.sleepers = sleepers;
     this.pass = new UpgradePassRunner(sleepers);
-    this.cache = new KeyCache(() => heap.root as NodeState);
-    this.#heap = heap;
+    this.cache = new KeyCache(this.#state);
     this.kinds = kinds;
     this.isLive = isLive;
     this.watcher = new TableWatcher(heap);
     this.names = new KeyNames(kinds);
     this.allNames = new AllKeyNames(this.names, sleepers);
-    this.work = new KeyWork(() => heap.root as NodeState, kinds, this.watcher);
+    this.work = new KeyWork(this.#state, kinds, this.watcher);
     this.lists = new Lists(kinds, this.allNames, this.watcher, sleepers, isLive);
     this.visits = new Visits(heap, this);
   }
 
   /** Indexes the tables that are not indexed yet. Call it between turns, when the state may have got new ones. */
   watch(): void {
-    const state = this.#heap.root as NodeState;
+    const state = this.#state();
     const { keyed } = state;
     indexServiceNames(state);
     this.work.watch();
@@ -70,6 +83,17 @@ export class KeyIndexes {
   didCommit(): void {
     this.watcher.didCommit();
     if (this.isLive) this.watch();
+  }
+
+  /** Follows a turn of another process. Its new services must have their names. */
+  didLoad(changes: LoadedChanges): void {
+    const { keyed } = this.#state();
+    this.watcher.didLoad(changes);
+    for (const [name] of changes.of(keyed)) if (keyed!.has(name)) this.#noteLoaded(name, keyed!.get(name)!);
+  }
+
+  #noteLoaded(name: string, service: object): void {
+    if (this.#hasSleepingKeys && this.#app.maySleep(name)) this.recent.use(keyRecordOf(service)!);
   }
 
   /** Call it when a turn is over, however it has ended. */

@@ -4,7 +4,7 @@
  */
 import { touch } from "../../heap/changes/barrier.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
-import type { EffectState, NodeState, PendingEffect } from "../state/node-state.ts";
+import type { EffectState, NodeState, PendingEffect, WorkTables } from "../state/node-state.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import type { KeyWork } from "../work/key-work.ts";
 import { unawaitedEffectOf } from "../work/letter-view.ts";
@@ -29,7 +29,7 @@ export function markEffectsOfEnded(work: KeyWork, name: string): void {
  * In the first turn of a process. Release 0.4.0 has marked no effects, so an effect without a mark counts as a last one if its key is gone. The
  * key may also have ended, but the data do not say so, and an effect that runs does less harm than one that is lost.
  */
-export function adoptLastEffects(state: NodeState, { work, sleepers }: KeyIndexes): void {
+export function adoptLastEffects(state: NodeState, { work, sleepers }: KeyIndexes, suspects: WorkTables): void {
   const { keyed, services } = state;
   if (keyed === undefined) return;
   const ended = new Set(Array.from(state.ended?.values() ?? [], ({ name }) => name));
@@ -43,7 +43,7 @@ export function adoptLastEffects(state: NodeState, { work, sleepers }: KeyIndexe
     work.effects.remove(key, effect);
     touch(effect).isLast = true;
   }
-  for (const [id, letter] of state.dead) {
+  for (const [id, letter] of suspects.dead) {
     const effect = unawaitedEffectOf(letter);
     if (effect === undefined || !isLeftBehind(effect)) continue;
     work.dead.remove(id, letter);

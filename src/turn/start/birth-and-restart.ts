@@ -21,13 +21,15 @@ import { messageInput } from "../contract/turn-input.ts";
 import { noteOutline } from "../state/code-outline.ts";
 import type { NodeState, RestoredWith } from "../state/node-state.ts";
 import { readPayload } from "../state/payload.ts";
-import { allServices, namedServices } from "../state/service-table.ts";
+import { namedServices } from "../state/service-table.ts";
 import { validateService } from "../keys/service-check.ts";
 import type { KeyedServices } from "../keys/keyed-services.ts";
 import { beginKeys, enterAtStart, isBelowErased, runAsKey } from "./keys-at-start.ts";
 import { isBeingErased } from "../state/erasures.ts";
 import { formatName } from "../../base/service-key.ts";
 import { serviceOfFrame } from "../work/key-of-work.ts";
+import type { KeyIndexes } from "../keys/key-indexes.ts";
+import type { StateSurvey } from "./state-survey.ts";
 import { validateEntries } from "../../service/message-table.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
@@ -55,6 +57,10 @@ function noteConstructed(state: NodeState, unset: ConstructedFields, left: Const
 
 /** What the first turn after a recovery has to do, as recovery found it. */
 export interface RestartWork {
+  /** Without it, the turn examines all keys and all work. */
+  readonly survey?: StateSurvey;
+  /** Absent unless they were built in advance. */
+  readonly indexes?: KeyIndexes | undefined;
   /** Gives stored objects the fields that were added to their classes since. */
   bringUpToDate(): void;
   /** The new fields that stored objects do not get, by class. */
@@ -84,13 +90,14 @@ export function runRestart(
 ): void {
   const { state } = turn;
   const from = state.version;
-  const types = new Set(Array.from(allServices(state), ([, service]) => classOfService(service)));
-  for (const service of work.sleepingServices ?? []) types.add(classOfService(service));
-  for (const type of types) {
+  const suspects = work.survey?.suspects ?? state;
+  const ofKeys = work.survey?.keyPrototypes ?? [...(state.keyed?.values() ?? [])];
+  const examples = [...state.services.values(), ...ofKeys, ...(work.sleepingServices ?? [])];
+  for (const type of new Set(examples.map(classOfService))) {
     validateEntries(type, app.defaults);
     checkExclusive(type, app.failure);
   }
-  if (keys !== undefined) beginKeys(turn, keys, work.changesOf ?? (() => noKeyChanges));
+  if (keys !== undefined) beginKeys(turn, keys, work.changesOf ?? (() => noKeyChanges), suspects);
   work.bringUpToDate();
   // Data without `constructed` come from a release that kept no history. Its operators rely on a snapshot to erase deleted data.
   if (state.constructed === undefined) touch(state).keepsNoHistory = true;
@@ -100,7 +107,7 @@ export function runRestart(
   if (state.incarnation !== incarnation) touch(state).restoredAt = turn.now;
   if (state.restoredWith?.lastId === Infinity) takeArrivals(turn, state.restoredWith);
   namePausedEffects(state, Object.keys(app.effects));
-  repairHeldKeys(turn);
+  repairHeldKeys(turn, suspects);
   // No code may run in a key that is being erased, and its work goes with it anyway.
   const isErased = (owner: object | undefined): boolean => isBeingErased(state, app.kinds, owner);
   // A frame shows its key only until the promise that it waits for is settled.
@@ -120,7 +127,7 @@ export function runRestart(
     else if (keys !== undefined && state.keyed === undefined) touch(state).keyed = new Map();
     stayed = [...state.services.keys()];
     // Existing services are upgraded before the constructors of new services get them. A rollback calls no hook, because the older code does not know the newer version.
-    if (!isRollback) callUpgraded(turn, keys, from);
+    if (!isRollback) callUpgraded(turn, keys, from, ofKeys);
     const added = namedServices(state, app).filter((name) => !state.services.has(name));
     for (const name of added)
       runStartStep("MK_UPGRADE_FAILED", `the constructor of the new service ${name}`, () => construct(turn, app, name));
@@ -167,7 +174,13 @@ function dropKeyTables(state: NodeState): void {
   delete written.sleep;
 }
 
-function callUpgraded(turn: ActiveTurn, keys: KeyedServices | undefined, from: number): void {
+/** `ofKeys` has an object for each class of the keys in the heap. */
+function callUpgraded(
+  turn: ActiveTurn,
+  keys: KeyedServices | undefined,
+  from: number,
+  ofKeys: readonly object[],
+): void {
   const upgrade = (name: string, service: object): void =>
     runStartStep("MK_UPGRADE_FAILED", `upgraded(${from}) of ${formatName(name)}`, () =>
       callHook(service, "upgraded", from),
@@ -176,6 +189,7 @@ function callUpgraded(turn: ActiveTurn, keys: KeyedServices | undefined, from: n
     turn.code.runFor(name);
     upgrade(name, service);
   }
+  if (!ofKeys.some((example) => "upgraded" in example)) return;
   for (const [name, service] of turn.state.keyed ?? [])
     if (methodOf(service, "upgraded") !== undefined && !isBelowErased(turn, keys!.kinds, name))
       runAsKey(turn, service, () => upgrade(name, service));

@@ -18,7 +18,7 @@ import { classOfInstance, requireProgramClasses, StandInRecord } from "../../hea
 import { childrenOfObject } from "../../heap/heap.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { findLostWork, lostFrame, type LostWork } from "../work/lost-work.ts";
+import { findLostWork, lostFrame, type LostWork, type StayingServices } from "../work/lost-work.ts";
 import { outdatedHeldFrames } from "../work/held-calls.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { lostAgain, lostFramesAgain } from "../work/returned-work.ts";
@@ -31,7 +31,7 @@ import {
   type ResumedFrame,
 } from "../work/outdated-frames.ts";
 import { remedyWithEntries } from "../work/resume-entries.ts";
-import { allServices, indexServiceNames, namedServices } from "../state/service-table.ts";
+import { allServices, namedServices } from "../state/service-table.ts";
 import { promiseOfTimer } from "../state/suspended-call.ts";
 import { checkKeyed } from "./check-keys.ts";
 import {
@@ -43,6 +43,7 @@ import {
 } from "./check-sleepers.ts";
 import { Refusals } from "./refusals.ts";
 import type { SleeperPlan } from "./sleeper-plan.ts";
+import type { StateSurvey } from "./state-survey.ts";
 import type { KeyView } from "../view/key-view.ts";
 import { serviceOfFrame } from "../work/key-of-work.ts";
 import { formatSleepers, type UpgradeFacts } from "./upgrade-facts.ts";
@@ -65,6 +66,9 @@ export interface StoredData {
   readonly state: NodeState;
   /** Classes in the log that the program does not have. */
   readonly missing: readonly StandInRecord[];
+  /** The loaded objects of those classes, whether or not the state still reaches them. */
+  readonly standIns: readonly object[];
+  readonly survey: StateSurvey;
   /** How the classes of stored objects have changed. */
   readonly changes: readonly ClassChange[];
   readonly keys: KeyView;
@@ -79,7 +83,7 @@ export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolea
   const { state, changes, sleepers } = data;
   requireCompatibleVersion(state, app, takesBack);
   const refusals = new Refusals();
-  refusals.try(() => checkKeyed(state, app, data.keys, sleepers.code));
+  refusals.try(() => checkKeyed(state, app, data.keys, sleepers.code, data.survey.strayNames));
   const fit = refusals.try(() => {
     const isRollback = app.version < state.version;
     checkServices(state, app, isRollback);
@@ -92,10 +96,8 @@ export function checkApp(data: StoredData, app: AppDefinition, takesBack: boolea
 
 /** Throws if classes are missing, because all their methods would seem to be missing too. Other errors go to `refusals`. */
 function checkCode(data: StoredData, app: AppDefinition, isRollback: boolean, refusals: Refusals): AppFit {
-  const { state, missing, sleepers } = data;
-  indexServiceNames(state);
-  const staying = new Set(state.keyed?.values());
-  for (const [name, service] of state.services) if (app.factories.has(name)) staying.add(service);
+  const { state, missing, sleepers, survey } = data;
+  const staying: StayingServices = { has: (service) => survey.keeps(service) };
   const outdated = missing.length > 0 ? checkClasses(data, staying) : [];
   refusals.try(() => requireUpgradable(sleepers));
   const asleep = findSleepingWork(sleepers);
@@ -127,7 +129,9 @@ function checkCode(data: StoredData, app: AppDefinition, isRollback: boolean, re
       { details: [...list, ...sleeping], ...remedyWithEntries(refused) },
     );
   }
-  const found = findLostWork(state, staying, (name, method) => sleepers.code.lacksMethod(name, method));
+  const found = findLostWork(state, survey.suspects, staying, (name, method) =>
+    sleepers.code.lacksMethod(name, method),
+  );
   const lost = [...found.map((work) => lostAgain(state, work) ?? work), ...again.lost.values(), ...lostFrames];
   const list = found.flatMap((work) =>
     (isRollback && work.isOfRemoved) || lostAgain(state, work) !== undefined ? [] : [work.what],
@@ -254,15 +258,14 @@ function checkServices(state: NodeState, app: AppDefinition, isRollback: boolean
  * them. Returns the suspended functions that no longer exist: their frames are such objects too, but there are ways to
  * continue without the class.
  */
-function checkClasses({ state, missing, sleepers }: StoredData, staying: ReadonlySet<object>): readonly object[] {
+function checkClasses({ state, missing, standIns, sleepers }: StoredData, staying: StayingServices): readonly object[] {
   const leaving = new Set<unknown>();
-  for (const [, service] of allServices(state)) if (!staying.has(service)) leaving.add(service);
+  for (const service of state.services.values()) if (!staying.has(service)) leaving.add(service);
   const isGone = (object: object): boolean => leaving.has((object as { $this?: unknown }).$this);
   const found = new Map<StandInRecord, { readonly first: object; objects: number }>();
   const frames: object[] = [];
-  const roots = Array.from(whatStays(state, staying), ([, root]) => root);
   // Requests wait for this search, so it leaves the paths to a refusal.
-  for (const object of reachedObjects(roots, (each) => !isGone(each))) {
+  for (const object of searchFor(standIns, state, staying, (each) => !isGone(each))) {
     const record = classOfInstance(object);
     if (!(record instanceof StandInRecord)) continue;
     if (isFrameClass(record.compiledName)) {
@@ -312,6 +315,32 @@ function checkClasses({ state, missing, sleepers }: StoredData, staying: Readonl
   );
 }
 
+/** Returns objects that stay, among them all stand-ins that matter. It searches the whole state only if it has to. */
+function searchFor(
+  standIns: readonly object[],
+  state: NodeState,
+  staying: StayingServices,
+  enters: (object: object) => boolean,
+): Iterable<object> {
+  const isFrame = (object: object): boolean => isFrameClass(classOfInstance(object)!.compiledName);
+  // A log often has only the name of a class, or the frames of finished calls.
+  const wanted = standIns.filter((object) => !isFrame(object) || isSuspended(object));
+  if (wanted.length === 0) return [];
+  const owners = new Set<unknown>(
+    wanted.map((object) => (isFrame(object) ? serviceOfFrame(state, object) : undefined)),
+  );
+  if (!owners.has(undefined)) {
+    // When an async handler was edited, its few calls are found from their own keys.
+    const roots = [...owners].filter((owner) => staying.has(owner as object));
+    for (const timer of state.timers.values()) if (owners.has(promiseOfTimer(timer)?.owner)) roots.push(timer);
+    for (const reply of state.calls.values()) if (owners.has(reply.promise?.owner)) roots.push(reply);
+    const reached = reachedObjects(roots, enters);
+    if (wanted.every((object) => reached.has(object))) return reached;
+  }
+  const roots = Array.from(whatStays(state, staying), ([, root]) => root);
+  return reachedObjects(roots, enters);
+}
+
 /** Returns a remedy if classes are missing because there is no Temporal, or no call of `persistent` for them. */
 function remedyFor(missing: readonly { readonly name: string }[]): { remedy?: string } {
   const contentNames = missing.map(({ name }) => name).filter(isContentName);
@@ -322,7 +351,7 @@ function remedyFor(missing: readonly { readonly name: string }[]): { remedy?: st
   return { remedy: `Call ${calls.join(" and ")} in a module that the app imports, as when the values were stored.` };
 }
 
-function* whatStays(state: NodeState, staying: ReadonlySet<object>): Iterable<[string, unknown]> {
+function* whatStays(state: NodeState, staying: StayingServices): Iterable<[string, unknown]> {
   for (const [name, service] of allServices(state)) if (staying.has(service)) yield [name, service];
   for (const [id, timer] of state.timers)
     if (staying.has(timer.service) || promiseOfTimer(timer) !== undefined)

@@ -9,7 +9,13 @@ import type { KeyView } from "../view/key-view.ts";
 import type { SleepingCode } from "./sleeping-code.ts";
 
 /** Another version of the app may add `keyed`, and may remove it as long as no key is stored. */
-export function checkKeyed(state: NodeState, app: AppDefinition, keys: KeyView, asleep: SleepingCode): void {
+export function checkKeyed(
+  state: NodeState,
+  app: AppDefinition,
+  keys: KeyView,
+  asleep: SleepingCode,
+  strayNames: Iterable<string>,
+): void {
   const { keyed, kinds, version, services } = state;
   const isSameVersion = app.version === version;
   if (!app.hasKeys && keyed !== undefined && (isSameVersion || keys.totals().keys > 0))
@@ -40,9 +46,8 @@ export function checkKeyed(state: NodeState, app: AppDefinition, keys: KeyView, 
       },
     );
   if (kinds === undefined && app.perKey !== undefined) return;
-  for (const names of [keyed?.keys() ?? [], sleepersToCheck(state, app, asleep)])
-    for (const name of names)
-      if (!app.has(name) || app.kinds.storedName(name) !== name) throw unreachableKey(name, kinds, app);
+  for (const names of [strayNames, sleepersToCheck(state, app, asleep)])
+    for (const name of names) if (!app.isStoredName(name)) throw unreachableKey(name, kinds, app);
 }
 
 /**

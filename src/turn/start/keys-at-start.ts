@@ -6,7 +6,7 @@ import { type KindDefinition, type Kinds, storedPathOf } from "../../service/kin
 import type { KeyChanges } from "../rebuild/changed-fields.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { StoredKind } from "../state/key-tables.ts";
-import type { NodeState } from "../state/node-state.ts";
+import type { NodeState, WorkTables } from "../state/node-state.ts";
 import { adoptEndedOfOldReleases, settleEnded } from "../keys/ending.ts";
 import { finishEntered } from "../keys/finishing.ts";
 import type { KeyedServices } from "../keys/keyed-services.ts";
@@ -19,6 +19,7 @@ export function beginKeys(
   turn: ActiveTurn,
   keys: KeyedServices,
   changesOf?: (kind: KindDefinition) => KeyChanges,
+  suspects: WorkTables = turn.state,
 ): void {
   const { state } = turn;
   storeKinds(state, keys.kinds);
@@ -31,8 +32,8 @@ export function beginKeys(
   // The damaged file may have been replaced.
   if (state.sorted?.stalledErasures !== undefined) delete touch(state.sorted).stalledErasures;
   if (state.sorted?.erasedUpTo !== undefined) delete touch(state.sorted).erasedUpTo;
-  adoptEndedOfOldReleases(state);
-  adoptLastEffects(state, keys.indexes);
+  adoptEndedOfOldReleases(state, suspects);
+  adoptLastEffects(state, keys.indexes, suspects);
   turn.entered.runsUnknownCode = true;
 }
 
@@ -72,10 +73,18 @@ export function isBelowErased({ state, entered: { erasedNames } }: ActiveTurn, k
 }
 
 /** After the turn's messages were put into the tables. Errors: MK_LIST_FAILED. */
-export function finishKeys(turn: ActiveTurn, keys: KeyedServices, heap: Heap): void {
+export function finishKeys(turn: ActiveTurn, keys: KeyedServices, heap: Heap, suspects: WorkTables): void {
   const { state } = turn;
   const { indexes } = keys;
-  adoptPromises(state);
+  const withChanged = <V>(table: Map<number, V>, among: Map<number, V>): Map<number, V> => {
+    const ids = [...among.keys(), ...indexes.watcher.changedKeys(table)].filter((id) => table.has(id));
+    return new Map(ids.map((id) => [id, table.get(id)!]));
+  };
+  adoptPromises(state, {
+    timers: withChanged(state.timers, suspects.timers),
+    calls: withChanged(state.calls, suspects.calls),
+    dead: withChanged(state.dead, suspects.dead),
+  });
   finishEntered(turn, indexes, heap);
   // An earlier release may have run in between, and have finished the calls of ended keys.
   if (state.ended !== undefined) indexes.work.addUncommitted();

@@ -7,12 +7,12 @@ import { splitHandler } from "../../base/service-key.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { erasureOf } from "../state/erasures.ts";
 import type { NodeState } from "../state/node-state.ts";
-import { indexServiceNames, lastNameOf } from "../state/service-table.ts";
+import { indexServiceNames, lastNameOf, nameOfService } from "../state/service-table.ts";
 import { isUnlisted } from "../keys/ending.ts";
 import { serviceOfWork } from "../work/key-of-work.ts";
 
-/** `kinds` is undefined if the app has no keys. Services come first, because a search usually ends among them. */
-export function* liveRoots(state: NodeState, kinds: Kinds | undefined): Iterable<unknown> {
+/** `kinds` is undefined if the app has no keys. Services come first, and among them the `wanted` ones, so that a search ends early. */
+export function* liveRoots(state: NodeState, kinds: Kinds | undefined, wanted: readonly object[]): Iterable<unknown> {
   // The examples in `grown` have the program's classes, but are no objects of the program.
   const { services, keyed, ended, timers, calls, suspended, holds, local, dead, grown: _, ...others } = state;
   indexServiceNames(state);
@@ -22,6 +22,7 @@ export function* liveRoots(state: NodeState, kinds: Kinds | undefined): Iterable
   const isLive = (service: object | undefined): boolean => service === undefined || isLiveName(lastNameOf(service));
 
   yield* services.values();
+  for (const object of wanted) if (nameOfService(state, object) !== undefined && isLive(object)) yield object;
   for (const [name, service] of keyed ?? []) if (isLiveName(name)) yield service;
   for (const [service, { name }] of ended ?? []) if (isLiveName(name)) yield service;
   for (const timer of timers.values()) {

@@ -25,6 +25,7 @@ import { countDueKeys } from "../sorted/code-tags.ts";
 import { exemptRolledBack, rememberRolledBack } from "./rolled-back-frames.ts";
 import { SleeperPlan } from "./sleeper-plan.ts";
 import { SleeperTrials, type TrialPorts } from "./sleeper-trials.ts";
+import { StateSurvey } from "./state-survey.ts";
 import { SleepingCode } from "./sleeping-code.ts";
 import {
   changedConstantNotes,
@@ -113,9 +114,9 @@ export class StartCheck {
   }
 
   /** The parts of the state that can still run code of the program. */
-  liveRoots(): Iterable<unknown> {
+  liveRoots(wanted: readonly object[]): Iterable<unknown> {
     const { app } = this.#options;
-    return liveRoots(this.#state, app.hasKeys ? app.kinds : undefined);
+    return liveRoots(this.#state, app.hasKeys ? app.kinds : undefined, wanted);
   }
 
   /** Finds out how the classes and constants of the stored objects have changed. */
@@ -145,7 +146,10 @@ export class StartCheck {
   }
 
   /** Throws a MaceKenError if the app does not fit the data. Otherwise it returns what the restart turn has to do. */
-  requireFit(outdated: OutdatedObjects): Omit<RestartWork, "adoptIncarnation"> {
+  requireFit(
+    outdated: OutdatedObjects,
+    survey = new StateSurvey(this.#state, this.#options.app),
+  ): Omit<RestartWork, "adoptIncarnation"> {
     const { state } = this.#executor;
     const { app, name, part, takesBack, keepsOutline } = this.#options;
     const sleepers = this.findings.sleeperPlan!;
@@ -153,7 +157,16 @@ export class StartCheck {
     const risks = this.#loader.risks!;
     const rolledBackFrames = this.#rolledBackFrames;
     requireSamePart(state, name, part);
-    const data = { state, missing: this.#loader.classes.missing, changes, keys: new KeyView(this.#executor), sleepers };
+    const { classes, standIns } = this.#loader;
+    const data = {
+      state,
+      missing: classes.missing,
+      standIns,
+      survey,
+      changes,
+      keys: new KeyView(this.#executor),
+      sleepers,
+    };
     const fit = checkApp(data, app, takesBack ?? false);
     if (takesBack === true && state.version <= app.version) this.#note(idleTakeBackNote);
     this.findings.upgrade = { ...this.findings.upgrade!, ...describeFit(fit) };
@@ -161,7 +174,9 @@ export class StartCheck {
     const ofStart = new ChangesOfStart(this.findings.upgrade, sleepers, app.version);
     for (const note of ofStart.lateReadNotes()) this.#note(note);
     const isSameOutline = hasSameOutline(state, app);
-    const work = isSameOutline ? [] : findOutdatedArguments(state, app, this.#outline!, sleepers.code.services);
+    const work = isSameOutline
+      ? []
+      : findOutdatedArguments(state, survey.suspects, app, this.#outline!, sleepers.code.services);
     for (const call of isSameOutline ? [] : sleepers.code.calls) {
       const problem = problemOfCall(call, app, this.#outline!);
       if (problem !== undefined) this.#problems.set(call.tag, problem);
@@ -172,6 +187,7 @@ export class StartCheck {
     }
     this.#mayChangeSleepers = sleepers.isNew || (!isSameOutline && state.outline !== undefined);
     return {
+      survey,
       changesOf: (kind) => ofStart.ofKind(kind),
       lost: fit.lost,
       resumed: fit.resumed,

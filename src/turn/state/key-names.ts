@@ -21,8 +21,8 @@ export class KeyNames implements TableIndex<string, object> {
   }
 
   #treeOf(name: string): SortedTexts | undefined {
-    const key = this.#kinds.keyOf(name);
-    return key && this.#byKind.get(key.kind);
+    const kind = this.#kinds.kindOf(name);
+    return kind && this.#byKind.get(kind);
   }
 
   count(kind: KindDefinition): number {

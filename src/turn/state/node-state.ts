@@ -139,6 +139,9 @@ export class NodeState {
   }
 }
 
+/** The tables of stored work that a start checks and repairs, or only their suspect entries (start/state-survey.ts). */
+export type WorkTables = Pick<NodeState, "timers" | "calls" | "suspended" | "dead">;
+
 export interface RestoredWith {
   /** The same in all parts that were restored together. */
   readonly id: string;

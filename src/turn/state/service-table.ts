@@ -55,12 +55,26 @@ export function noteKeyed(service: object, name: string): void {
 /** The tables all of whose names are noted. A turn notes each service that it makes, so they stay complete. */
 const indexedTables = new WeakSet<object>();
 
-/** Call it for a state that only turns change. Without it, `nameOfService` searches all keys for each object that it does not know. */
-export function indexServiceNames({ keyed, ended }: ServiceTables): void {
-  if (keyed === undefined || indexedTables.has(keyed)) return;
-  for (const [name, service] of keyed) noteKeyed(service, name);
+/**
+ * Call it for a state whose new services will all be noted. Without it, `nameOfService` searches all keys for each object that it does not
+ * know. `see` is called for each key, which saves the caller a pass of its own.
+ */
+export function indexServiceNames(
+  { keyed, ended }: ServiceTables,
+  see?: (name: string, service: object) => void,
+): void {
+  if (keyed === undefined || (see === undefined && indexedTables.has(keyed))) return;
+  keyed.forEach((service, name) => {
+    noteKeyed(service, name);
+    see?.(name, service);
+  });
   for (const [service, { name }] of ended ?? []) noteKeyed(service, name);
   indexedTables.add(keyed);
+}
+
+/** Call it if the state may get services that are not noted. */
+export function unindexServiceNames({ keyed }: ServiceTables): void {
+  if (keyed !== undefined) indexedTables.delete(keyed);
 }
 
 /** The name that a keyed service has, or had before it ended. */

@@ -14,6 +14,8 @@ export interface TableIndex<K, V> {
   add(key: K, value: V): void;
   /** May be called for an entry that the index never had. */
   remove(key: K, value: V): void;
+  /** Takes the place of `add` for the entries that a table has when it is first watched. */
+  fill?(table: WatchedTable<K, V>): void;
 }
 
 /** The changes of one table in one turn. */
@@ -22,6 +24,29 @@ interface Changed {
   readonly index: TableIndex<unknown, unknown>;
   readonly keys: readonly unknown[];
   readonly oldValues: readonly unknown[];
+}
+
+/** The entries that a loaded turn has set or deleted. */
+export class LoadedChanges {
+  /** For each table, its changed keys with their values before the turn. A new key has undefined. */
+  readonly byTable = new Map<WatchedTable<unknown, unknown>, Map<unknown, unknown>>();
+
+  /** Call it before the entry changes. */
+  note(table: WatchedTable<unknown, unknown>, key: unknown): void {
+    if (!this.byTable.has(table)) this.byTable.set(table, new Map());
+    const before = this.byTable.get(table)!;
+    if (!before.has(key)) before.set(key, entryIn(table, key));
+  }
+
+  of<K, V>(table: WatchedTable<K, V> | undefined): Iterable<[key: K, before: V | undefined]> {
+    return ((table && this.byTable.get(table)) ?? []) as Iterable<[K, V | undefined]>;
+  }
+}
+
+/** The value under a key. In a Set, that is the key itself. */
+export function entryIn<K, V>(table: WatchedTable<K, V> | undefined, key: K): V | undefined {
+  if (table instanceof Set) return table.has(key) ? (key as K & V) : undefined;
+  return (table as ReadonlyMap<K, V> | undefined)?.get(key);
 }
 
 export class TableWatcher {
@@ -39,7 +64,8 @@ export class TableWatcher {
 
   /** Fills the index with the table's entries, and keeps it in step if the table is stored already. */
   watch<K, V>(table: WatchedTable<K, V>, index: TableIndex<K, V>): void {
-    for (const [key, value] of table.entries()) index.add(key, value);
+    if (index.fill !== undefined) index.fill(table);
+    else for (const [key, value] of table.entries()) index.add(key, value);
     if (!isPersistent(table)) return;
     this.#indexes.set(table, index as TableIndex<unknown, unknown>);
     // Readers use the index, so the order of the table does not matter, and undoing a delete is cheap.
@@ -67,6 +93,16 @@ export class TableWatcher {
         if (table.has(key)) index.add(key, isSet ? key : (table as ReadonlyMap<unknown, unknown>).get(key));
     }
     this.#changed = [];
+  }
+
+  /** Like `didCommit`, for a turn of another process. */
+  didLoad(changes: LoadedChanges): void {
+    for (const [table, before] of changes.byTable) {
+      const index = this.#indexes.get(table);
+      if (index === undefined) continue;
+      for (const [key, value] of before) if (value !== undefined) index.remove(key, value);
+      for (const key of before.keys()) if (table.has(key)) index.add(key, entryIn(table, key));
+    }
   }
 
   #collect(): Changed[] {

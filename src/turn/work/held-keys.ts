@@ -8,15 +8,15 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { removeLetter } from "../state/dead-letters.ts";
 import { forgetKey, heldOutcome } from "../state/kept-answers.ts";
 import { type HeldRequest, readLetter } from "../state/letter-inputs.ts";
-import { type DeadLetter, KeyState, type NodeState, type Origin } from "../state/node-state.ts";
+import { type DeadLetter, KeyState, type NodeState, type Origin, type WorkTables } from "../state/node-state.ts";
 import { fingerprintOf, partialFingerprint } from "../state/request-keys.ts";
 import { callsAbove } from "../state/suspended-call.ts";
 import { isHeldLetter } from "./letter-view.ts";
 
 /** In the turn of a restart. */
-export function repairHeldKeys(turn: ActiveTurn): void {
+export function repairHeldKeys(turn: ActiveTurn, suspects: WorkTables): void {
   const { state } = turn;
-  const letters = [...state.dead].filter(([, letter]) => isHeldLetter(letter));
+  const letters = [...suspects.dead].filter(([id, letter]) => state.dead.has(id) && isHeldLetter(letter));
   dropRepeated(turn, letters);
   for (const [id, letter] of letters) {
     const { kind, input } = readLetter(letter);

@@ -26,6 +26,7 @@ import {
   ReplyState,
   type RequestMessage,
   TimerState,
+  type WorkTables,
 } from "../state/node-state.ts";
 import { allServices, findService, isNamed, lastNameOf, nameOfService } from "../state/service-table.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
@@ -196,10 +197,10 @@ function isService(state: NodeState, value: unknown): value is object {
 }
 
 /** In the first turn of a process: finds the services of the promises for which `serviceOfPromise` needs more than their waiters. */
-export function adoptPromises(state: NodeState): void {
+export function adoptPromises(state: NodeState, suspects: WorkTables): void {
   /** For each object that their functions can reach, the promises. */
   const reached = new Map<object, DurablePromise[]>();
-  for (const promise of storedPromises(state)) {
+  for (const promise of storedPromises(suspects)) {
     if (promise.owner !== undefined || adopted.has(promise)) continue;
     if (!isAwaited(promise) || serviceAbove(state, promise) !== undefined) continue;
     const objects = [...reachableFrom(state, [promise])];
@@ -221,7 +222,7 @@ export function adoptPromises(state: NodeState): void {
   }
 }
 
-function* storedPromises({ timers, calls, dead }: NodeState): Iterable<DurablePromise> {
+function* storedPromises({ timers, calls, dead }: WorkTables): Iterable<DurablePromise> {
   for (const { service } of timers.values()) if (service instanceof DurablePromise) yield service;
   for (const { promise } of calls.values()) if (promise !== undefined) yield promise;
   for (const letter of dead.values()) {

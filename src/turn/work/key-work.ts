@@ -14,6 +14,7 @@ import type {
   ReplyState,
   RequestMessage,
   TimerState,
+  WorkTables,
 } from "../state/node-state.ts";
 import { serviceInFingerprint } from "../state/request-keys.ts";
 import { nameOfService } from "../state/service-table.ts";
@@ -111,6 +112,13 @@ export class KeyWork {
   /** Indexes the tables that are not indexed yet. Some are made on first use. */
   watch(): void {
     for (const table of this.#all) table.watch(this.#watcher);
+  }
+
+  /** Indexes entries that may have got a key since they were added. */
+  addAgain({ timers, calls, dead }: WorkTables): void {
+    for (const [id, timer] of timers) this.timers.add(id, timer);
+    for (const [id, reply] of calls) this.calls.add(id, reply);
+    for (const [id, letter] of dead) this.dead.add(id, letter);
   }
 
   /** Makes the index include what the open turn has added so far, until `forgetUncommitted`. */

@@ -10,7 +10,7 @@ import { splitHandler } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { findMethod } from "../../service/service-class.ts";
 import type { DeadInput } from "../state/letter-inputs.ts";
-import { type NodeState, ReplyState, type RequestMessage, TimerState } from "../state/node-state.ts";
+import { type NodeState, ReplyState, type RequestMessage, TimerState, type WorkTables } from "../state/node-state.ts";
 import { failFrame, formatCallFrame } from "./outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { findService, isNamed, lastNameOf } from "../state/service-table.ts";
@@ -54,13 +54,16 @@ interface StoredWork {
   sleeperLacks?(name: string, method: string): boolean;
 }
 
-/** `staying`: the services in the heap that the app still has. */
+/** The services in the heap that the app still has. */
+export type StayingServices = Pick<ReadonlySet<object>, "has">;
+
 export function findLostWork(
   state: NodeState,
-  staying: ReadonlySet<object>,
+  { timers, calls, suspended }: WorkTables,
+  staying: StayingServices,
   sleeperLacks: NonNullable<StoredWork["sleeperLacks"]>,
 ): LostWork[] {
-  const { timers, calls, deferred, local, suspended } = state;
+  const { deferred, local } = state;
   const work = { timers: timers.values(), calls: calls.values(), deferred, local, suspended, sleeperLacks };
   return findLostIn(state, staying, work);
 }
@@ -72,7 +75,7 @@ export function findLostWorkOfKey(state: NodeState, roots: readonly object[]): L
   return findLostIn(state, new Set(roots.slice(0, 1)), { timers, calls });
 }
 
-function findLostIn(state: NodeState, staying: ReadonlySet<object>, work: StoredWork): LostWork[] {
+function findLostIn(state: NodeState, staying: StayingServices, work: StoredWork): LostWork[] {
   const missing = (service: object, method: string): Missing | undefined => {
     const name = serviceName(service, state);
     // A keyed service that has ended is in no table, but its continuations still run.

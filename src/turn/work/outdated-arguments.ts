@@ -21,7 +21,7 @@ import { countGiven } from "../sorted/code-tags.ts";
 import { spaceOf } from "../sorted/sleeper-format.ts";
 import type { LastOutline } from "../state/code-outline.ts";
 import { readLetter } from "../state/letter-inputs.ts";
-import type { EffectState, NodeState } from "../state/node-state.ts";
+import type { EffectState, NodeState, WorkTables } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
 import type { SleepingEffectGroup } from "../sorted/effect-entries.ts";
@@ -74,6 +74,21 @@ export function problemOfCall(
   return examine({ work: `a ${kind}`, service, name, args, ...(kind === "callback" && { how: kind }) }, app, last);
 }
 
+/** Returns a function that says whether a call has no problem. It examines only the first of similar calls. */
+export function argumentsCheck(app: AppDefinition, last: LastOutline): (call: StoredMethodCall) => boolean {
+  const verdicts = new Map<string, boolean>();
+  return (call) => {
+    const id = `${call.kind} ${formOfCall(call.service, call.method, call.args)}`;
+    if (!verdicts.has(id)) verdicts.set(id, problemOfCall(call, app, last) === undefined);
+    return verdicts.get(id)!;
+  };
+}
+
+/** Calls of the same form have the same problem. */
+function formOfCall(service: object | undefined, name: string, args: readonly unknown[]): string {
+  return `${service && classOfInstance(service)?.number} ${name} ${args.length} ${countGiven(args)}`;
+}
+
 export function problemOfEffects(
   { name, args, yields }: SleepingEffectGroup,
   app: AppDefinition,
@@ -92,15 +107,16 @@ export function problemOfEffects(
  */
 export function findOutdatedArguments(
   state: NodeState,
+  suspects: WorkTables,
   app: AppDefinition,
   last: LastOutline,
   asleep: ServicesBySpace,
 ): OutdatedArguments[] {
   /** Calls by their target and number of arguments. The value is null if these calls fit. */
   const groups = new Map<string, { found: ArgumentProblem; keys: unknown[]; call: StoredCall } | null>();
-  for (const call of storedCalls(state, serviceFinder(state, app, asleep))) {
+  for (const call of storedCalls(state, suspects, serviceFinder(state, app, asleep))) {
     const { work, service, name, args, how } = call;
-    const id = `${work} ${how} ${service && classOfInstance(service)?.number} ${name} ${args.length} ${countGiven(args)}`;
+    const id = `${work} ${how} ${formOfCall(service, name, args)}`;
     if (!groups.has(id)) {
       const found = examine(call, app, last);
       groups.set(id, found === undefined ? null : { found, keys: [], call });
@@ -185,11 +201,11 @@ function serviceFinder(state: NodeState, app: AppDefinition, asleep: ServicesByS
   };
 }
 
-function* storedCalls(state: NodeState, find: ServiceFinder): Iterable<StoredCall> {
+function* storedCalls(state: NodeState, suspects: WorkTables, find: ServiceFinder): Iterable<StoredCall> {
   const { timers, calls, deferred, local, effects, dead } = state;
-  for (const [key, { service, method: name, args }] of timers)
+  for (const [key, { service, method: name, args }] of suspects.timers)
     if (!(service instanceof TimedPromise)) yield { work: "a timer", table: timers, key, service, name, args };
-  for (const [key, { service, method: name, context: args }] of calls)
+  for (const [key, { service, method: name, context: args }] of suspects.calls)
     if (service !== null) yield { work: "a callback", table: calls, key, service, name, args, how: "callback" };
   for (const [key, request] of deferred)
     yield* byName(find, request, { work: "a deferred message", table: deferred, key, how: "message" });

@@ -1,7 +1,7 @@
 /** A secondary index over one table of the state: its entries by the name of the key that they belong to. */
 import { isPathName } from "../../base/service-key.ts";
 import { SortedTexts } from "../state/sorted-texts.ts";
-import type { TableIndex, TableWatcher, WatchedTable } from "../state/table-watcher.ts";
+import { entryIn, type TableIndex, type TableWatcher, type WatchedTable } from "../state/table-watcher.ts";
 import { ChurnMap } from "../collections/churn-map.ts";
 
 export class WorkTable<K, V> implements TableIndex<K, V> {
@@ -58,16 +58,10 @@ export class WorkTable<K, V> implements TableIndex<K, V> {
     const committed = known instanceof Set ? known : known === undefined ? [] : [known];
     const entries: [K, V][] = [];
     for (const key of uncommitted === undefined ? committed : new Set([...committed, ...uncommitted])) {
-      const value = this.#get(key);
+      const value = entryIn(this.#table(), key);
       if (value !== undefined && this.#nameOf(value) === name) entries.push([key, value]);
     }
     return entries;
-  }
-
-  #get(key: K): V | undefined {
-    const table = this.#table();
-    if (table instanceof Set) return table.has(key) ? (key as unknown as V) : undefined;
-    return (table as ReadonlyMap<K, V> | undefined)?.get(key);
   }
 
   /** The paths with this prefix that had entries after the last commit, in order. None unless the table is ordered. */
@@ -83,7 +77,7 @@ export class WorkTable<K, V> implements TableIndex<K, V> {
   addUncommitted(watcher: TableWatcher): void {
     const table = this.#table();
     for (const key of table === undefined ? [] : watcher.changedKeys(table)) {
-      const value = this.#get(key);
+      const value = entryIn(table, key);
       const name = value === undefined ? undefined : this.#nameOf(value);
       if (name !== undefined) this.#uncommitted.set(name, (this.#uncommitted.get(name) ?? new Set<K>()).add(key));
     }
