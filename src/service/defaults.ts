@@ -118,6 +118,12 @@ export const defaultsTable = {
     after: [true, "a key that may sleep gets new volatile fields before the node repeats a handler or a `restarted()`"],
     keep: "`sleep: false` in `keyed`",
   },
+  passesHeldMessages: {
+    since: "0.7",
+    before: [false, "an owner's messages keep their order, even if some are for an owner that is held back"],
+    after: [true, "messages to other owners may overtake a message that waits for an owner that is held back"],
+    keep: "await the first message before you send the next",
+  },
 } as const satisfies Record<string, DefaultRow>;
 
 type Table = typeof defaultsTable;

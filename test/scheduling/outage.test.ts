@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
+import type { DefaultsVersion } from "#maceken/service/defaults.js";
 import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 import { org, range } from "./tenants.ts";
 
@@ -106,18 +107,18 @@ class Tenant extends Mailbox {
 }
 
 /** Without `sleep`, the mails stay in memory, as they do while a try hangs and keeps their key awake. */
-const shop = (sleep: boolean) =>
-  app({ version: 1, fair: true })
+const shop = (sleep: boolean, defaults: DefaultsVersion = "0.7") =>
+  app({ version: 1, defaults })
     .service("front", () => new Hub())
     .service("back", () => new Hub())
     .keyed("orgs/:org", Tenant, { sleep })
     .keyed("orgs/:org/members/:id", Member, { sleep })
     .outside(effects);
 
-function inOutage(chosen: Route): KernelOnFiles {
+function inOutage(chosen: Route, defaults: DefaultsVersion = "0.7"): KernelOnFiles {
   route = chosen;
   mailed = [];
-  const node = new KernelOnFiles(shop(false), { audit: "off", limits: { pinnedBytes: 100_000, turnsPerStep: 4 } });
+  const node = new KernelOnFiles(shop(false, defaults), { audit: "off", limits: { pinnedBytes: 100_000, turnsPerStep: 4 } });
   node.operate({ kind: "pauseEffect", name: "mail" });
   return node;
 }
@@ -146,10 +147,10 @@ function assertDrains(node: KernelOnFiles, tenants: readonly string[], pages = p
 
 const one = { mail: ["front"], login: ["front"] };
 const chain = { mail: ["front", "back"], login: ["front", "back"] };
-/** The login's second message must not overtake the mails, so they all run. */
+/** Before "0.7", the login's second message must not overtake the mails, so they all run. */
 const onward = { mail: ["front"], login: ["front", "back"] };
 const all = ["loop", "twoLoops", "timers", "selfMessages", "effectLoop"];
-const routes: [title: string, route: Route, producers: string[]][] = [
+const routes: [title: string, route: Route, producers: string[], versions?: DefaultsVersion[]][] = [
   ["one service", one, all],
   ["a chain of services", chain, ["loop", "selfMessages"]],
   ["a chain that forwards the login", { ...chain, forwards: true }, ["loop"]],
@@ -157,12 +158,15 @@ const routes: [title: string, route: Route, producers: string[]][] = [
   ["a service that awaits each mail", { ...one, isAwaited: true }, ["loop"]],
   ["a service that passes the login on", onward, ["timers", "effectLoop"]],
   ["a service that passes the login on, to a member", { ...onward, isToMember: true }, ["loop", "selfMessages"]],
+  ["a service that passes the login on", onward, ["loop", "twoLoops", "selfMessages"], ["0.7"]],
+  ["a service that passes the login on, and awaits each mail", { ...onward, isAwaited: true }, ["loop"], ["0.7"]],
 ];
 
-for (const [title, chosen, producers] of routes)
+for (const [title, chosen, producers, versions = ["0.6", "0.7"] as const] of routes)
+ for (const defaults of versions)
   for (const producer of producers)
-    test(`logins do not drive the producer ${producer} through ${title}`, () => {
-      const node = inOutage(chosen);
+    test(`logins do not drive the producer ${producer} through ${title} (${defaults})`, () => {
+      const node = inOutage(chosen, defaults);
       node.call(`${org("large")}.${producer}`);
       logIn(node, 100);
       node.setMemory({ shortage: "memory is short", isPaused: false });

@@ -7,6 +7,7 @@ import { describe, test } from "node:test";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
+import type { DefaultsVersion } from "#maceken/service/defaults.js";
 import fc from "../lib/fast-check.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { KernelOnFiles, shown } from "../sleep/kernel-on-files.ts";
@@ -75,8 +76,8 @@ class Member extends Actor {
   }
 }
 
-const actors = (fair: boolean) =>
-  app({ version: 1, fair })
+const actors = (fair: boolean, setting: { defaults?: DefaultsVersion } = {}) =>
+  app({ version: 1, fair, ...setting })
     .service("audit", () => new Actor("audit"))
     .service("gateway", () => new Actor("gateway"))
     .keyed("orgs/:org", Tenant)
@@ -90,8 +91,8 @@ const shortage = { shortage: "memory is short", isPaused: false };
 const toBig = (method: Send[1], keys = 4, text = ""): Send[] =>
   range(100).map((at) => [seat("big", at % keys), method, `${at} ${text}`]);
 
-function withHeavyOwner(fair = true, sleeps = false): KernelOnFiles {
-  const node = new KernelOnFiles(actors(fair), { audit: "off", limits: { backlogBytes }, sleepsNow: () => sleeps });
+function withHeavyOwner(fair = true, sleeps = false, setting: { defaults?: DefaultsVersion } = {}): KernelOnFiles {
+  const node = new KernelOnFiles(actors(fair, setting), { audit: "off", limits: { backlogBytes }, sleepsNow: () => sleeps });
   node.call(`${big}.fill`);
   assert.ok(node.kernel.backlog.isHeavy(big));
   seen = [];
@@ -139,11 +140,11 @@ test("in a shortage, the messages in the way run unless they add waiting work", 
   node.setMemory(shortage);
   node.call("gateway.send", [toBig("note")]);
   assert.equal(seen.length, 0);
-  assert.equal(node.call(`${small}.ask`, [["gateway", "audit"]]), "done");
+  assert.equal(node.call(`${small}.ask`, [["gateway"]]), "done");
   node.call("gateway.send", [toBig("mail")]);
-  const answer = node.ask(`${small}.ask`, [["gateway", "audit"]]);
+  const answer = node.ask(`${small}.ask`, [["gateway"]]);
   node.pass(5_000);
-  assert.deepEqual([seen.length, node.call(`${org("other")}.ask`, [[org("common")]])], [105, "done"]);
+  assert.deepEqual([seen.length, node.call(`${org("other")}.ask`, [["audit"]])], [105, "done"]);
   node.setMemory({ shortage: undefined, isPaused: false });
   assert.equal(shown(answer()), "done");
 });
@@ -165,26 +166,51 @@ test("a loop through a shared service is slowed down, and stops in a shortage", 
   assert.ok(seen.length <= 40, `${seen.length} rounds have run`);
 });
 
-test("messages between light owners never wait, and all messages keep their order", () => {
+for (const path of [["gateway"], ["gateway", "audit"]])
+  test(`a call through ${path.join(" and ")} overtakes the messages to the heavy owner only with "0.7"`, () => {
+    const counts = (["0.6", "0.7"] as const).map((defaults) => {
+      const node = withHeavyOwner(true, false, { defaults });
+      node.call("gateway.send", [toBig("mail")]);
+      assert.equal(node.call(`${small}.ask`, [path]), "done");
+      return seen.length;
+    });
+    assert.deepEqual(counts, [100, 5]);
+  });
+
+test("large messages that wait for the heavy owner do not make their sender heavy", () => {
+  const node = withHeavyOwner();
+  node.call("gateway.send", [toBig("mail", 4, "x".repeat(10_000))]);
+  node.pass(300);
+  node.setMemory(shortage);
+  assert.equal(node.call("gateway.ask", [[]]), "done");
+});
+
+for (const defaults of ["0.6", "0.7"] as const)
+test(`messages between light owners never wait, and all keep the order of "${defaults}"`, () => {
   const name = fc.constantFrom(big, seat("big", 1), small, "audit", "gateway");
-  const requests = fc.array(fc.tuple(name, fc.array(name, { maxLength: 15, size: "max" })), { minLength: 5 });
+  const requests = fc.array(fc.tuple(name, fc.array(name, { maxLength: 15, size: "max" }), fc.boolean()), { minLength: 5 });
   const ownerOf = (service: string): string => (service.startsWith(big) ? big : service);
   fc.assert(
     fc.property(requests, (drawn) => {
-      const node = withHeavyOwner();
+      const node = withHeavyOwner(true, false, { defaults });
       let count = 0;
-      for (const [from, targets] of drawn) {
+      for (const [from, targets, meetsShortage] of drawn) {
         const sends = targets.map((to): Send => [to, "mail", `${ownerOf(from)} ${count++}`]);
         node.call(`${from}.send`, [sends]);
         for (const [to, , text] of sends)
           if (ownerOf(from) !== big && ownerOf(to) !== big) assert.ok(seen.some((each) => each.text === text));
+        if (!meetsShortage) continue;
+        node.setMemory(shortage);
+        node.call(`${small}.ask`, [[from, "audit"]]);
+        node.setMemory({ shortage: undefined, isPaused: false });
       }
       node.pass(10_000);
       assert.equal(seen.length, count);
       const last = new Map<string, number>();
       for (const { to, text } of seen) {
         const [from, number] = text.split(" ");
-        for (const group of [`from ${from}`, `to ${to}`]) {
+        const mayBePassed = defaults === "0.7" && to.startsWith("big");
+        for (const group of [mayBePassed ? `from ${from} to big` : `from ${from}`, `to ${to}`]) {
           assert.ok(Number(number) > (last.get(group) ?? -1), `${number} came late ${group}`);
           last.set(group, Number(number));
         }

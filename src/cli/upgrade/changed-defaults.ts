@@ -60,6 +60,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   refusesUnknownOptions: () => false,
   assertionsEndNode: () => true,
   renewsVolatiles: (app) => app.hasSleepingKeys,
+  passesHeldMessages: hasFairOwners,
 };
 
 /** `from`: the setting of the app that ran last. Undefined if the kernel's app has the same. */
@@ -78,6 +79,10 @@ export function changedDefaults(kernel: KernelView, from: string | undefined): C
     return [{ name, before: row[was][1], after: row[is][1], affects, ...(keep !== undefined && { keep }) }];
   });
   return { from: from ?? null, to: to ?? null, changes };
+}
+
+function hasFairOwners(app: AppDefinition): boolean {
+  return app.givenFair !== false && (app.hasKeys || app.factories.size > 1);
 }
 
 function namesOf<T>(entries: Iterable<readonly [string, T]>, isAffected: (value: T) => boolean): string[] {

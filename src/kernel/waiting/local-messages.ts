@@ -8,7 +8,7 @@ import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { OwnerAdmission } from "./admission.ts";
 import type { OwnerLoad } from "./owner-load.ts";
-import { MessageQueue, type MessageRoute } from "./message-queue.ts";
+import { type MessageGate, MessageQueue, type MessageRoute } from "./message-queue.ts";
 import type { RetryLanes } from "./retry-lanes.ts";
 
 /** The age of a message is known to within this time. */
@@ -16,6 +16,7 @@ const ageStepMs = 1_000;
 
 export interface LocalMessagePorts {
   readonly isFair: boolean;
+  readonly passesHeldMessages: boolean;
   readonly ownerLoad: OwnerLoad;
   readonly admission: OwnerAdmission;
   readonly aside: RetryLanes;
@@ -33,13 +34,7 @@ export interface LocalMessagePorts {
 
 export class LocalMessages {
   readonly #ports: LocalMessagePorts;
-  readonly #queue = new MessageQueue({
-    admits: (id, isUrgent) => this.#admits(id, isUrgent),
-    hasBackpressure: (owner) => this.#ports.ownerLoad.holdsMessagesTo(owner),
-    limitsUrgent: () => this.#ports.admission.isShort,
-    isAnswer: (id) => this.#isAnswer(id),
-    mustNotWait: (id, sender, receiver) => this.#mustNotWait(id, sender, receiver),
-  });
+  readonly #queue: MessageQueue;
   /** Messages up to this number run in the order of sending, because the senders of some are unknown. */
   #lastInOrder: number;
   /** For some of the waiting messages, in order: when they were sent, or when this process found them. */
@@ -52,7 +47,16 @@ export class LocalMessages {
   #rebuildId: number | undefined;
 
   constructor(ports: LocalMessagePorts) {
+  const gate: MessageGate = {
+    admits: (id, isUrgent) => this.#admits(id, isUrgent),
+    hasBackpressure: (owner) => ports.ownerLoad.holdsMessagesTo(owner),
+    limitsUrgent: () => ports.admission.isShort,
+    isAnswer: (id) => this.#isAnswer(id),
+    continuesProducer: (id) => this.#continuesProducer(id),
+    mustNotWait: (id, sender, receiver) => this.#mustNotWait(id, sender, receiver),
+};
     this.#ports = ports;
+    this.#queue = new MessageQueue(gate, ports.passesHeldMessages);
     this.#lastInOrder = ports.isFair ? 0 : Infinity;
   }
 
@@ -96,6 +100,13 @@ export class LocalMessages {
   #isAnswer(id: number): boolean {
     const message = this.#ports.state().local.get(id);
     return message !== undefined && !("request" in message);
+  }
+
+  /** An answer is refused for no other reason. */
+  #continuesProducer(id: number): boolean {
+    const message = this.#ports.state().local.get(id)!;
+    if (!("request" in message)) return true;
+    return this.#ports.admission.producers.pausesSource(this.senderOf(id), message.request.method);
   }
 
   #admits(id: number, isUrgent: boolean): boolean {

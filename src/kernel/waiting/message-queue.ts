@@ -4,14 +4,15 @@
  * owner's oldest message is not the oldest for its service, the owner gives its turn to the message that is in the way.
  * A message that is not admitted is asked about again as *urgent* if it delays an owner that is not held back (admission.ts).
  *
- * Answers always keep their position for their receiver. But while their sender waits for an owner that is held back, they are *detached*
- * from it. Otherwise each call to a shared service would force all its messages to that owner to run, and with them the answers that make
- * the owner send more.
+ * If each call to a shared service made all its messages to a held-back owner urgent, the answers among them would make that owner send
+ * more. So such messages can *step aside*, from the head of their sender's queue into a side queue. They keep their position for their
+ * receiver, and later messages that belong into the same side queue stay behind them (`#sideNameOf`).
  *
  * This queue is not durable. The messages are in a table of the node's state.
  */
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
+import { topOfName } from "../../base/service-key.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { Linked } from "../../turn/collections/linked-list.ts";
 import { Rotation } from "../collections/rotation.ts";
@@ -31,6 +32,8 @@ export interface MessageGate {
   /** Whether urgent messages can add only a bounded amount of work, as in a shortage. */
   limitsUrgent(): boolean;
   isAnswer(id: number): boolean;
+  /** Whether this message, which was not admitted, would make a held-back owner send more (producers.ts). */
+  continuesProducer(id: number): boolean;
   /** Whether the messages that are in the way of this one are urgent. */
   mustNotWait(id: number, sender: string, receiver: string | undefined): boolean;
 }
@@ -44,16 +47,15 @@ interface Entry {
   nextForReceiver: Entry | undefined;
 }
 
-/** It is either ready or held. A detached answer has one for itself. */
+/** The main queue of an owner, or one of its side queues. It is either ready or held. */
 interface SendingOwner extends Linked<SendingOwner> {
+  /** The main queue has the name of the owner. */
   readonly name: string;
+  readonly owner: string;
   first: Entry | undefined;
   last: Entry | undefined;
   /** Its messages up to this one may all wait, so the next search for one that must not begins behind it. */
   searched: Entry | undefined;
-  /** Its messages up to this one are all for owners that are held back, so the next search for answers begins behind it. */
-  passed: Entry | undefined;
-  readonly isDetached: boolean;
 }
 
 export class MessageQueue {
@@ -66,9 +68,13 @@ export class MessageQueue {
   /** The entry that `peek` has chosen. */
   #chosen: Entry | undefined;
   readonly #gate: MessageGate;
+  /** Whether messages, and not only answers, may overtake those that wait for a held-back owner. */
+  readonly #passesHeldMessages: boolean;
+  #sideQueueCount = 0;
 
-  constructor(gate: MessageGate) {
+  constructor(gate: MessageGate, passesHeldMessages: boolean) {
     this.#gate = gate;
+    this.#passesHeldMessages = passesHeldMessages;
   }
 
   /** Whether no message can run. */
@@ -91,12 +97,9 @@ export class MessageQueue {
       return this.#inOrder.push(id);
     }
     const { receiver } = route;
-    const sender = this.#senders.get(route.sender) ?? this.#addSender(route.sender, false);
+    const sender = this.#senders.get(route.sender) ?? this.#addSender(route.sender, route.sender);
     const entry: Entry = { id, sender, receiver, nextOfSender: undefined, nextForReceiver: undefined };
-    if (sender.last === undefined) sender.first = entry;
-    else sender.last.nextOfSender = entry;
-    sender.last = entry;
-    this.#senders.releaseOne(sender);
+    this.#append(entry);
     if (receiver === undefined) return;
     const newest = this.#newestFor.get(receiver);
     entry.nextForReceiver = newest?.nextForReceiver ?? entry;
@@ -104,17 +107,25 @@ export class MessageQueue {
     this.#newestFor.set(receiver, entry);
   }
 
-  #addSender(name: string, isDetached: boolean): SendingOwner {
+  #append(entry: Entry): void {
+    const { sender } = entry;
+    if (sender.last === undefined) sender.first = entry;
+    else sender.last.nextOfSender = entry;
+    sender.last = entry;
+    this.#senders.releaseOne(sender);
+  }
+
+  #addSender(name: string, owner: string): SendingOwner {
     const sender: SendingOwner = {
       name,
+      owner,
       first: undefined,
       last: undefined,
       searched: undefined,
-      passed: undefined,
-      isDetached,
       previous: undefined,
       next: undefined,
     };
+    if (isSideQueue(sender)) this.#sideQueueCount++;
     this.#senders.add(sender);
     this.#senders.enqueue(sender);
     return sender;
@@ -134,79 +145,91 @@ export class MessageQueue {
       const entry = sender.first && this.#firstInTheWay(sender.first);
       if (entry === undefined) this.#rotate();
       else if (this.#gate.admits(entry.id, false)) this.#chosen = entry;
-      else if (this.#detachAnswers(sender) || this.#detachAnswers(entry.sender)) continue;
-      else if (this.#admitsAsUrgent(entry, sender)) this.#chosen = entry;
-      else this.#senders.hold(sender);
+      else this.#resolve(entry, sender);
     }
     return this.#chosen;
   }
 
-  /**
-   * Call it when the sender's first message has to wait. Detaches that message if it is an answer, and otherwise the answers to other
-   * owners that only messages to held-back owners precede. Returns whether it has detached any.
-   */
-  #detachAnswers(sender: SendingOwner): boolean {
-    if (sender.isDetached) return false;
-    if (this.#gate.isAnswer(sender.first!.id)) {
-      this.#detach(sender.first!, undefined);
-      return true;
-    }
-    let hasDetached = false;
-    for (let entry = after(sender, sender.passed); entry !== undefined; entry = after(sender, sender.passed)) {
-      if (this.#isForHeldOwner(entry)) sender.passed = entry;
-      else if (this.#gate.isAnswer(entry.id)) {
-        this.#detach(entry, sender.passed);
-        hasDetached = true;
-        // An answer whose receiver is unknown has no position to keep, so it runs before anything can overtake it.
-        if (entry.receiver === undefined) this.#chosen = entry;
-      } else break;
-      if (this.#chosen !== undefined) break;
-    }
-    return hasDetached;
-  }
-
-  #detach(answer: Entry, previous: Entry | undefined): void {
-    unlink(answer, previous);
-    this.#senders.releaseOne(answer.sender);
-    answer.sender = this.#addSender(`#answer ${answer.id}`, true);
-    answer.sender.first = answer;
-    answer.sender.last = answer;
-  }
-
-  #isForHeldOwner({ receiver }: Entry): boolean {
-    return receiver !== undefined && this.#gate.hasBackpressure(receiver);
-  }
-
-  /** `entry` is the first message of `waiting`, or is in the way of that message. */
-  #admitsAsUrgent(entry: Entry, waiting: SendingOwner): boolean {
+  /** `blocker` was not admitted. It is the first message of `waiting`, or is in the way of that message. */
+  #resolve(blocker: Entry, waiting: SendingOwner): void {
     const gate = this.#gate;
-    if (!gate.admits(entry.id, true)) return false;
-    if (entry.sender !== waiting && this.#makesWayFor(entry, waiting)) return true;
-    for (let later = after(waiting, waiting.searched); later !== undefined; later = later.nextOfSender) {
-      if (later !== entry && gate.mustNotWait(later.id, waiting.name, later.receiver)) return true;
+    const wanted = waiting.first!;
+    if (gate.isAnswer(wanted.id) && this.#mayStepAside(wanted, false)) return this.#stepAside(wanted);
+    if (!this.#isUrgent(blocker, waiting)) return this.#senders.hold(waiting);
+    const isStuck = !gate.admits(blocker.id, true);
+    // Where messages keep one order, answers leave it only if they would otherwise continue a producer, or wait for memory.
+    const mayPass = this.#passesHeldMessages || isStuck || gate.continuesProducer(blocker.id);
+    const passed = mayPass ? this.#findPassable(wanted, isStuck) : undefined;
+    if (passed !== undefined) this.#stepAside(passed);
+    else if (isStuck) this.#senders.hold(waiting);
+    else this.#chosen = blocker;
+  }
+
+  #isUrgent(blocker: Entry, waiting: SendingOwner): boolean {
+    if (blocker.sender !== waiting && this.#makesWayFor(blocker, waiting)) return true;
+    const from = waiting.searched === undefined ? waiting.first : waiting.searched.nextOfSender;
+    for (let later = from; later !== undefined; later = later.nextOfSender) {
+      if (later !== blocker && this.#gate.mustNotWait(later.id, waiting.owner, later.receiver)) return true;
       waiting.searched = later;
     }
     return false;
   }
 
-  /** Whether another sender's entry is urgent because it is in the way of the first message of `waiting`. */
-  #makesWayFor(entry: Entry, waiting: SendingOwner): boolean {
+  /** Whether the head of another queue is urgent because it is in the way of the first message of `waiting`. */
+  #makesWayFor(blocker: Entry, waiting: SendingOwner): boolean {
     const gate = this.#gate;
     const wanted = waiting.first!;
-    if (gate.isAnswer(entry.id)) return gate.admits(wanted.id, false);
-    if (waiting.isDetached) return gate.limitsUrgent();
-    return !gate.hasBackpressure(waiting.name) && (gate.limitsUrgent() || gate.admits(wanted.id, false));
+    if (gate.isAnswer(blocker.id)) return gate.admits(wanted.id, false);
+    if (gate.isAnswer(wanted.id)) return gate.limitsUrgent();
+    if (blocker.sender.owner === waiting.owner || gate.hasBackpressure(waiting.owner)) return false;
+    return gate.limitsUrgent() || gate.admits(wanted.id, false);
   }
 
-  /** The entry itself, if nothing is in its way. Each round of the loop leads to an older entry. */
+  /** The entry itself, if nothing is in its way. */
   #firstInTheWay(wanted: Entry): Entry {
-    let entry = wanted;
-    while (entry.receiver !== undefined) {
-      const oldest = this.#newestFor.get(entry.receiver)!.nextForReceiver!;
-      if (oldest === entry) break;
-      entry = oldest.sender.first!;
+    let first = wanted;
+    for (let entry = this.#nextInTheWay(wanted); entry !== undefined; entry = this.#nextInTheWay(entry)) first = entry;
+    return first;
+  }
+
+  /** The head of another queue that has to run before this head. It is always older, so there are no cycles. */
+  #nextInTheWay(head: Entry): Entry | undefined {
+    if (head.receiver !== undefined) {
+      const oldest = this.#newestFor.get(head.receiver)!.nextForReceiver!;
+      if (oldest !== head) return oldest.sender.first;
     }
-    return entry;
+    if (this.#sideQueueCount === 0 || isSideQueue(head.sender)) return undefined;
+    return this.#senders.get(this.#sideNameOf(head))?.first;
+  }
+
+  /** The oldest message that may step aside, among this one and those in its way. */
+  #findPassable(wanted: Entry, isStuck: boolean): Entry | undefined {
+    let oldest: Entry | undefined;
+    for (let entry: Entry | undefined = wanted; entry !== undefined; entry = this.#nextInTheWay(entry))
+      if (this.#mayStepAside(entry, isStuck)) oldest = entry;
+    return oldest;
+  }
+
+  #mayStepAside({ id, sender, receiver }: Entry, isStuck: boolean): boolean {
+    if (isSideQueue(sender) || receiver === undefined) return false;
+    return this.#gate.hasBackpressure(receiver) || (isStuck && this.#gate.isAnswer(id));
+  }
+
+  #stepAside(head: Entry): void {
+    const main = head.sender;
+    const name = this.#sideNameOf(head);
+    unlink(head);
+    this.#senders.releaseOne(main);
+    head.sender = this.#senders.get(name) ?? this.#addSender(name, main.owner);
+    assert((head.sender.last?.id ?? 0) < head.id, "a side queue has the order of sending");
+    this.#append(head);
+  }
+
+  /** An answer has a side queue for itself. An owner's other messages share one, or one for each owner that they are for. */
+  #sideNameOf({ id, sender, receiver = "" }: Entry): string {
+    if (this.#gate.isAnswer(id)) return `#answer ${id}`;
+    const target = this.#passesHeldMessages ? topOfName(receiver) : "";
+    return `#from ${sender.owner.length} ${sender.owner} to ${target}`;
   }
 
   /** Removes the message that `peek` has returned. */
@@ -215,7 +238,7 @@ export class MessageQueue {
     const entry = this.#chosen!;
     const { receiver } = entry;
     this.#chosen = undefined;
-    unlink(entry, undefined);
+    unlink(entry);
     const newest = receiver === undefined ? undefined : this.#newestFor.get(receiver);
     if (newest === entry) this.#newestFor.delete(receiver!);
     else if (newest !== undefined) newest.nextForReceiver = entry.nextForReceiver;
@@ -224,8 +247,9 @@ export class MessageQueue {
 
   #rotate(): void {
     const sender = this.#senders.first!;
-    if (sender.first === undefined) this.#senders.delete(sender);
-    else this.#senders.enqueue(sender);
+    if (sender.first !== undefined) return this.#senders.enqueue(sender);
+    this.#senders.delete(sender);
+    if (isSideQueue(sender)) this.#sideQueueCount--;
   }
 
   passTurns(choose: ChooseOwner): void {
@@ -241,10 +265,7 @@ export class MessageQueue {
 
   /** Call it when `mustNotWait` may have become true for a message. */
   searchAgain(): void {
-    for (const sender of this.#senders.all) {
-      sender.searched = undefined;
-      sender.passed = undefined;
-    }
+    for (const sender of this.#senders.all) sender.searched = undefined;
   }
 
   /** The messages that will probably run soon. */
@@ -255,19 +276,16 @@ export class MessageQueue {
   }
 }
 
-/** The sender's message that follows `previous`, or its first one. */
-function after(sender: SendingOwner, previous: Entry | undefined): Entry | undefined {
-  return previous === undefined ? sender.first : previous.nextOfSender;
+function isSideQueue({ name, owner }: SendingOwner): boolean {
+  return name !== owner;
 }
 
-/** Removes the entry from the messages of its sender. */
-function unlink(entry: Entry, previous: Entry | undefined): void {
+/** Removes the entry from the head of its queue. */
+function unlink(entry: Entry): void {
   const { sender } = entry;
-  assert(after(sender, previous) === entry, "a message leaves its sender's queue from the position where it is");
-  if (previous === undefined) sender.first = entry.nextOfSender;
-  else previous.nextOfSender = entry.nextOfSender;
-  if (sender.last === entry) sender.last = previous;
-  if (sender.searched === entry) sender.searched = previous;
-  if (sender.passed === entry) sender.passed = previous;
+  assert(sender.first === entry, "a message leaves its queue at the head");
+  sender.first = entry.nextOfSender;
+  if (sender.last === entry) sender.last = undefined;
+  if (sender.searched === entry) sender.searched = undefined;
   entry.nextOfSender = undefined;
 }

@@ -24,6 +24,7 @@ interface Sampled {
 export function countPinned(
   { effects, local }: NodeState,
   pinnedKeys: Iterable<readonly [name: string, bytes: number]>,
+  isHeldBack: (service: string) => boolean,
 ): Map<string, PinnedBytes> {
   const pinned = new Map<string, PinnedBytes>();
   const add = (owner: string, sort: keyof PinnedBytes, bytes: number): void => {
@@ -35,15 +36,19 @@ export function countPinned(
     add(owner, "work", bytes);
     add(owner, "effects", bytes);
   }
-  for (const [owner, bytes] of estimate(local, entryBytes.message, describeMessage)) add(owner, "messages", bytes);
+  for (const [owner, bytes] of estimate(local, entryBytes.message, (message) => describeMessage(message, isHeldBack))) add(owner, "messages", bytes);
   for (const [name, bytes] of pinnedKeys) add(topOfName(name), "work", bytes * heapBytesPerByte);
   return pinned;
 }
 
-/** Only an app with `fair` stores who has sent a message. Otherwise it counts for its receiver. */
-function describeMessage(message: LocalMessage): [service: string, args: readonly unknown[]] {
-  if ("request" in message) return [message.by ?? message.request.service, message.request.args];
-  return [message.by ?? "", [message.outcome.value]];
+/**
+ * A message counts for its sender, which only an app with `fair` stores. Otherwise it counts for its receiver, and so does one that waits
+ * for a held-back owner, because it would make a shared service heavy.
+ */
+function describeMessage(message: LocalMessage, isHeldBack: (service: string) => boolean): [service: string, args: readonly unknown[]] {
+  if (!("request" in message)) return [message.by ?? "", [message.outcome.value]];
+  const { service, args } = message.request;
+  return [isHeldBack(service) ? service : (message.by ?? service), args];
 }
 
 function* estimate<T>(

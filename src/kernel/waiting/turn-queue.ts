@@ -71,6 +71,7 @@ export interface TurnQueuePorts extends Required<Omit<DeferredPorts, "waitsAside
   readonly limits: KernelLimits;
   /** Whether owners take turns with their messages and timers. */
   readonly isFair: boolean;
+  readonly passesHeldMessages: boolean;
   state(): NodeState;
   now(): number;
   isStepLong(): boolean;
@@ -290,7 +291,8 @@ export class TurnQueue {
   }
 
   countPinned(): ReadonlyMap<string, PinnedBytes> {
-    return countPinned(this.#ports.state(), this.#ports.sleep()?.sweeper.pinnedKeys() ?? []);
+    const pinnedKeys = this.#ports.sleep()?.sweeper.pinnedKeys() ?? [];
+    return countPinned(this.#ports.state(), pinnedKeys, (service) => this.ownerLoad.holdsMessagesTo(service));
   }
 
   #release(): void {
