@@ -6,7 +6,7 @@ import { fileInStack } from "../async/passages.ts";
 import { isName } from "../base/address.ts";
 import { MaceKenError } from "../base/error.ts";
 import { partOfName } from "../base/part.ts";
-import { isPathName, keyOfName, nameOfKey, nameOfPath, upkeepService } from "../base/service-key.ts";
+import { isPathName, keyOfName, nameOfKey, nameOfPath, upkeepService, topOfName } from "../base/service-key.ts";
 import { type CodeMoment, takeMoment } from "../heap/classes/module-instances.ts";
 import { checkedHttpOptions, type EarlierHttpOptions, type HttpOptions } from "./http-options.ts";
 import type {
@@ -348,6 +348,13 @@ export class AppDefinition {
     if (!this.hasKeys || this.factories.has(asked)) return asked;
     if (isPathName(asked) && this.kinds.keyOf(asked) !== undefined) return this.kinds.storedName(asked);
     return this.hasUnnamedKeys ? nameOfKey(asked) : asked;
+  }
+
+  /** The owner of the service that a caller outside asks for, however the caller has written it. */
+  ownerOf(asked: string): string {
+    const top = topOfName(this.nameOf(asked) ?? asked);
+    // An owner with `wasUnnamed` is stored under another name than the top of its keys' paths.
+    return this.kinds.unnamed !== undefined && isPathName(top) ? (this.nameOf(top) ?? top) : top;
   }
 
   /** Runs the constructor or the factory of the key with this stored name. Undefined if the app has none for it. */

@@ -124,6 +124,12 @@ export const defaultsTable = {
     after: [true, "messages to other owners may overtake a message that waits for an owner that is held back"],
     keep: "await the first message before you send the next",
   },
+  fairRequests: {
+    since: "0.7",
+    before: [false, "requests from outside run in the order of arrival"],
+    after: [true, "owners take turns with requests from outside, and those to one owner keep their order"],
+    keep: "await the first request before you send the next, or `fair: false` in `app`",
+  },
 } as const satisfies Record<string, DefaultRow>;
 
 type Table = typeof defaultsTable;

@@ -789,7 +789,7 @@ describe("the turn queue", () => {
     // All in one step's reach: the lane holds several, keyed twice among them.
     const { queue } = a.kernel;
     for (let request = 1; request <= 40; request++)
-      queue.addRequest({
+      queue.requests.add({
         kind: "request",
         request,
         service: "worker",

@@ -84,7 +84,7 @@ test("a request that has waited too long is refused, and does not overtake", () 
   sendAtUpgrade = () => {};
   const node = upgradedNode();
   const outcome = node.ask("desk.note", ["request"]);
-  node.settleUntil(() => node.kernel.queue.postponedCount > 0);
+  node.settleUntil(() => node.kernel.queue.requests.postponedCount > 0);
   node.step(11_000);
   node.settle();
   assert.match(JSON.stringify(outcome(), ["error", "message"]), /an earlier message for desk\.note still waits/);

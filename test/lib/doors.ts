@@ -217,6 +217,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "kernel-options",
     "kernel-view",
     "standby-reads",
+    "rotation",
     "stopped-kernel",
   ],
   log: [

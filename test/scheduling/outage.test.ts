@@ -118,7 +118,10 @@ const shop = (sleep: boolean, defaults: DefaultsVersion = "0.7") =>
 function inOutage(chosen: Route, defaults: DefaultsVersion = "0.7"): KernelOnFiles {
   route = chosen;
   mailed = [];
-  const node = new KernelOnFiles(shop(false, defaults), { audit: "off", limits: { pinnedBytes: 100_000, turnsPerStep: 4 } });
+  const node = new KernelOnFiles(shop(false, defaults), {
+    audit: "off",
+    limits: { pinnedBytes: 100_000, turnsPerStep: 4 },
+  });
   node.operate({ kind: "pauseEffect", name: "mail" });
   return node;
 }
@@ -163,17 +166,17 @@ const routes: [title: string, route: Route, producers: string[], versions?: Defa
 ];
 
 for (const [title, chosen, producers, versions = ["0.6", "0.7"] as const] of routes)
- for (const defaults of versions)
-  for (const producer of producers)
-    test(`logins do not drive the producer ${producer} through ${title} (${defaults})`, () => {
-      const node = inOutage(chosen, defaults);
-      node.call(`${org("large")}.${producer}`);
-      logIn(node, 100);
-      node.setMemory({ shortage: "memory is short", isPaused: false });
-      logIn(node, 1_000);
-      assert.ok(mailed.length <= 3 * pageSize, `${mailed.length} mails are queued`);
-      assertDrains(node, ["large"]);
-    });
+  for (const defaults of versions)
+    for (const producer of producers)
+      test(`logins do not drive the producer ${producer} through ${title} (${defaults})`, () => {
+        const node = inOutage(chosen, defaults);
+        node.call(`${org("large")}.${producer}`);
+        logIn(node, 100);
+        node.setMemory({ shortage: "memory is short", isPaused: false });
+        logIn(node, 1_000);
+        assert.ok(mailed.length <= 3 * pageSize, `${mailed.length} mails are queued`);
+        assertDrains(node, ["large"]);
+      });
 
 test("several heavy tenants stay slowed down, also after a restart", () => {
   const node = inOutage(chain);

@@ -92,7 +92,11 @@ const toBig = (method: Send[1], keys = 4, text = ""): Send[] =>
   range(100).map((at) => [seat("big", at % keys), method, `${at} ${text}`]);
 
 function withHeavyOwner(fair = true, sleeps = false, setting: { defaults?: DefaultsVersion } = {}): KernelOnFiles {
-  const node = new KernelOnFiles(actors(fair, setting), { audit: "off", limits: { backlogBytes }, sleepsNow: () => sleeps });
+  const node = new KernelOnFiles(actors(fair, setting), {
+    audit: "off",
+    limits: { backlogBytes },
+    sleepsNow: () => sleeps,
+  });
   node.call(`${big}.fill`);
   assert.ok(node.kernel.backlog.isHeavy(big));
   seen = [];
@@ -186,39 +190,41 @@ test("large messages that wait for the heavy owner do not make their sender heav
 });
 
 for (const defaults of ["0.6", "0.7"] as const)
-test(`messages between light owners never wait, and all keep the order of "${defaults}"`, () => {
-  const name = fc.constantFrom(big, seat("big", 1), small, "audit", "gateway");
-  const requests = fc.array(fc.tuple(name, fc.array(name, { maxLength: 15, size: "max" }), fc.boolean()), { minLength: 5 });
-  const ownerOf = (service: string): string => (service.startsWith(big) ? big : service);
-  fc.assert(
-    fc.property(requests, (drawn) => {
-      const node = withHeavyOwner(true, false, { defaults });
-      let count = 0;
-      for (const [from, targets, meetsShortage] of drawn) {
-        const sends = targets.map((to): Send => [to, "mail", `${ownerOf(from)} ${count++}`]);
-        node.call(`${from}.send`, [sends]);
-        for (const [to, , text] of sends)
-          if (ownerOf(from) !== big && ownerOf(to) !== big) assert.ok(seen.some((each) => each.text === text));
-        if (!meetsShortage) continue;
-        node.setMemory(shortage);
-        node.call(`${small}.ask`, [[from, "audit"]]);
-        node.setMemory({ shortage: undefined, isPaused: false });
-      }
-      node.pass(10_000);
-      assert.equal(seen.length, count);
-      const last = new Map<string, number>();
-      for (const { to, text } of seen) {
-        const [from, number] = text.split(" ");
-        const mayBePassed = defaults === "0.7" && to.startsWith("big");
-        for (const group of [mayBePassed ? `from ${from} to big` : `from ${from}`, `to ${to}`]) {
-          assert.ok(Number(number) > (last.get(group) ?? -1), `${number} came late ${group}`);
-          last.set(group, Number(number));
+  test(`messages between light owners never wait, and all keep the order of "${defaults}"`, () => {
+    const name = fc.constantFrom(big, seat("big", 1), small, "audit", "gateway");
+    const requests = fc.array(fc.tuple(name, fc.array(name, { maxLength: 15, size: "max" }), fc.boolean()), {
+      minLength: 5,
+    });
+    const ownerOf = (service: string): string => (service.startsWith(big) ? big : service);
+    fc.assert(
+      fc.property(requests, (drawn) => {
+        const node = withHeavyOwner(true, false, { defaults });
+        let count = 0;
+        for (const [from, targets, meetsShortage] of drawn) {
+          const sends = targets.map((to): Send => [to, "mail", `${ownerOf(from)} ${count++}`]);
+          node.call(`${from}.send`, [sends]);
+          for (const [to, , text] of sends)
+            if (ownerOf(from) !== big && ownerOf(to) !== big) assert.ok(seen.some((each) => each.text === text));
+          if (!meetsShortage) continue;
+          node.setMemory(shortage);
+          node.call(`${small}.ask`, [[from, "audit"]]);
+          node.setMemory({ shortage: undefined, isPaused: false });
         }
-      }
-    }),
-    { numRuns: 15 },
-  );
-});
+        node.pass(10_000);
+        assert.equal(seen.length, count);
+        const last = new Map<string, number>();
+        for (const { to, text } of seen) {
+          const [from, number] = text.split(" ");
+          const mayBePassed = defaults === "0.7" && to.startsWith("big");
+          for (const group of [mayBePassed ? `from ${from} to big` : `from ${from}`, `to ${to}`]) {
+            assert.ok(Number(number) > (last.get(group) ?? -1), `${number} came late ${group}`);
+            last.set(group, Number(number));
+          }
+        }
+      }),
+      { numRuns: 15 },
+    );
+  });
 
 for (const fair of [true, false])
   test(`a heavy owner's timers and messages that add no work are not slowed down (fair: ${fair})`, () => {

@@ -61,6 +61,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   assertionsEndNode: () => true,
   renewsVolatiles: (app) => app.hasSleepingKeys,
   passesHeldMessages: hasFairOwners,
+  fairRequests: hasFairOwners,
 };
 
 /** `from`: the setting of the app that ran last. Undefined if the kernel's app has the same. */

@@ -6,7 +6,6 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { Queue } from "../../base/queue.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Need } from "../../turn/contract/turn-result.ts";
 import { IdempotencyLookup } from "../../turn/sorted/idempotency-entries.ts";
@@ -27,6 +26,7 @@ import type { AnswerStorage } from "./answer-storage.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
 import type { IdempotencyMemory } from "./idempotency-memory.ts";
 import { PageIdempotency } from "./page-idempotency.ts";
+import { type RequestApp, RequestQueue } from "./request-queue.ts";
 import { UnreadableIdempotency, type UnreadableKeysPorts } from "./unreadable-idempotency.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
 import { keyTooLong } from "../../base/service-key.ts";
@@ -40,7 +40,7 @@ export interface RequestPorts extends UnreadableKeysPorts {
   readonly state: NodeState;
   readonly executor: { readonly state: NodeState; readonly sorted: SortedStore };
   readonly limits: RequestLimits;
-  readonly options: { readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling" | "defaults"> };
+  readonly options: { readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling"> & RequestApp };
   readonly idempotencyMemory: IdempotencyMemory;
   readonly unsentAnswers: UnsentAnswers;
   /** Why the request's owner may begin no new work; undefined if it may. */
@@ -74,9 +74,11 @@ const waitForRoom: Admission = { kind: "wait", need: { kind: "room" } };
 
 /** How many requests a client may be ahead of the last answer that it has acknowledged. */
 const sessionWindow = 100_000;
+/** Where owners take turns, the limit of waiting requests has a reserve. These are its size and each owner's part, as fractions of the limit. */
+const reserve = { total: 1 / 4, perOwner: 1 / 100 };
 
 export class ClientRequests {
-  readonly queue = new Queue<ExternalRequest>();
+  readonly queue: RequestQueue;
   isStopping = false;
   readonly #waiters = new Map<string, number[]>();
   readonly #pageIdempotency = new PageIdempotency();
@@ -95,6 +97,7 @@ export class ClientRequests {
   #lastAdmitted: number | undefined;
 
   constructor(ports: RequestPorts, answers: AnswerReader) {
+    this.queue = new RequestQueue(ports.options.app);
     this.#ports = ports;
     this.#limits = ports.limits;
     this.#answers = answers;
@@ -112,8 +115,17 @@ export class ClientRequests {
   refusal(memoryShortage: string | undefined): string | undefined {
     if (this.isStopping) return "the node is stopping";
     if (memoryShortage !== undefined) return memoryShortage;
-    const { length } = this.queue;
-    return length < this.#limits.maxWaitingRequests ? undefined : `${length} requests wait for their turns`;
+    const { length, isFair } = this.queue;
+    const max = this.#limits.maxWaitingRequests * (isFair ? 1 + reserve.total : 1);
+    return length < max ? undefined : `${length} requests wait for their turns`;
+  }
+
+  /** Why the request may not use the reserve; undefined if it may, or needs none. */
+  refusalOfReserve(request: ExternalRequest): string | undefined {
+    const max = this.#limits.maxWaitingRequests;
+    if (this.queue.length < max) return undefined;
+    const count = this.queue.countFor(request);
+    return count < max * reserve.perOwner ? undefined : `${count} requests to the same owner wait for their turns`;
   }
 
   /** Called only when it is the request's turn, so that earlier requests with the same key have run. */

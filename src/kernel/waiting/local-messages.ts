@@ -47,14 +47,14 @@ export class LocalMessages {
   #rebuildId: number | undefined;
 
   constructor(ports: LocalMessagePorts) {
-  const gate: MessageGate = {
-    admits: (id, isUrgent) => this.#admits(id, isUrgent),
-    hasBackpressure: (owner) => ports.ownerLoad.holdsMessagesTo(owner),
-    limitsUrgent: () => ports.admission.isShort,
-    isAnswer: (id) => this.#isAnswer(id),
-    continuesProducer: (id) => this.#continuesProducer(id),
-    mustNotWait: (id, sender, receiver) => this.#mustNotWait(id, sender, receiver),
-};
+    const gate: MessageGate = {
+      admits: (id, isUrgent) => this.#admits(id, isUrgent),
+      hasBackpressure: (owner) => ports.ownerLoad.holdsMessagesTo(owner),
+      limitsUrgent: () => ports.admission.isShort,
+      isAnswer: (id) => this.#isAnswer(id),
+      continuesProducer: (id) => this.#continuesProducer(id),
+      mustNotWait: (id, sender, receiver) => this.#mustNotWait(id, sender, receiver),
+    };
     this.#ports = ports;
     this.#queue = new MessageQueue(gate, ports.passesHeldMessages);
     this.#lastInOrder = ports.isFair ? 0 : Infinity;

@@ -157,8 +157,8 @@ export class MessageQueue {
     if (gate.isAnswer(wanted.id) && this.#mayStepAside(wanted, false)) return this.#stepAside(wanted);
     if (!this.#isUrgent(blocker, waiting)) return this.#senders.hold(waiting);
     const isStuck = !gate.admits(blocker.id, true);
-    // Where messages keep one order, answers leave it only if they would otherwise continue a producer, or wait for memory.
-    const mayPass = this.#passesHeldMessages || isStuck || gate.continuesProducer(blocker.id);
+    // Where messages keep one order, answers begin to pass them only if they would otherwise continue a producer, or wait for memory.
+    const mayPass = this.#passesHeldMessages || isStuck || isSideQueue(blocker.sender) || gate.continuesProducer(blocker.id);
     const passed = mayPass ? this.#findPassable(wanted, isStuck) : undefined;
     if (passed !== undefined) this.#stepAside(passed);
     else if (isStuck) this.#senders.hold(waiting);

@@ -36,7 +36,8 @@ export function countPinned(
     add(owner, "work", bytes);
     add(owner, "effects", bytes);
   }
-  for (const [owner, bytes] of estimate(local, entryBytes.message, (message) => describeMessage(message, isHeldBack))) add(owner, "messages", bytes);
+  for (const [owner, bytes] of estimate(local, entryBytes.message, (message) => describeMessage(message, isHeldBack)))
+    add(owner, "messages", bytes);
   for (const [name, bytes] of pinnedKeys) add(topOfName(name), "work", bytes * heapBytesPerByte);
   return pinned;
 }
@@ -45,7 +46,10 @@ export function countPinned(
  * A message counts for its sender, which only an app with `fair` stores. Otherwise it counts for its receiver, and so does one that waits
  * for a held-back owner, because it would make a shared service heavy.
  */
-function describeMessage(message: LocalMessage, isHeldBack: (service: string) => boolean): [service: string, args: readonly unknown[]] {
+function describeMessage(
+  message: LocalMessage,
+  isHeldBack: (service: string) => boolean,
+): [service: string, args: readonly unknown[]] {
   if (!("request" in message)) return [message.by ?? "", [message.outcome.value]];
   const { service, args } = message.request;
   return [isHeldBack(service) ? service : (message.by ?? service), args];

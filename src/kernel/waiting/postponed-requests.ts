@@ -26,10 +26,10 @@ export class PostponedRequests {
   /** The lanes behind which later requests stay, by service, under the name that the callers used. */
   readonly #groups = new Map<string, Group>();
   readonly #byLane = new Map<Lane, Group>();
-  readonly #admit: (requests: Queue<ExternalRequest>) => TurnInput | undefined;
+  readonly #admit: (requests: Queue<ExternalRequest>, lane: Lane) => TurnInput | undefined;
 
   /** `admit` returns the input of the first request that needs a turn, and removes those before it. */
-  constructor(admit: (requests: Queue<ExternalRequest>) => TurnInput | undefined) {
+  constructor(admit: (requests: Queue<ExternalRequest>, lane: Lane) => TurnInput | undefined) {
     this.#admit = admit;
   }
 
@@ -77,7 +77,7 @@ export class PostponedRequests {
     };
     const peek = (): TurnInput | undefined => {
       const { length } = requests;
-      const input = this.#admit(requests);
+      const input = this.#admit(requests, lane);
       removed(length - requests.length);
       return input;
     };
@@ -85,7 +85,7 @@ export class PostponedRequests {
       requests.shift();
       removed(1);
     };
-    const lane = makeLane("external", false, { isEmpty: () => requests.length === 0, peek, take }, "side");
+    const lane: Lane = makeLane("external", false, { isEmpty: () => requests.length === 0, peek, take }, "side");
     const group: Group = { lane, requests, deadline };
     this.#byLane.set(lane, group);
     return group;

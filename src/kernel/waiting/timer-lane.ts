@@ -17,7 +17,7 @@ import type { OwnerLoad } from "./owner-load.ts";
 import { needOfDue } from "./needs.ts";
 import type { Linked } from "../../turn/collections/linked-list.ts";
 import { Rotation } from "../collections/rotation.ts";
-import { copyOfEntry, type DueEntry, isDueBefore, isUpToDate, TimerQueue } from "./timer-queue.ts";
+import { copyOfEntry, type DueEntry, isDueBefore, isUpToDate, TimerQueue } from "../collections/timer-queue.ts";
 import type { WorkOnDisk } from "./work-on-disk.ts";
 
 /** How many timers one step deals, and how many it reads for a refill. Each takes 2 to 4 µs. */

@@ -5,7 +5,6 @@
  * where it is until its turn has consumed it (K3, K4, K9). This file runs no turns and changes no state of the heap.
  */
 import { handlerName } from "../../base/address.ts";
-import { assert } from "../../base/assert.ts";
 import type { NodePart } from "../../base/part.ts";
 import { Queue } from "../../base/queue.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -16,29 +15,26 @@ import { DeferredRequests, type DeferredPorts } from "../../turn/running/deferre
 import { requestOf, type SystemInput, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
-import { LiveRead } from "../../turn/state/live-reads.ts";
-import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import type { Note } from "../contract/kernel-effect.ts";
-import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
 import type { ChooseOwner, KernelObserver } from "../contract/kernel-observer.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
-import type { ClientRequests } from "../requests/client-requests.ts";
 import { OwnerAdmission } from "./admission.ts";
 import { OwnerLoad, type PinnedBytes } from "./owner-load.ts";
 import type { Condition } from "./conditions.ts";
 import { CrowdedMilliseconds } from "./crowded-milliseconds.ts";
+import { FinishingWork } from "./finishing-work.ts";
 import { Inboxes } from "./inboxes.ts";
 import { type Lane, Lanes, makeLane } from "./lanes.ts";
 import { LocalMessages } from "./local-messages.ts";
 import type { MemoryUse } from "./memory-use.ts";
 import { OutcomeQueue } from "./outcome-queue.ts";
-import { countPinned, measureArguments } from "./pinned-bytes.ts";
-import { PostponedRequests } from "./postponed-requests.ts";
+import { countPinned } from "./pinned-bytes.ts";
+import { RequestLane, type RequestLanePorts } from "./request-lane.ts";
 import { RetryLanes } from "./retry-lanes.ts";
 import { type SleepingTimerSource, TimerLane, type TimerPorts } from "./timer-lane.ts";
 import { WaitingDeferred } from "./waiting-deferred.ts";
 import { upcomingServices } from "./upcoming-services.ts";
-import { type NeedPorts, WorkOnDisk } from "./work-on-disk.ts";
+import { WorkOnDisk } from "./work-on-disk.ts";
 
 /** After this many misses, the turn of an input waits for the disk. */
 const maxMisses = 3;
@@ -62,9 +58,7 @@ export interface NextTurn {
   readonly operation: number | undefined;
 }
 
-export interface TurnQueuePorts extends Required<Omit<DeferredPorts, "waitsAside">> {
-  readonly requests: ClientRequests;
-  readonly turns: NeedPorts;
+export interface TurnQueuePorts extends Required<Omit<DeferredPorts, "waitsAside" | "watch">>, RequestLanePorts {
   readonly part: NodePart | undefined;
   readonly observer?: KernelObserver | undefined;
   readonly memory: MemoryUse;
@@ -72,8 +66,6 @@ export interface TurnQueuePorts extends Required<Omit<DeferredPorts, "waitsAside
   /** Whether owners take turns with their messages and timers. */
   readonly isFair: boolean;
   readonly passesHeldMessages: boolean;
-  state(): NodeState;
-  now(): number;
   isStepLong(): boolean;
   /** The stored name of the service that an input is for, if that is known. */
   receiverOf(input: TurnInput): string | undefined;
@@ -84,8 +76,6 @@ export interface TurnQueuePorts extends Required<Omit<DeferredPorts, "waitsAside
   /** Whether the readers of a global list wait for rows from this part. */
   awaitsRows(part: number): boolean;
   note(note: Note): void;
-  /** Answers a request that needs no turn. The answer may repeat one that is not durable yet. */
-  answer(request: number, outcome: Outcome<unknown>): void;
   /** Undefined in a kernel whose keys never sleep. */
   sleep(): SleepingKeySource | undefined;
 }
@@ -103,13 +93,13 @@ export class TurnQueue {
   readonly timers: TimerLane;
   readonly timersOnDisk: WorkOnDisk;
   readonly local: LocalMessages;
+  readonly requests: RequestLane;
   readonly inboxes: Inboxes;
   readonly aside: RetryLanes;
   readonly lanes = new Lanes();
   readonly #ports: TurnQueuePorts;
   readonly #deferred: DeferredRequests;
   readonly #waitingDeferred: WaitingDeferred;
-  readonly #postponed = new PostponedRequests((requests) => this.#admitFirst(requests));
   readonly #crowded = new CrowdedMilliseconds();
   readonly #effectOutcomes = new OutcomeQueue();
   readonly #systemTurns = new Queue<{ readonly input: SystemInput; readonly operation: number | undefined }>();
@@ -120,13 +110,12 @@ export class TurnQueue {
   #fullLetterCount = 0;
   /** How many keys may wake for their timers before the next tick. */
   #wakingsLeft = Infinity;
-  /** During a pause: the effect whose outcome runs, and the kernel's `addedBytes` before its turn. */
-  #finishing: { readonly effect: EffectState; readonly addedBytes: number } | undefined;
+  readonly #finishing: FinishingWork;
   /**
-   * The lane for each kind of input, except the kinds that only come from peers. After a restart, `restore` refills the
+   * The lane for each kind of input, except the kinds that come from peers or clients. After a restart, `restore` refills the
    * lanes.
    */
-  readonly #laneOf: Readonly<Record<Exclude<TurnInput["kind"], "outcome" | "unusable">, Lane>> = {
+  readonly #laneOf: Readonly<Record<Exclude<TurnInput["kind"], "request" | "outcome" | "unusable">, Lane>> = {
     system: makeLane("system", false, {
       isEmpty: () => this.#systemTurns.length === 0,
       peek: () => this.#systemTurns.peek()?.input,
@@ -159,11 +148,6 @@ export class TurnQueue {
       isEmpty: () => this.#effectOutcomes.length === 0,
       peek: () => this.#effectOutcomes.peek(),
       take: () => this.#effectOutcomes.shift(),
-    }),
-    request: makeLane("external", false, {
-      isEmpty: () => this.#ports.requests.queue.length === 0,
-      peek: () => this.#admitFirst(this.#ports.requests.queue),
-      take: () => void this.#ports.requests.queue.shift(),
     }),
   };
 
@@ -208,6 +192,8 @@ export class TurnQueue {
     this.ownerLoad = ownerLoad;
     this.admission = admission;
     this.aside = aside;
+    this.requests = new RequestLane(ports, lanes);
+    this.#finishing = new FinishingWork({ ...ports, ownerLoad, outcomes: this.#effectOutcomes, laneOf: this.#laneOf });
     this.timers = new TimerLane(timerPorts, maxAsleep);
     this.inboxes = new Inboxes({ ...ports, lanes, aside, ownerLoad, mustWait: () => this.local.hasInherited });
     this.local = new LocalMessages({
@@ -257,11 +243,6 @@ export class TurnQueue {
   fellAsleep(timers: readonly SleepingTimer[]): void {
     this.#crowded.fellAsleep(timers);
     this.timers.fellAsleep(timers);
-  }
-
-  addRequest(request: ExternalRequest): void {
-    this.#ports.requests.queue.push(request);
-    this.lanes.wake(this.#laneOf.request);
   }
 
   addEffectOutcome(key: string, outcome: Outcome<unknown>, isPoison = false): void {
@@ -314,7 +295,8 @@ export class TurnQueue {
 
   #choose(): NextTurn | undefined {
     const { verdict } = this.#ports.memory;
-    if (verdict.shortage !== undefined) this.#refuseRequests();
+    const shortage = verdict.shortage === undefined ? undefined : this.ownerLoad.shortageForAll;
+    if (shortage !== undefined) this.requests.refuseAll(shortage);
     if (verdict.isPaused) return this.#nextInPause();
     for (let lane = this.lanes.next(); lane !== undefined; lane = this.lanes.next()) {
       const next = this.#headOf(lane);
@@ -333,6 +315,7 @@ export class TurnQueue {
   passTurns(choose: ChooseOwner): void {
     this.local.passTurns(choose);
     this.timers.passTurns(choose);
+    this.#ports.requests.queue.passTurns(choose);
   }
 
   #headOf(lane: Lane): NextTurn | undefined {
@@ -355,21 +338,10 @@ export class TurnQueue {
     const condition = this.#conditionBefore(next);
     if (condition === undefined) return false;
     if (next.lane.retries) this.putAside(next, condition, Infinity);
-    else if (this.mayPostponeRequest(next)) this.postponeRequest(next, condition, false);
-    else if (!this.#refusesOvertaking(next)) return false;
+    else if (this.requests.mayPostpone(next.lane, next.input)) this.requests.postpone(next.lane, condition, false);
+    else if (this.requests.refuseOvertaking(next.input)) this.consumed(next, false);
+    else return false;
     this.done(next);
-    return true;
-  }
-
-  /** Refuses a request from outside that can wait no longer for an earlier deferred message. A live query has no order. */
-  #refusesOvertaking(next: NextTurn): boolean {
-    const { input } = next;
-    if (input.kind !== "request" || input.mustRead instanceof LiveRead) return false;
-    const { origin, service, method } = input.request;
-    assert(origin.kind === "external", "only requests from outside are not retried");
-    const why = `an earlier message for ${handlerName(service, method)} still waits`;
-    this.#ports.answer(origin.request, backpressureOutcome({ key: origin.key ?? undefined }, why));
-    this.consumed(next, false);
     return true;
   }
 
@@ -393,15 +365,6 @@ export class TurnQueue {
     return { kind: "backlog", topic: receiver };
   }
 
-  /** Refuses the requests from outside that were accepted before memory became short. */
-  #refuseRequests(): void {
-    const why = this.ownerLoad.shortageForAll;
-    if (why === undefined) return;
-    const { queue } = this.#ports.requests;
-    for (let request = queue.shift(); request !== undefined; request = queue.shift())
-      this.#ports.answer(request.request, backpressureOutcome(request, why));
-  }
-
   // ---- while memory is so short that work is paused
 
   /** System turns run, and so does work that is likely to free memory. The lanes keep their positions in the ready queue. */
@@ -410,30 +373,14 @@ export class TurnQueue {
     let next = this.#nextToFinish();
     while (next !== undefined && !this.#waitingDeferred.isEmpty && this.#beginsToWait(next))
       next = this.#nextToFinish();
-    const effect = next?.input.kind === "effect" ? this.#ports.state().effects.get(next.input.key) : undefined;
-    if (effect !== undefined) this.#finishing = { effect, addedBytes: this.#ports.memory.addedBytes };
+    if (next !== undefined) this.#finishing.begin(next.input);
     return next;
   }
 
   #nextToFinish(): NextTurn | undefined {
-    const lane = this.#finishingLane();
+    const lane = this.#finishing.nextLane();
     // Nothing may overtake a deferred message whose guard holds.
     return lane && (this.#headOf(this.#laneOf.deferred) ?? this.#headOf(lane));
-  }
-
-  #finishingLane(): Lane | undefined {
-    if (this.#ports.memory.verdict.mayFinish !== true) return undefined;
-    const { effect, local } = this.#laneOf;
-    this.#effectOutcomes.passOver((key) => this.#mayFinish(key));
-    if (effect.pausedUntil === 0 && !effect.isEmpty()) return effect;
-    const message = local.pausedUntil === 0 ? local.peek() : undefined;
-    if (message === undefined) return undefined;
-    return this.ownerLoad.isOfMessages || requestOf(message, this.#ports.state()) === undefined ? local : undefined;
-  }
-
-  #mayFinish(effectKey: string): boolean {
-    const effect = this.#ports.state().effects.get(effectKey);
-    return effect === undefined || this.ownerLoad.mayFinish(effect);
   }
 
   // ---- inputs whose data are on disk
@@ -449,7 +396,7 @@ export class TurnQueue {
 
   /** Whether the running input has to wait for a sweep before it brings another key into the heap. */
   get isCrowded(): boolean {
-    const isForRequest = this.#current === this.#laneOf.request;
+    const isForRequest = this.#current === this.requests.lane;
     return this.#mayStay && this.#ports.sleep()?.sweeper.isBehind(isForRequest) === true;
   }
 
@@ -521,14 +468,14 @@ export class TurnQueue {
   /** The services of the next requests in a lane, as their senders have named them. */
   upcomingServices(lane: Lane, max: number): string[] {
     const { local } = this.#ports.state();
-    if (lane === this.#laneOf.request) return upcomingServices.ofRequests(this.#ports.requests.queue, max);
+    if (lane === this.requests.lane) return upcomingServices.ofRequests(this.#ports.requests.queue, max);
     if (lane === this.#laneOf.local) return upcomingServices.ofLocal(this.local.upcoming(), local, max);
     return lane.channel === undefined ? [] : upcomingServices.ofInbox(lane.channel, max);
   }
 
   /** The entries of idempotency keys that the next requests in a lane will read. */
   upcomingKeyReads(lane: Lane, max: number): string[] {
-    return lane === this.#laneOf.request ? this.#ports.requests.upcomingReads(max) : [];
+    return lane === this.requests.lane ? this.#ports.requests.upcomingReads(max) : [];
   }
 
   // ---- after a turn
@@ -539,6 +486,7 @@ export class TurnQueue {
     lane.attempts = 0;
     lane.misses = 0;
     lane.take(input);
+    if (!lane.retries && input.kind === "request") this.requests.consumed(lane, input);
     if (this.#wakingsLeft !== Infinity) this.#allowWakingsAfter(lane);
     if (wrote && this.#deferred.length > 0) lanes.wake(this.#laneOf.deferred);
     if (lanes.conditions.isEmpty) return;
@@ -552,11 +500,7 @@ export class TurnQueue {
    */
   done({ lane }: NextTurn): void {
     if (lane.pausedUntil === 0 && !lane.isEmpty()) this.lanes.wake(lane);
-    if (this.#finishing === undefined) return;
-    const { effect, addedBytes } = this.#finishing;
-    const freedBytes = this.#ports.state().effects.has(effect.key) ? 0 : measureArguments(effect, effect.args);
-    this.ownerLoad.finished(effect, this.#ports.memory.addedBytes - addedBytes - freedBytes);
-    this.#finishing = undefined;
+    this.#finishing.end();
   }
 
   /** Called when the turn has failed, and its input is tried again when the condition ends, or at the time `until`. */
@@ -564,26 +508,6 @@ export class TurnQueue {
     const lane = this.#pauseAside(next, condition, until);
     lane.attempts++;
     this.#waitingDeferred.release(lane);
-  }
-
-  /** Whether this is a request from outside that may wait until its key or list is ready. A live query is asked again anyway. */
-  mayPostponeRequest({ lane, input }: NextTurn): boolean {
-    if (lane.retries || input.kind !== "request" || input.mustRead instanceof LiveRead) return false;
-    return !this.#ports.requests.isStopping && this.#postponed.mayWait(lane, this.#ports.now());
-  }
-
-  /** Lets a request from outside wait for the condition. If it `onlyReads`, it holds up no other request. */
-  postponeRequest({ lane }: NextTurn, condition: Condition, onlyReads: boolean): void {
-    const now = this.#ports.now();
-    const isNew = lane === this.#laneOf.request;
-    const waiting = isNew ? this.#postponed.add(this.#ports.requests.queue.shift()!, now, onlyReads) : lane;
-    if (isNew) this.lanes.conditions.remove(lane);
-    this.lanes.pause(waiting, condition, this.#postponed.deadlineOf(waiting), now);
-  }
-
-  refusePostponed(forMs: number): void {
-    this.#postponed.refusesUntil = this.#ports.now() + forMs;
-    for (const lane of this.#postponed.lanes()) if (lane.pausedUntil !== 0) this.lanes.resume(lane);
   }
 
   /** The input is postponed, unless it has been already. */
@@ -644,7 +568,7 @@ export class TurnQueue {
   /** Whether a tick should follow at once. Timers that have used up their wakings need one too. */
   get hasReady(): boolean {
     if (!this.#ports.memory.verdict.isPaused) return this.lanes.hasReady || this.#wakingsLeft <= 0;
-    return this.#systemTurns.length > 0 || this.#finishingLane() !== undefined;
+    return this.#systemTurns.length > 0 || this.#finishing.nextLane() !== undefined;
   }
 
   /** When the next timer or the end of a pause is due, in node time; Infinity when nothing is. */
@@ -657,38 +581,5 @@ export class TurnQueue {
   /** Whether the timer has failed or has to wait, and so is in a side lane. */
   isTimerAside(id: number): boolean {
     return this.aside.laneFor({ kind: "timer", id }) !== undefined;
-  }
-
-  // ---- requests from outside
-
-  /** The next outside request that needs a turn. Requests before it that need none are answered here. */
-  #admitFirst(queue: Queue<ExternalRequest>): TurnInput | undefined {
-    const { requests } = this.#ports;
-    for (let request = queue.peek(); request !== undefined; request = queue.peek()) {
-      if (queue === requests.queue && this.#postponed.isBehindOthers(request)) {
-        this.#postponeBehindOthers(queue.shift()!);
-        continue;
-      }
-      const admission = requests.admit(request, this.#ports.state());
-      if (admission.kind === "run") return admission.input;
-      if (admission.kind === "wait") {
-        this.#ports.turns.wait(this.#current, admission.need);
-        return undefined;
-      }
-      queue.shift();
-      this.#current.misses = 0;
-      if (admission.kind === "answer") this.#ports.answer(request.request, admission.outcome);
-    }
-    return undefined;
-  }
-
-  #postponeBehindOthers(request: ExternalRequest): void {
-    if (!this.#postponed.isFull) this.#postponed.add(request, this.#ports.now(), false);
-    else
-      this.#ports.answer(request.request, backpressureOutcome(request, "too many requests wait for lists or erasures"));
-  }
-
-  get postponedCount(): number {
-    return this.#postponed.length;
   }
 }

@@ -4,7 +4,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import type { PinnedBytes } from "./owner-load.ts";
 import type { ConditionKind } from "./conditions.ts";
 import type { SleepingTimerSource } from "./timer-lane.ts";
-import { isUpToDate } from "./timer-queue.ts";
+import { isUpToDate } from "../collections/timer-queue.ts";
 import type { TurnQueue, TurnQueuePorts } from "./turn-queue.ts";
 
 /** Counting the due timers of sleeping keys reads the disk, so it stops at this number. */

@@ -281,6 +281,7 @@ export class HttpEdge implements HttpHandler {
       node: live!,
       limits: this.limits,
       memory: this.memory,
+      ownerOf: (service) => this.#app.ownerOf(service),
       labelOf: (service) => labelOf(this.#app, this.#app.nameOf(service) ?? service),
       routeOf: (service, method) => this.#router.ofQuery(service, method),
       unavailableReason: () => ((ageMs?.() ?? Infinity) < oldestLiveMs ? undefined : notReady()),

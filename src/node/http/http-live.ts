@@ -98,6 +98,7 @@ export interface LiveEdge {
   readonly memory: BodyMemory;
   /** The name under which a service is counted: its kind, if it is a key. */
   readonly labelOf: (service: string) => string;
+  readonly ownerOf: (service: string) => string;
   /** Finds the canonical name of a service in a page's list. Errors: MK_ADDRESS_INVALID. */
   routeOf(service: NamedService, method: string): Target;
   /** Why there are no live answers now. */

@@ -3,6 +3,7 @@
  * backpressure a slow client gets nothing until it has read, and then only the latest answers.
  */
 import { performance } from "node:perf_hooks";
+import { isPathName } from "../../base/service-key.ts";
 import type { AnswerStream, HttpExchange } from "../http/http-exchange.ts";
 import { eventHeaders, retryField } from "../http/http-live.ts";
 import { isAnswer, isOutageAnswer, type LiveAnswer } from "./live-answer.ts";
@@ -76,6 +77,8 @@ export class LiveListener implements QuestionListener {
   readonly #exchange: HttpExchange;
   readonly #stream: AnswerStream | undefined;
   readonly #watches: Watch[];
+  /** The owner in whose turns its events are sent: that of its first query for a key, if it has one. */
+  readonly #owner: string;
   /** Runs of queries are numbered. Those up to this number began before the request came, so their answers may be stale. */
   readonly #lastRun: number;
   readonly #sinceMs = performance.now();
@@ -105,6 +108,8 @@ export class LiveListener implements QuestionListener {
       if (!isAnswer(source)) this.asked.push(source);
       return { position, source, version, base: undefined, toldVersion: undefined };
     });
+    const owners = this.asked.map(({ question }) => question.owner);
+    this.#owner = owners.find(isPathName) ?? owners[0] ?? "";
     if (this.#watches.some((watch) => this.#currentAnswer(watch) !== undefined)) this.#sendSoon();
     if (kind === "poll") return;
     this.#stream = exchange.stream(eventHeaders, { drained: () => this.#drained(), closed: () => this.end() });
@@ -121,7 +126,8 @@ export class LiveListener implements QuestionListener {
   }
 
   #sendSoon(): void {
-    if (!this.#isOver && this.#unreadBytes === 0) this.#ports.questions.quick.add(this.#send, this.#untoldQueries > 0);
+    if (!this.#isOver && this.#unreadBytes === 0)
+      this.#ports.questions.quick.add(this.#owner, this.#send, this.#untoldQueries > 0);
   }
 
   /** What the client should have for this query. Undefined while that is not known. */
@@ -215,7 +221,7 @@ export class LiveListener implements QuestionListener {
     // A client that does not read must not keep old answers in memory.
     if (isBehind) for (const watch of this.#watches) watch.base = undefined;
     if (!isBehind && this.#stream !== undefined && nowMs - this.#sentMs > heartbeatMs)
-      this.#ports.questions.background.add(this.#heartbeat, true);
+      this.#ports.questions.background.add(this.#owner, this.#heartbeat, true);
     const givesUp = this.#minTurn > 0 && nowMs - this.#sinceMs > catchUpMs;
     if (givesUp) this.#minTurn = 0;
     if (givesUp || this.#waitsForMemory) this.#sendSoon();
@@ -242,8 +248,8 @@ export class LiveListener implements QuestionListener {
       this.#exchange.answer({ status: 200, headers: eventHeaders, body });
     }
     this.#drained();
-    questions.quick.delete(this.#send);
-    questions.background.delete(this.#heartbeat);
+    questions.quick.delete(this.#owner, this.#send);
+    questions.background.delete(this.#owner, this.#heartbeat);
     for (const asked of this.asked) questions.remove(asked, this);
     onEnd(this);
   }

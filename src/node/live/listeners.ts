@@ -55,12 +55,20 @@ export class Listeners {
   #endingUntilMs = 0;
 
   constructor(edge: LiveEdge) {
-    const { node, memory, limits, answerOf, labelOf, onNote } = edge;
+    const { node, memory, limits, answerOf, labelOf, ownerOf, onNote } = edge;
     const needsOwner = (): boolean => edge.hasLists && edge.isStandby();
     this.#edge = edge;
     this.#noteFull = rareNotes(onNote, { maxIntervalMs: 600_000 });
     this.#queryMemory = new LiveMemory(memory, limits.maxBodiesBytes / 5);
-    this.#questions = new LiveQuestions({ node, answerOf, memory: this.#queryMemory, labelOf, needsOwner, onNote });
+    this.#questions = new LiveQuestions({
+      node,
+      answerOf,
+      memory: this.#queryMemory,
+      labelOf,
+      ownerOf,
+      needsOwner,
+      onNote,
+    });
     this.#ports = {
       questions: this.#questions,
       memory: new LiveMemory(memory, limits.maxBodiesBytes / 4),

@@ -1,7 +1,8 @@
 /**
  * Live queries: read-only messages that run again when what they have read has changed (turn/state/live-reads.ts). The
  * kernel holds an answer back until the state that it has read is durable (K2). One run serves all users of a query, unless the handler reads its sender.
- * Slow queries have their own share of the time, so they delay neither turns nor quick queries for long. Sends nothing.
+ * Slow queries have their own share of the time, so they delay neither turns nor quick queries for long. Owners take turns within each
+ * share. Sends nothing.
  *
  * In the names, a *question* is such a query, and a *listener* is an open request that waits for its answers.
  */
@@ -26,8 +27,9 @@ import { LinkedMap } from "../../turn/collections/linked-map.ts";
 import { ChurnMap } from "../../turn/collections/churn-map.ts";
 
 const slowMs = 20;
-/** For so long after a slow run, new queries for the same message count as slow. */
+/** For so long after a slow run, new queries for the same message and owner count as slow. */
 const suspectMs = 60_000;
+const maxSlowMarks = 10_000;
 /** Each failure of a handler is noted, so a failed run is charged this time, which throttles the query. */
 const failureMs = 100;
 /** An answer may also depend on the clock or on a module's variable. So a query whose last run is this old runs again. */
@@ -63,6 +65,7 @@ interface Question {
   readonly subscription: Subscription;
   /** For people, such as `orders.list`. */
   readonly name: string;
+  readonly owner: string;
   readonly users: LinkedMap<string, UserQuestion>;
   /** Whether the handler may have read its sender in its last run, so that each user needs a separate run. */
   isPersonal: boolean;
@@ -98,6 +101,8 @@ export interface QuestionRun {
   /** The last turn that the run has certainly seen. */
   readonly turn: number;
   readonly read: LiveRead;
+  /** The queue that has started it. */
+  readonly work: TokenBucketQueue;
   /** Whether nothing but its age has caused the run. */
   readonly isRefresh: boolean;
   isPersonal: boolean;
@@ -109,6 +114,7 @@ export interface QuestionsOptions {
   readonly answerOf: AnswerOf;
   readonly memory: LiveMemory;
   readonly labelOf: (service: string) => string;
+  readonly ownerOf: (service: string) => string;
   /** Whether waiting may not help a refused query, because this is a standby and does not read lists. */
   needsOwner(): boolean;
   onNote(note: Note): void;
@@ -128,8 +134,10 @@ export class LiveQuestions {
   readonly #options: QuestionsOptions;
   readonly #fields: FieldCache;
   readonly #questions = new ChurnMap<string, Question>();
-  /** The messages that were slow lately, by name. The program's handlers bound the size of this map. */
-  readonly #slowMessages = new Map<string, { atMs: number; readonly note: (note: Note) => void }>();
+  /** When a message was last slow for an owner, the earliest first. */
+  readonly #slowMarks = new LinkedMap<string, number>();
+  /** By the name of the message. The program's handlers bound the size of this map. */
+  readonly #slowNotes = new Map<string, (note: Note) => void>();
   /** The queries that got 503, and are retried at the next tick. */
   readonly #refused = new Set<UserQuestion>();
   /** The queries whose data have changed since their last runs. */
@@ -159,7 +167,8 @@ export class LiveQuestions {
     let question = this.#questions.get(key);
     if (question === undefined) {
       const name = `${this.#options.labelOf(subscription.service)}.${subscription.method}`;
-      question = { key, subscription, name, users: new LinkedMap(), isPersonal: false, slowRuns: undefined };
+      const owner = this.#options.ownerOf(subscription.service);
+      question = { key, subscription, name, owner, users: new LinkedMap(), isPersonal: false, slowRuns: undefined };
       this.#questions.set(key, question);
     }
     const user = userOf(subscription);
@@ -227,7 +236,7 @@ export class LiveQuestions {
         refreshes.delete(asked);
         // Another user's run may serve this one by now.
         const isRunner = asked.question.isPersonal || asked === asked.question.users.first?.value;
-        if (isRunner) this.background.add(asked.job);
+        if (isRunner) this.background.add(asked.question.owner, asked.job);
         else this.ask(asked);
       }
   }
@@ -242,14 +251,14 @@ export class LiveQuestions {
     const { question } = wanted;
     const asked = question.isPersonal ? wanted : question.users.first!.value;
     if (asked.isRunning) asked.isWanted = true;
-    else this.#queueFor(question).add(asked.job, isUrgent);
+    else this.#queueFor(question).add(asked.question.owner, asked.job, isUrgent);
   }
 
   /** Cancels all that would start a run. */
   #cancel(asked: UserQuestion): void {
-    this.quick.delete(asked.job);
-    this.slow.delete(asked.job);
-    this.background.delete(asked.job);
+    this.quick.delete(asked.question.owner, asked.job);
+    this.slow.delete(asked.question.owner, asked.job);
+    this.background.delete(asked.question.owner, asked.job);
     this.#refused.delete(asked);
     this.#changed.delete(asked);
     this.#refreshes.delete(asked);
@@ -264,10 +273,11 @@ export class LiveQuestions {
     for (const listener of asked.listeners) listener.onAnswer(true);
   }
 
-  #queueFor({ slowRuns, name }: Question): TokenBucketQueue {
+  #queueFor(question: Question): TokenBucketQueue {
+    const { slowRuns } = question;
     const isSlow =
       slowRuns === undefined
-        ? performance.now() - (this.#slowMessages.get(name)?.atMs ?? -Infinity) < suspectMs
+        ? performance.now() - (this.#slowMarks.get(markOf(question)) ?? -Infinity) < suspectMs
         : slowRuns > 0;
     return isSlow ? this.slow : this.quick;
   }
@@ -287,12 +297,11 @@ export class LiveQuestions {
       number: ++this.runs,
       turn: node.executed(),
       read,
+      work,
       isRefresh,
       isPersonal: true,
       tookMs: 0,
     };
-    // A change must not wait for the end of a refresh.
-    const finishing = work === this.background ? this.quick : work;
     const beginMs = performance.now();
     node.read(
       {
@@ -308,30 +317,47 @@ export class LiveQuestions {
           return undefined;
         },
       },
-      (outcome) => this.#finishSoon(asked, run, outcome, finishing),
+      (outcome) => {
+        if (read.turnMs !== undefined) this.#chargeRun(question, run, read.turnMs);
+        this.#finishSoon(asked, run, outcome);
+      },
     );
-    run.tookMs = performance.now() - beginMs;
-    // Mark the message as slow now, before another query of it starts in the quick queue.
-    if (run.tookMs > slowMs) this.#markSlow(question.name, run.tookMs, work);
+    // The call may have run the turns of other requests, and may have left its own for later.
+    const callMs = performance.now() - beginMs;
+    work.charge(-callMs);
+    this.#chargeRun(question, run, read.turnMs ?? callMs);
   }
 
-  /** An outcome is processed in a later job, so that answers to writes go first, unless too much waits in the heap already. */
-  #finishSoon(asked: UserQuestion, run: QuestionRun, outcome: Outcome<unknown>, work: TokenBucketQueue): void {
+  /** Charges the time of a run, unless that has been done. */
+  #chargeRun(question: Question, run: QuestionRun, tookMs: number): void {
+    if (run.tookMs > 0) return;
+    run.tookMs = tookMs;
+    run.work.charge(tookMs);
+    // Mark the message as slow now, before another query of it starts in the quick queue.
+    if (tookMs > slowMs) this.#markSlow(question, tookMs, run.work);
+  }
+
+  /** An outcome is processed in a later job of the quick queue, so that answers to writes go first, unless too much waits in the heap already. */
+  #finishSoon(asked: UserQuestion, run: QuestionRun, outcome: Outcome<unknown>): void {
     const { maxDepth, maxJsonTextLength } = defaultHttpLimits;
     const unfinished = this.#unfinished;
     // One outcome may always wait, so it need not be measured.
     const length = unfinished.count === 0 ? 0 : estimateJsonLength(outcome.value, maxDepth);
-    if (unfinished.length + length > maxJsonTextLength) return this.#finish(asked, run, outcome, work);
+    if (unfinished.length + length > maxJsonTextLength) return this.#finish(asked, run, outcome);
     unfinished.count++;
     unfinished.length += length;
-    work.add(() => {
-      unfinished.count--;
-      unfinished.length -= length;
-      this.#finish(asked, run, outcome, work);
-    }, true);
+    this.quick.add(
+      asked.question.owner,
+      () => {
+        unfinished.count--;
+        unfinished.length -= length;
+        this.#finish(asked, run, outcome);
+      },
+      true,
+    );
   }
 
-  #finish(asked: UserQuestion, run: QuestionRun, outcome: Outcome<unknown>, work: TokenBucketQueue): void {
+  #finish(asked: UserQuestion, run: QuestionRun, outcome: Outcome<unknown>): void {
     const { question, isWanted } = asked;
     asked.isRunning = asked.isWanted = false;
     if (asked.listeners.size === 0) return;
@@ -340,7 +366,7 @@ export class LiveQuestions {
     const beginMs = performance.now();
     const answer = this.#answerTo(asked, outcome);
     const textMs = performance.now() - beginMs;
-    if (textMs > slowMs) this.#markSlow(question.name, textMs, work);
+    if (textMs > slowMs) this.#markSlow(question, textMs, this.quick);
     this.#recordRunTime(question, run.tookMs + textMs, answer.status === 500);
     const isVolatile = run.isRefresh && answer !== asked.answer;
     if (isVolatile) this.#volatileRefreshes.set(asked, beginMs + volatileRefreshMs);
@@ -405,13 +431,14 @@ export class LiveQuestions {
     asked.answer = answer;
   }
 
-  /** Marks a message as slow, and moves the time that it took to the slow queue's budget. */
-  #markSlow(name: string, tookMs: number, work: TokenBucketQueue): void {
+  /** Marks a message as slow for one owner, and moves the time that it took to the slow queue's budget. */
+  #markSlow(question: Question, tookMs: number, work: TokenBucketQueue): void {
     work.charge(-tookMs);
     this.slow.charge(tookMs);
-    const known = this.#slowMessages.get(name);
-    const note = known?.note ?? rareNotes(this.#options.onNote, { maxIntervalMs: 3_600_000 });
-    this.#slowMessages.set(name, { atMs: performance.now(), note });
+    const marks = this.#slowMarks;
+    marks.delete(markOf(question));
+    marks.set(markOf(question), performance.now());
+    if (marks.size > maxSlowMarks) marks.delete(marks.first!.key);
   }
 
   #recordRunTime(question: Question, tookMs: number, hasFailed: boolean): void {
@@ -425,9 +452,11 @@ export class LiveQuestions {
     question.slowRuns = (question.slowRuns ?? 0) + 1;
     // A single slow run may be due to garbage collection.
     if (question.slowRuns < 2) return;
-    if (!this.#slowMessages.has(name)) this.#markSlow(name, 0, this.slow);
+    this.#markSlow(question, 0, this.slow);
+    const note = this.#slowNotes.get(name) ?? rareNotes(this.#options.onNote, { maxIntervalMs: 3_600_000 });
+    this.#slowNotes.set(name, note);
     const ms = Math.round(tookMs);
-    this.#slowMessages.get(name)!.note({
+    note({
       level: "warn",
       code: "MK_TURN_SLOW",
       message: `the live question ${name} ran for ${ms} ms and blocked everything else, so it is asked less often`,
@@ -439,6 +468,10 @@ export class LiveQuestions {
 /** The users who get the answer of this user's runs. */
 function servedBy(asked: UserQuestion): UserQuestion[] {
   return asked.question.isPersonal ? [asked] : [...asked.question.users.values()];
+}
+
+function markOf({ owner, name }: Question): string {
+  return `${owner} ${name}`;
 }
 
 function keyOf({ service, method, args, skipped }: Subscription): string {

@@ -1,11 +1,13 @@
 /**
  * A queue of background work, throttled by a token bucket whose tokens are milliseconds. The work runs in short slices
  * between turns, and gets only a share of the time. Unused time is saved up to a limit, so rare work runs at once. A
- * job cannot be interrupted, so a long job is followed by a longer pause.
+ * job cannot be interrupted, so a long job is followed by a longer pause. The owners of the jobs take turns.
  */
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { setImmediate, setTimeout } from "../../base/timers-node.ts";
+import { Rotation } from "../../kernel/collections/rotation.ts";
+import type { Linked } from "../../turn/collections/linked-list.ts";
 import { LinkedMap } from "../../turn/collections/linked-map.ts";
 
 export type ThrottledJob = (work: TokenBucketQueue) => void;
@@ -15,6 +17,37 @@ const sliceMs = 0.4;
 /** Under a framework, sending may take its time after the job has returned. */
 const jobsPerSlice = 32;
 
+class JobsOfOwner implements Linked<JobsOfOwner> {
+  readonly name: string;
+  previous: JobsOfOwner | undefined = undefined;
+  next: JobsOfOwner | undefined = undefined;
+  readonly #urgent = new LinkedMap<ThrottledJob, true>();
+  readonly #usual = new LinkedMap<ThrottledJob, true>();
+  #tookUrgent = false;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  get isEmpty(): boolean {
+    return this.#urgent.size + this.#usual.size === 0;
+  }
+
+  add(job: ThrottledJob, isUrgent: boolean): void {
+    (isUrgent ? this.#urgent : this.#usual).set(job, true);
+  }
+
+  delete(job: ThrottledJob): void {
+    this.#urgent.delete(job);
+    this.#usual.delete(job);
+  }
+
+  choose(): ThrottledJob {
+    this.#tookUrgent = this.#urgent.size > 0 && (!this.#tookUrgent || this.#usual.size === 0);
+    return (this.#tookUrgent ? this.#urgent : this.#usual).first!.key;
+  }
+}
+
 export class TokenBucketQueue {
   /** The fraction of the time that the jobs may take. */
   share: number;
@@ -22,29 +55,48 @@ export class TokenBucketQueue {
   /** A moving average of the time that one job takes. */
   meanJobMs = 0.1;
   readonly #burstMs: number;
-  readonly #urgent = new LinkedMap<ThrottledJob, true>();
-  readonly #usual = new LinkedMap<ThrottledJob, true>();
+  /** Each of them has a job. */
+  readonly #owners = new Rotation<JobsOfOwner>();
+  /** The owner of the last job. It leaves the front only before the next job, so that owners that arrive during the pause go first. */
+  #served: string | undefined;
   #savedMs: number;
   #savedAtMs = performance.now();
   /** Granted time that no slice has used. It makes the next slice longer. */
   #grantedMs = 0;
   #isScheduled = false;
-  #tookUrgent = false;
 
   constructor(share: number, burstMs: number) {
     this.share = share;
     this.#savedMs = this.#burstMs = burstMs;
   }
 
-  /** A job that is already queued keeps its position. Urgent and other jobs run alternately. */
-  add(job: ThrottledJob, isUrgent = false): void {
-    (isUrgent ? this.#urgent : this.#usual).set(job, true);
+  /** A job that is already queued keeps its position. An owner's urgent and other jobs run alternately. */
+  add(owner: string, job: ThrottledJob, isUrgent = false): void {
+    let jobs = this.#owners.get(owner);
+    if (jobs === undefined) {
+      jobs = new JobsOfOwner(owner);
+      this.#owners.add(jobs);
+      this.#owners.enqueue(jobs);
+    }
+    jobs.add(job, isUrgent);
     this.#schedule();
   }
 
-  delete(job: ThrottledJob): void {
-    this.#urgent.delete(job);
-    this.#usual.delete(job);
+  delete(owner: string, job: ThrottledJob): void {
+    const jobs = this.#owners.get(owner);
+    jobs?.delete(job);
+    if (jobs?.isEmpty === true) this.#owners.delete(jobs);
+  }
+
+  #takeJob(): ThrottledJob | undefined {
+    const { first } = this.#owners;
+    if (first === undefined) return undefined;
+    if (first.name === this.#served) this.#owners.enqueue(first);
+    const jobs = this.#owners.first!;
+    const job = jobs.choose();
+    this.#served = jobs.name;
+    this.delete(jobs.name, job);
+    return job;
   }
 
   /** Charges time that was spent outside of the queue. A negative time is refunded. */
@@ -71,7 +123,7 @@ export class TokenBucketQueue {
   }
 
   #schedule(): void {
-    if (this.#isScheduled || this.#urgent.size + this.#usual.size === 0) return;
+    if (this.#isScheduled || this.#owners.size === 0) return;
     this.#isScheduled = true;
     this.#save();
     if (this.#savedMs > 0) setImmediate(this.#slice);
@@ -87,10 +139,8 @@ export class TokenBucketQueue {
     const lengthMs = sliceMs + this.#grantedMs;
     const maxJobs = (jobsPerSlice * lengthMs) / sliceMs;
     for (let jobs = 0; this.#savedMs > 0 && jobs < maxJobs && performance.now() - beginMs < lengthMs; jobs++) {
-      this.#tookUrgent = this.#urgent.size > 0 && (!this.#tookUrgent || this.#usual.size === 0);
-      const job = (this.#tookUrgent ? this.#urgent : this.#usual).first?.key;
+      const job = this.#takeJob();
       if (job === undefined) break;
-      this.delete(job);
       const jobBeginMs = performance.now();
       job(this);
       this.meanJobMs += (performance.now() - jobBeginMs - this.meanJobMs) / 64;

@@ -43,6 +43,7 @@ export interface StopwatchOptions {
 export class TurnStopwatch implements TurnWatch {
   /** Turns that took longer than slowTurnMs. */
   slowTurns = 0;
+  lastTurnMs = 0;
   /** The latest slow turns, in order. */
   readonly lately: SlowTurn[] = [];
   /** By handler, such as `bank.open`. The program's handlers bound the number of histograms. */
@@ -80,6 +81,10 @@ export class TurnStopwatch implements TurnWatch {
 
   get isStepLong(): boolean {
     return this.#sinceMs - this.#stepSinceMs > stepMs;
+  }
+
+  endSlice(): void {
+    this.#stepSinceMs = -Infinity;
   }
 
   begins(service: string, method: string): void {
@@ -126,6 +131,7 @@ export class TurnStopwatch implements TurnWatch {
     const nowMs = performance.now();
     const tookMs = nowMs - this.#sinceMs;
     this.#sinceMs = nowMs;
+    this.lastTurnMs = tookMs;
     this.#ofHandler ??= this.#timesOfHandler();
     if (this.#isUnready) this.#isUnready = false;
     else this.#ofHandler.add(tookMs);

@@ -13,6 +13,8 @@ export class LiveRead {
   onChange: (() => void) | undefined;
   /** Set by whoever watches the run: ends the subscription. */
   release: (() => void) | undefined;
+  /** How long its turn has taken, or 0 before that. Undefined unless a kernel of this process has queued it and measures its turns. */
+  turnMs: number | undefined;
 
   constructor(onChange?: () => void) {
     this.onChange = onChange;

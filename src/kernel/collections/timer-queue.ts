@@ -3,7 +3,7 @@
  * are in a table of the node's state. An entry whose timer was cancelled or set to another time is skipped when it
  * comes up, or is removed earlier by `compact`.
  */
-import { DueHeap } from "../collections/due-heap.ts";
+import { DueHeap } from "./due-heap.ts";
 
 export interface DueEntry {
   readonly dueAt: number;

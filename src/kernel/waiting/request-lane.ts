@@ -1,0 +1,148 @@
+/**
+ * The lane of the requests from outside: it answers those that need no turn, and postpones those that cannot run yet
+ * (postponed-requests.ts). requests/request-queue.ts decides their order.
+ *
+ * Answers leave and new requests arrive only between time slices. So a slow owner's request does not follow another request in one slice.
+ */
+import { handlerName } from "../../base/address.ts";
+import { assert } from "../../base/assert.ts";
+import type { Queue } from "../../base/queue.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import type { TurnInput } from "../../turn/contract/turn-input.ts";
+import type { TurnWatch } from "../../turn/contract/turn-ports.ts";
+import { LiveRead } from "../../turn/state/live-reads.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
+import type { ClientRequests, RequestLimits } from "../requests/client-requests.ts";
+import type { RequestQueue } from "../requests/request-queue.ts";
+import type { Condition } from "./conditions.ts";
+import { type Lane, type Lanes, makeLane } from "./lanes.ts";
+import { PostponedRequests } from "./postponed-requests.ts";
+import type { NeedPorts } from "./work-on-disk.ts";
+
+export interface RequestLanePorts {
+  readonly requests: ClientRequests;
+  readonly turns: NeedPorts;
+  readonly limits: RequestLimits;
+  readonly watch: TurnWatch | undefined;
+  state(): NodeState;
+  now(): number;
+  /** Answers a request that needs no turn. The answer may repeat one that is not durable yet. */
+  answer(request: number, outcome: Outcome<unknown>): void;
+}
+
+export class RequestLane {
+  readonly lane: Lane = makeLane("external", false, {
+    isEmpty: () => this.#queue.length === 0,
+    peek: () => this.#admitFirst(this.#queue, this.lane),
+    take: () => void this.#queue.shift(),
+  });
+  readonly #ports: RequestLanePorts;
+  readonly #lanes: Lanes;
+  readonly #queue: RequestQueue;
+  readonly #postponed = new PostponedRequests((requests, lane) => this.#admitFirst(requests, lane));
+
+  constructor(ports: RequestLanePorts, lanes: Lanes) {
+    this.#ports = ports;
+    this.#lanes = lanes;
+    this.#queue = ports.requests.queue;
+  }
+
+  add(request: ExternalRequest): void {
+    const { mustRead } = request;
+    if (mustRead instanceof LiveRead && this.#ports.watch?.lastTurnMs !== undefined) mustRead.turnMs = 0;
+    this.#queue.push(request);
+    this.#lanes.wake(this.lane);
+  }
+
+  /** The next request that needs a turn. Requests before it that need none are answered here. */
+  #admitFirst(queue: RequestQueue | Queue<ExternalRequest>, lane: Lane): TurnInput | undefined {
+    for (let request = queue.peek(); request !== undefined; request = queue.peek()) {
+      if (lane === this.lane && this.#postponed.isBehindOthers(request)) {
+        this.#postponeBehindOthers(queue.shift()!);
+        continue;
+      }
+      const admission = this.#ports.requests.admit(request, this.#ports.state());
+      if (admission.kind === "run") return admission.input;
+      if (admission.kind === "wait") {
+        this.#ports.turns.wait(lane, admission.need);
+        return undefined;
+      }
+      queue.shift();
+      lane.misses = 0;
+      if (admission.kind === "answer") this.#ports.answer(request.request, admission.outcome);
+    }
+    return undefined;
+  }
+
+  // ---- time slices
+
+  /** Call it when a request from outside has had its turn, in this lane or in a side lane. */
+  consumed(lane: Lane, { mustRead }: Extract<TurnInput, { kind: "request" }>): void {
+    const { watch } = this.#ports;
+    if (watch?.lastTurnMs === undefined) return;
+    if (mustRead instanceof LiveRead) mustRead.turnMs = watch.lastTurnMs;
+    if (lane !== this.lane) return;
+    this.#queue.noteDuration(watch.lastTurnMs);
+    if (this.#queue.isNextSlow) watch.endSlice?.();
+  }
+
+  /**
+   * Whether a step should run no turn, because its slice is over and the next request is slow. A long queue does not wait, because a
+   * program may make any number of calls in one slice.
+   */
+  get waitsForSlice(): boolean {
+    const { watch, limits } = this.#ports;
+    return this.#queue.isNextSlow && watch!.isStepLong === true && this.#queue.length < limits.maxWaitingRequests / 2;
+  }
+
+  // ---- refusing
+
+  /** Refuses the requests that were accepted before memory became short. */
+  refuseAll(why: string): void {
+    for (let request = this.#queue.shift(); request !== undefined; request = this.#queue.shift())
+      this.#ports.answer(request.request, backpressureOutcome(request, why));
+  }
+
+  /** Refuses a request that can wait no longer for an earlier deferred message. Returns false for a live query, which has no order. */
+  refuseOvertaking(input: TurnInput): boolean {
+    if (input.kind !== "request" || input.mustRead instanceof LiveRead) return false;
+    const { origin, service, method } = input.request;
+    assert(origin.kind === "external", "only requests from outside are not retried");
+    const why = `an earlier message for ${handlerName(service, method)} still waits`;
+    this.#ports.answer(origin.request, backpressureOutcome({ key: origin.key ?? undefined }, why));
+    return true;
+  }
+
+  // ---- postponing
+
+  get postponedCount(): number {
+    return this.#postponed.length;
+  }
+
+  /** Whether this is a request from outside that may wait until its key or list is ready. A live query is asked again anyway. */
+  mayPostpone(lane: Lane, input: TurnInput): boolean {
+    if (lane.retries || input.kind !== "request" || input.mustRead instanceof LiveRead) return false;
+    return !this.#ports.requests.isStopping && this.#postponed.mayWait(lane, this.#ports.now());
+  }
+
+  /** Lets the request at the head of the lane wait for the condition. If it `onlyReads`, it holds up no other request. */
+  postpone(lane: Lane, condition: Condition, onlyReads: boolean): void {
+    const now = this.#ports.now();
+    const isNew = lane === this.lane;
+    const waiting = isNew ? this.#postponed.add(this.#queue.shift()!, now, onlyReads) : lane;
+    if (isNew) this.#lanes.conditions.remove(lane);
+    this.#lanes.pause(waiting, condition, this.#postponed.deadlineOf(waiting), now);
+  }
+
+  #postponeBehindOthers(request: ExternalRequest): void {
+    if (!this.#postponed.isFull) this.#postponed.add(request, this.#ports.now(), false);
+    else
+      this.#ports.answer(request.request, backpressureOutcome(request, "too many requests wait for lists or erasures"));
+  }
+
+  refusePostponed(forMs: number): void {
+    this.#postponed.refusesUntil = this.#ports.now() + forMs;
+    for (const lane of this.#postponed.lanes()) if (lane.pausedUntil !== 0) this.#lanes.resume(lane);
+  }
+}
