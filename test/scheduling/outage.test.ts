@@ -172,9 +172,14 @@ for (const [title, chosen, producers, versions = ["0.6", "0.7"] as const] of rou
         const node = inOutage(chosen, defaults);
         node.call(`${org("large")}.${producer}`);
         logIn(node, 100);
+        const before = mailed.length;
+        logIn(node, 0);
+        assert.equal(mailed.length, before, "further logins add no mail");
         node.setMemory({ shortage: "memory is short", isPaused: false });
         logIn(node, 1_000);
-        assert.ok(mailed.length <= 3 * pageSize, `${mailed.length} mails are queued`);
+        // With "0.6", the page that is under way runs before its producer is known.
+        const maxPages = defaults === "0.6" ? 4 : 3;
+        assert.ok(mailed.length <= maxPages * pageSize, `${mailed.length} mails are queued`);
         assertDrains(node, ["large"]);
       });
 

@@ -2,7 +2,8 @@
  * The lane of the requests from outside: it answers those that need no turn, and postpones those that cannot run yet
  * (postponed-requests.ts). requests/request-queue.ts decides their order.
  *
- * Answers leave and new requests arrive only between time slices. So a slow owner's request does not follow another request in one slice.
+ * Another owner's request needs several rounds of the event loop to arrive, run and be answered. So that it does not meet a slow request in
+ * each of them, the lane *yields* for a few rounds before the request of a slow owner. Idle rounds take only microseconds.
  */
 import { handlerName } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
@@ -20,6 +21,10 @@ import { type Lane, type Lanes, makeLane } from "./lanes.ts";
 import { PostponedRequests } from "./postponed-requests.ts";
 import type { NeedPorts } from "./work-on-disk.ts";
 
+const yieldedRounds = 6;
+/** Yielding ends earlier if the rounds are busy. */
+const maxYieldMs = 10;
+
 export interface RequestLanePorts {
   readonly requests: ClientRequests;
   readonly turns: NeedPorts;
@@ -34,13 +39,16 @@ export interface RequestLanePorts {
 export class RequestLane {
   readonly lane: Lane = makeLane("external", false, {
     isEmpty: () => this.#queue.length === 0,
-    peek: () => this.#admitFirst(this.#queue, this.lane),
+    peek: () => (this.isYielding ? undefined : this.#admitFirst(this.#queue, this.lane)),
     take: () => void this.#queue.shift(),
   });
   readonly #ports: RequestLanePorts;
   readonly #lanes: Lanes;
   readonly #queue: RequestQueue;
   readonly #postponed = new PostponedRequests((requests, lane) => this.#admitFirst(requests, lane));
+  #roundsLeft = 0;
+  /** In node time. */
+  #yieldsUntil = 0;
 
   constructor(ports: RequestLanePorts, lanes: Lanes) {
     this.#ports = ports;
@@ -75,7 +83,7 @@ export class RequestLane {
     return undefined;
   }
 
-  // ---- time slices
+  // ---- yielding
 
   /** Call it when a request from outside has had its turn, in this lane or in a side lane. */
   consumed(lane: Lane, { mustRead }: Extract<TurnInput, { kind: "request" }>): void {
@@ -84,16 +92,23 @@ export class RequestLane {
     if (mustRead instanceof LiveRead) mustRead.turnMs = watch.lastTurnMs;
     if (lane !== this.lane) return;
     this.#queue.noteDuration(watch.lastTurnMs);
-    if (this.#queue.isNextSlow) watch.endSlice?.();
+    if (!this.#queue.isNextSlow) return;
+    this.#roundsLeft = yieldedRounds;
+    this.#yieldsUntil = this.#ports.now() + watch.lastTurnMs + maxYieldMs;
   }
 
-  /**
-   * Whether a step should run no turn, because its slice is over and the next request is slow. A long queue does not wait, because a
-   * program may make any number of calls in one slice.
-   */
-  get waitsForSlice(): boolean {
-    const { watch, limits } = this.#ports;
-    return this.#queue.isNextSlow && watch!.isStepLong === true && this.#queue.length < limits.maxWaitingRequests / 2;
+  /** Whether the lane waits for ticks. A long queue does not, because a program may make any number of calls in one round. */
+  get isYielding(): boolean {
+    const queue = this.#queue;
+    return this.#roundsLeft > 0 && queue.isNextSlow && queue.length < this.#ports.limits.maxWaitingRequests / 2;
+  }
+
+  /** Call it at each tick. The first one may come in the same round as the last request. */
+  tick(): void {
+    if (this.#roundsLeft === 0) return;
+    const isOver = this.#roundsLeft < yieldedRounds && this.#ports.now() >= this.#yieldsUntil;
+    this.#roundsLeft = isOver ? 0 : this.#roundsLeft - 1;
+    this.#lanes.wake(this.lane);
   }
 
   // ---- refusing

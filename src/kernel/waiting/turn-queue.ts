@@ -567,7 +567,8 @@ export class TurnQueue {
 
   /** Whether a tick should follow at once. Timers that have used up their wakings need one too. */
   get hasReady(): boolean {
-    if (!this.#ports.memory.verdict.isPaused) return this.lanes.hasReady || this.#wakingsLeft <= 0;
+    if (!this.#ports.memory.verdict.isPaused)
+      return this.lanes.hasReady || this.#wakingsLeft <= 0 || this.requests.isYielding;
     return this.#systemTurns.length > 0 || this.#finishing.nextLane() !== undefined;
   }
 

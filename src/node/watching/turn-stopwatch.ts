@@ -83,10 +83,6 @@ export class TurnStopwatch implements TurnWatch {
     return this.#sinceMs - this.#stepSinceMs > stepMs;
   }
 
-  endSlice(): void {
-    this.#stepSinceMs = -Infinity;
-  }
-
   begins(service: string, method: string): void {
     if (service !== this.#service || method !== this.#method) {
       this.#service = service;
