@@ -167,6 +167,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "payload",
     "request-keys",
     "returned-work",
+    "rotation",
     "routes",
     "row-entries",
     "service-table",
@@ -217,7 +218,6 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "kernel-options",
     "kernel-view",
     "standby-reads",
-    "rotation",
     "stopped-kernel",
   ],
   log: [

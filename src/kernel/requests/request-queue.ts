@@ -6,7 +6,7 @@ import { assert } from "../../base/assert.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Linked } from "../../turn/collections/linked-list.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
-import { Rotation } from "../collections/rotation.ts";
+import { Rotation } from "../../turn/collections/rotation.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 

@@ -15,7 +15,7 @@ import { Queue } from "../../base/queue.ts";
 import { topOfName } from "../../base/service-key.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { Linked } from "../../turn/collections/linked-list.ts";
-import { Rotation } from "../collections/rotation.ts";
+import { Rotation } from "../../turn/collections/rotation.ts";
 import { ChurnMap } from "../../turn/collections/churn-map.ts";
 
 /** Who has sent a message, and the service that it is for, if that is known. */
@@ -158,7 +158,8 @@ export class MessageQueue {
     if (!this.#isUrgent(blocker, waiting)) return this.#senders.hold(waiting);
     const isStuck = !gate.admits(blocker.id, true);
     // Where messages keep one order, answers begin to pass them only if they would otherwise continue a producer, or wait for memory.
-    const mayPass = this.#passesHeldMessages || isStuck || isSideQueue(blocker.sender) || gate.continuesProducer(blocker.id);
+    const mayPass =
+      this.#passesHeldMessages || isStuck || isSideQueue(blocker.sender) || gate.continuesProducer(blocker.id);
     const passed = mayPass ? this.#findPassable(wanted, isStuck) : undefined;
     if (passed !== undefined) this.#stepAside(passed);
     else if (isStuck) this.#senders.hold(waiting);

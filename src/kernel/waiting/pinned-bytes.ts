@@ -24,7 +24,7 @@ interface Sampled {
 export function countPinned(
   { effects, local }: NodeState,
   pinnedKeys: Iterable<readonly [name: string, bytes: number]>,
-  isHeldBack: (service: string) => boolean,
+  hasBackpressure: (service: string) => boolean,
 ): Map<string, PinnedBytes> {
   const pinned = new Map<string, PinnedBytes>();
   const add = (owner: string, sort: keyof PinnedBytes, bytes: number): void => {
@@ -36,7 +36,9 @@ export function countPinned(
     add(owner, "work", bytes);
     add(owner, "effects", bytes);
   }
-  for (const [owner, bytes] of estimate(local, entryBytes.message, (message) => describeMessage(message, isHeldBack)))
+  for (const [owner, bytes] of estimate(local, entryBytes.message, (message) =>
+    describeMessage(message, hasBackpressure),
+  ))
     add(owner, "messages", bytes);
   for (const [name, bytes] of pinnedKeys) add(topOfName(name), "work", bytes * heapBytesPerByte);
   return pinned;
@@ -48,11 +50,11 @@ export function countPinned(
  */
 function describeMessage(
   message: LocalMessage,
-  isHeldBack: (service: string) => boolean,
+  hasBackpressure: (service: string) => boolean,
 ): [service: string, args: readonly unknown[]] {
   if (!("request" in message)) return [message.by ?? "", [message.outcome.value]];
   const { service, args } = message.request;
-  return [isHeldBack(service) ? service : (message.by ?? service), args];
+  return [hasBackpressure(service) ? service : (message.by ?? service), args];
 }
 
 function* estimate<T>(

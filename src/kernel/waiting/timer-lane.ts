@@ -16,7 +16,7 @@ import type { OwnerAdmission } from "./admission.ts";
 import type { OwnerLoad } from "./owner-load.ts";
 import { needOfDue } from "./needs.ts";
 import type { Linked } from "../../turn/collections/linked-list.ts";
-import { Rotation } from "../collections/rotation.ts";
+import { Rotation } from "../../turn/collections/rotation.ts";
 import { copyOfEntry, type DueEntry, isDueBefore, isUpToDate, TimerQueue } from "../collections/timer-queue.ts";
 import type { WorkOnDisk } from "./work-on-disk.ts";
 

@@ -6,7 +6,7 @@
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { setImmediate, setTimeout } from "../../base/timers-node.ts";
-import { Rotation } from "../../kernel/collections/rotation.ts";
+import { Rotation } from "../../turn/collections/rotation.ts";
 import type { Linked } from "../../turn/collections/linked-list.ts";
 import { LinkedMap } from "../../turn/collections/linked-map.ts";
 

@@ -1,10 +1,10 @@
 /**
- * Round robin among the owners that have work, for messages, timers and effects. An owner is *ready* while it is in line for a turn, and
- * *held* while it waits for `release`. Otherwise it is only known by its name, and its queue decides when it is ready again.
+ * Round robin among the owners that have work, for requests, live queries, messages, timers and effects. An owner is *ready* while it is
+ * in line for a turn, and *held* while it waits for `release`. Otherwise it is only known by its name, and
+ * its queue decides when it is ready again.
  */
-import type { ChooseOwner } from "../contract/kernel-observer.ts";
-import { type Linked, LinkedList } from "../../turn/collections/linked-list.ts";
-import { LinkedMap } from "../../turn/collections/linked-map.ts";
+import { type Linked, LinkedList } from "./linked-list.ts";
+import { LinkedMap } from "./linked-map.ts";
 
 const maxCandidates = 32;
 
@@ -78,7 +78,7 @@ export class Rotation<Owner extends Linked<Owner> & { readonly name: string }> {
   }
 
   /** Lets the simulator try the orders that `fair` allows: moves the owners before the chosen one to the end of the line. */
-  passTurns(choose: ChooseOwner): void {
+  passTurns(choose: (names: readonly string[]) => number): void {
     if (this.#ready.first === this.#ready.last) return;
     const names: string[] = [];
     for (let owner = this.first; owner !== undefined && names.length < maxCandidates; owner = owner.next)
