@@ -352,7 +352,8 @@ export class AppDefinition {
 
   /** The owner of the service that a caller outside asks for, however the caller has written it. */
   ownerOf(asked: string): string {
-    const top = topOfName(this.nameOf(asked) ?? asked);
+    const isStoredName = isPathName(asked) && this.kinds.ofPlainName(asked) !== undefined;
+    const top = topOfName(isStoredName ? asked : (this.nameOf(asked) ?? asked));
     // An owner with `wasUnnamed` is stored under another name than the top of its keys' paths.
     return this.kinds.unnamed !== undefined && isPathName(top) ? (this.nameOf(top) ?? top) : top;
   }

@@ -9,7 +9,7 @@ import { MaceKenError } from "#maceken/base/error.js";
 import { app, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
-import { isUpToDate } from "#maceken/kernel/waiting/timer-queue.js";
+import { isUpToDate } from "#maceken/kernel/collections/timer-queue.js";
 import { collectGarbage } from "#maceken/node/process/engine-heap.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { countKeyOf, isRowKey } from "#maceken/turn/rows/row-entries.js";

@@ -3,7 +3,7 @@ import type { KeyedOperation } from "../../heap/changes/keyed-changes.ts";
 import type { LoaderWatch } from "../../heap/loading/loader-watch.ts";
 import type { AdvanceIndexes } from "../../turn/start/advance-indexes.ts";
 import { type NodeState, TimerState } from "../../turn/state/node-state.ts";
-import { copyOfEntry, isUpToDate, TimerQueue } from "../waiting/timer-queue.ts";
+import { copyOfEntry, isUpToDate, TimerQueue } from "../collections/timer-queue.ts";
 
 export class AdvanceStart implements LoaderWatch {
   readonly indexes: AdvanceIndexes;
