@@ -352,6 +352,7 @@ export class AppDefinition {
 
   /** The owner of the service that a caller outside asks for, however the caller has written it. */
   ownerOf(asked: string): string {
+    // For a plain path, this test takes about a third of the time of `nameOf`.
     const isStoredName = isPathName(asked) && this.kinds.ofPlainName(asked) !== undefined;
     const top = topOfName(isStoredName ? asked : (this.nameOf(asked) ?? asked));
     // An owner with `wasUnnamed` is stored under another name than the top of its keys' paths.
