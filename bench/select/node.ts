@@ -1,7 +1,6 @@
 /** The process of one node with a synced log, whose only tenant has all documents. Its times include all threads, and the client. */
 import { app, list, type Messages, select, Service, startNode } from "#maceken/index.js";
 import { obey } from "../lib/obey.ts";
-import { profilerCommands } from "../lib/profiler.ts";
 import type { Doc, Timed } from "./workload.ts";
 
 export interface NodeSettings {
@@ -96,7 +95,6 @@ async function put(docs: readonly Doc[]): Promise<void> {
 }
 
 obey({
-  ...profilerCommands,
   put: (docs: readonly Doc[]) => timed(() => put(docs)),
   best: ([search, anyTerm]: [string, boolean]) => timed(() => tenant.best(search, anyTerm)),
   sums: () => timed(() => tenant.sums()),

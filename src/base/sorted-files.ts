@@ -37,6 +37,8 @@ export interface KeyRange {
   readonly from: string;
   readonly below: string;
   readonly reverse?: boolean;
+  /** A scan may return views of its blocks, which are valid only until the next read. */
+  readonly borrowsValues?: true;
 }
 
 /** A read that will be needed soon: one key, or the first `limit` live entries of a range. */

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ref, select } from "#maceken/index.js";
+import { foldedWords } from "#maceken/turn/rows/words.js";
 import { ExactSum } from "#maceken/turn/scan/exact-sum.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { Random } from "../lib/random.ts";
@@ -45,6 +46,12 @@ test("a search finds the beginnings of words in any case, accent and script, and
   for (const [search, ids] of [...Object.entries(expected), ...Object.entries(expected)])
     assert.deepEqual(shelf.run(() => select(byTag("t"), { search }).page()).rows, ids, search);
   assert.deepEqual(shelf.run(() => select(byTag("t"), { search: "red inv", anyTerm: true }).page()).rows, [1, 2]);
+});
+
+test("a text in ASCII has the same words as with a further separator beyond ASCII", () => {
+  const ascii = String.fromCharCode(...new Array(128).keys());
+  for (const text of [ascii, [...ascii].join("x"), "", " ", "A"])
+    assert.equal(foldedWords(text), foldedWords(`${text}…`));
 });
 
 test("a field `text` inside `row` is an ordinary field, and is not searched", () => {

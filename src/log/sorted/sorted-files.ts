@@ -91,7 +91,9 @@ export class SortedFiles implements SortedReader {
       try {
         found = scan.next();
         if (found === undefined) return;
-        entry = [found.key, found.cursor.source.valueAt(found.cursor, slabs)];
+        const { key, cursor } = found;
+        const isBorrowed = range.borrowsValues === true && cursor.longValue === undefined;
+        entry = [key, isBorrowed ? cursor.inlineValue : cursor.source.valueAt(cursor, slabs)];
       } catch (error) {
         if (found !== undefined && error instanceof MaceKenError) lastDamagedKeys.set(error, found.key);
         throw asLogError(error);

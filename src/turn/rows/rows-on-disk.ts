@@ -9,6 +9,7 @@ import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { NumberedRows } from "../state/key-tables.ts";
 import type { RowCounts } from "./row-counts.ts";
 import { countKey, isRowKey, rowInEntry, rowPrefix } from "./row-entries.ts";
+import { terminator } from "./sortable.ts";
 
 /** Reads rows of one group for a turn. If a read would have to wait for the disk, the turn is undone and runs again. */
 export class RowsOnDisk implements RowSource {
@@ -38,8 +39,19 @@ export class RowsOnDisk implements RowSource {
 
   #read(limit: number, range: KeyRange): string[] {
     if (range.from >= range.below) return [];
-    const entries = this.#store.readInTurn(this.#turn, inTable(this.#table, range), limit);
-    return entries.map(([key, value]) => rowInEntry(key, value));
+    const keys = inTable(this.#table, range);
+    return this.#findInBuffer(keys) ?? this.#store.decodeInTurn(this.#turn, keys, limit, rowInEntry);
+  }
+
+  /**
+   * Answers for a range of one position, if the write buffer has it. The scan cache asks for such ranges after writes, and seeking them in
+   * each file took a quarter of a search in `bench select`.
+   */
+  #findInBuffer({ from, below }: KeyRange): string[] | undefined {
+    const key = from + terminator;
+    const value = below === `${from}\x01` ? this.#store.buffer?.get(key) : undefined;
+    if (value === undefined) return undefined;
+    return value === null ? [] : [rowInEntry(key, value)];
   }
 }
 

@@ -77,9 +77,12 @@ export function endOfSequence(text: string, start: number): number {
   while (at >= 0 && at < text.length) {
     const next = text[at++]!;
     if (next === terminator) return at;
-    if (next > tag.text) return -1;
     if (next === tag.number) at += 8;
-    else if (next === tag.text) at = text.includes(terminator, at) ? text.indexOf(terminator, at) + 1 : -1;
+    else if (next === tag.text) {
+      const end = text.indexOf(terminator, at);
+      if (end < 0) return -1;
+      at = end + 1;
+    } else if (next > tag.text) return -1;
   }
   return -1;
 }

@@ -2,7 +2,7 @@
  * The tokenizer. It turns a text into the *words* that a row stores and a search compares: without case and accents, with one space
  * between them, and in UTF-8 with a character for each byte. Stored rows depend on these rules, so they use no dictionary and no locale.
  */
-import { readNarrow } from "../../codec/narrow-text.ts";
+import { putNarrow, readNarrow } from "../../codec/narrow-text.ts";
 
 declare class TextEncoder {
   encode(text: string): Uint8Array;
@@ -10,8 +10,16 @@ declare class TextEncoder {
 
 const encoder = new TextEncoder();
 const beyondAscii = /[\x80-\uffff]/;
-/** These two match each run of separators, unless it is a single space already. */
-const asciiSeparators = /[^a-z0-9]{2,}|[^a-z0-9 ]/g;
+const space = 32;
+/** For each ASCII character, its lower case if it is a letter or digit, and otherwise a space. */
+const foldedAscii = Uint8Array.from({ length: 128 }, (_, code) =>
+  String.fromCharCode(code)
+    .toLowerCase()
+    .replace(/[^a-z0-9]/, " ")
+    .charCodeAt(0),
+);
+const asciiBytes = new Uint8Array(65_536);
+/** Matches each run of separators, unless it is a single space already. */
 const separators = /[^\p{L}\p{N}\p{M}\u00ad]{2,}|[^\p{L}\p{N}\p{M}\u00ad ]/gu;
 /** Accents, Arabic vowel signs, variation selectors and the soft hyphen. */
 const ignoredMarks = /[\u0300-\u036f]|[\u064b-\u065f]|[\ufe00-\ufe0f]|\u00ad/g;
@@ -23,7 +31,7 @@ const singleCharacterWords =
   /[\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af\u{20000}-\u{3ffff}]/gu;
 
 export function foldedWords(text: string): string {
-  if (!beyondAscii.test(text)) return text.toLowerCase().replace(asciiSeparators, " ").trim();
+  if (text.length <= asciiBytes.length && !beyondAscii.test(text)) return foldedAsciiWords(text);
   // Symbols are removed before the decomposition, which would turn "™" into letters.
   const unaccented = text.replace(separators, " ").normalize("NFKD").replace(ignoredMarks, "");
   // The way through upper case turns "ß" into "ss".
@@ -31,4 +39,17 @@ export function foldedWords(text: string): string {
   const respelled = lowerCase.replace(respelledLetters, (letter) => plainSpellings[letter]!);
   const words = respelled.replace(singleCharacterWords, " $& ").replace(separators, " ").trim();
   return readNarrow(encoder.encode(words));
+}
+
+/** The same result for ASCII. A regular expression took a tenth of the time of creating a key in `bench select`. */
+function foldedAsciiWords(text: string): string {
+  putNarrow(asciiBytes, 0, text);
+  let length = 0;
+  let previous = space;
+  for (let at = 0; at < text.length; at++) {
+    const code = foldedAscii[asciiBytes[at]!]!;
+    if (code !== space || previous !== space) asciiBytes[length++] = code;
+    previous = code;
+  }
+  return readNarrow(asciiBytes, 0, length).trimEnd();
 }

@@ -36,8 +36,6 @@ class GroupCursor implements RowCursor {
   /** The rows of the current span, in the direction of the scan. */
   #rows: readonly ScannedRow[] = [];
   #at = 0;
-  /** The length of those among them that were returned. */
-  #bytes = 0;
 
   /** `share`: how much of the scan's read-ahead this cursor may use. */
   constructor(read: SpanReader, range: ScanRange, share: number) {
@@ -52,23 +50,19 @@ class GroupCursor implements RowCursor {
       if (this.#unread.from >= this.#unread.below) return undefined;
       this.#readNextSpan();
     }
-    const row = this.#rows[this.#at++]!;
-    this.#bytes += row.length;
-    return row;
+    return this.#rows[this.#at++];
   }
 
   #readNextSpan(): void {
-    if (this.#rows.length > 0) {
-      const fittingRows = Math.ceil((this.#maxBytes * this.#rows.length) / this.#bytes);
-      this.#limit = Math.min(2 * this.#limit, maxReadRows, fittingRows);
-    }
     const { group, from, below, reverse } = this.#unread;
     const span = this.#read(this.#unread, this.#limit);
     assert(reverse ? span.below === below : span.from === from, "the spans of a scan follow each other without a gap");
     this.#unread = { group, from: reverse ? from : span.below, below: reverse ? span.from : below, reverse };
     this.#rows = reverse ? span.rows.toReversed() : span.rows;
     this.#at = 0;
-    this.#bytes = 0;
+    if (span.rows.length === 0) return;
+    const meanLength = span.rows.reduce((sum, { length }) => sum + length, 0) / span.rows.length;
+    this.#limit = Math.min(2 * this.#limit, maxReadRows, Math.ceil(this.#maxBytes / meanLength));
   }
 }
 
