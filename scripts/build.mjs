@@ -35,6 +35,13 @@ const inlinedPackages = {
       "../LICENSE",
       (text) => `const btree = {};\n(function (exports) {\n${text}\n})(btree);\nexport default btree;`,
     ),
+  "sorted-btree/extended/bulkLoad.js": () => {
+    const textOf = (file) =>
+      readFileSync(fileURLToPath(import.meta.resolve(`sorted-btree/extended/${file}.js`)), "utf8");
+    const run = (file) => `const ${file} = {};\n(function (exports, require) {\n${textOf(file)}\n})(${file}, find);`;
+    const find = `const find = (path) => (path === "./shared" ? shared : btree);`;
+    return `import btree from "sorted-btree";\n${find}\n${run("shared")}\n${run("bulkLoad")}\nexport default bulkLoad;`;
+  },
 };
 
 function packageText(name, licence, wrap) {
@@ -239,8 +246,8 @@ async function bundleInto(outdir, entries, shared) {
   const findStart = {
     name: "what a start loads",
     // Under its bare name, because the bundle names each module, and must not depend on where this one is installed.
-    resolveId: { filter: { id: /^(?:croner|sorted-btree)$/ }, handler: (id) => `\0${id}` },
-    load: { filter: { id: /^.(?:croner|sorted-btree)$/ }, handler: (id) => inlinedPackages[id.slice(1)]() },
+    resolveId: { filter: { id: /^(?:croner|sorted-btree.*)$/ }, handler: (id) => `\0${id}` },
+    load: { filter: { id: /^.(?:croner|sorted-btree.*)$/ }, handler: (id) => inlinedPackages[id.slice(1)]() },
     buildEnd() {
       const next = bundleEntries.start.map(builtFile);
       for (let file = next.pop(); file !== undefined; file = next.pop()) {

@@ -1,7 +1,7 @@
 /** The indexes in memory over one state's keys: their names, their work, and the rows of their lists. Each start builds them again. */
 import type { Heap } from "../../heap/heap.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import type { Kinds } from "../../service/kinds.ts";
+import type { KindDefinition, Kinds } from "../../service/kinds.ts";
 import { Lists } from "../lists/lists.ts";
 import { KeyNames } from "../state/key-names.ts";
 import type { NodeState } from "../state/node-state.ts";
@@ -38,10 +38,13 @@ export class KeyIndexes {
   /** Follows the table of keys that are awake. */
   readonly #awakeKeys: TableIndex<string, object> = {
     fill: (keyed) => {
+      const byKind = new Map(Array.from(this.kinds.all.values(), (kind) => [kind, [] as string[]]));
       for (const [name, service] of keyed.entries()) {
-        this.names.add(name);
-        this.#noteLoaded(name, service);
+        const kind = this.kinds.kindOf(name);
+        if (kind !== undefined) byKind.get(kind)!.push(name);
+        this.#noteLoaded(kind, service);
       }
+      for (const [kind, names] of byKind) this.names.load(kind, names);
     },
     add: (name) => this.names.add(name),
     remove: (name, service) => {
@@ -89,11 +92,12 @@ export class KeyIndexes {
   didLoad(changes: LoadedChanges): void {
     const { keyed } = this.#state();
     this.watcher.didLoad(changes);
-    for (const [name] of changes.of(keyed)) if (keyed!.has(name)) this.#noteLoaded(name, keyed!.get(name)!);
+    for (const [name] of changes.of(keyed))
+      if (keyed!.has(name)) this.#noteLoaded(this.kinds.kindOf(name), keyed!.get(name)!);
   }
 
-  #noteLoaded(name: string, service: object): void {
-    if (this.#hasSleepingKeys && this.#app.maySleep(name)) this.recent.use(keyRecordOf(service)!);
+  #noteLoaded(kind: KindDefinition | undefined, service: object): void {
+    if (this.#hasSleepingKeys && (kind?.sleeps ?? this.#app.perKeySleeps)) this.recent.use(keyRecordOf(service)!);
   }
 
   /** Call it when a turn is over, however it has ended. */

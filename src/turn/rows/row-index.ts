@@ -2,7 +2,7 @@
 import type { RowSource } from "../current/turn-keys.ts";
 import type { StoredRows } from "../state/key-tables.ts";
 import { SortedTexts } from "../state/sorted-texts.ts";
-import type { TableIndex } from "../state/table-watcher.ts";
+import type { TableIndex, WatchedTable } from "../state/table-watcher.ts";
 import { groupOfRow, rowsIn } from "./row-format.ts";
 import { Counts } from "../collections/churn-map.ts";
 
@@ -14,6 +14,17 @@ export class RowIndex implements TableIndex<string, StoredRows>, RowSource {
 
   get size(): number {
     return this.#rows.size;
+  }
+
+  fill(table: WatchedTable<string, StoredRows>): void {
+    const all: string[] = [];
+    for (const rows of table.values()) for (const row of rowsIn(rows)) all.push(row);
+    const sorted = this.#rows.load(all);
+    for (let start = 0, end = 0; start < sorted.length; start = end) {
+      const group = groupOfRow(sorted[start]!);
+      while (end < sorted.length && sorted[end]!.startsWith(group)) end++;
+      this.#counts.add(group, end - start);
+    }
   }
 
   add(_name: string, rows: StoredRows): void {

@@ -12,6 +12,11 @@ export class KeyNames implements TableIndex<string, object> {
     for (const kind of kinds.all.values()) this.#byKind.set(kind, new SortedTexts());
   }
 
+  /** Replaces the names of a kind. */
+  load(kind: KindDefinition, names: string[]): void {
+    this.#byKind.get(kind)!.load(names);
+  }
+
   add(name: string): void {
     this.#treeOf(name)?.add(name);
   }
