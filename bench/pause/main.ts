@@ -95,6 +95,7 @@ for (const size of sizes) full.push(await loadNode(`full${full.length}`, options
 // The first round warms the code up.
 for (const [at, [, ...speeds]] of (await alternate(full, 4, (node) => node.work(options.requests))).entries()) {
   const column = sizes[at]!;
+  readings.add("keys that sleep", await full[at]!.countSleepers(), "", { column });
   readings.add("requests a second", medianOf(speeds, "perSecond"), "", { column });
   readings.add("processor time of a request", medianOf(speeds, "processorUs"), "µs", { column });
 }

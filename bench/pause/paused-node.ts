@@ -138,6 +138,11 @@ export class PausedNode {
     return this.#process!.kill();
   }
 
+  async countSleepers(): Promise<number> {
+    const response = await fetch(`http://127.0.0.1:${this.#clients.port}/metrics`);
+    return Number(/^maceken_keys_asleep (\d+)$/m.exec(await response.text())?.[1] ?? 0);
+  }
+
   /** Sends requests at full speed, and returns what they have cost. */
   async work(requests: number): Promise<{ perSecond: number; processorUs: number }> {
     const pids = [this.#process!.pid];

@@ -4,7 +4,7 @@
  */
 import type { MaceKenError } from "../base/error.ts";
 import type { KernelInput } from "../kernel/contract/kernel-input.ts";
-import { isSnapshotDue, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
+import { isSnapshotDue, isTailLong, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import { NamePurge } from "./name-purge.ts";
 import type { DrivenNode, Scheduler } from "./ports.ts";
@@ -33,6 +33,8 @@ export class SnapshotSchedule {
    * tries again.
    */
   #noSnapshotBelowBytes = 0;
+  /** How much the log had written when the last snapshot began. A hand-over that fails opens another log. */
+  #began: { readonly log: TurnLog; readonly bytesWritten: number } | undefined;
 
   /** A standby would go on using the names that it has read, so a log that may have one keeps them. */
   readonly #purge: NamePurge | undefined;
@@ -62,7 +64,15 @@ export class SnapshotSchedule {
   consider({ kernel, log }: DrivenNode): void {
     if (log === null || this.#waiting !== undefined || log.liveBytes < this.#noSnapshotBelowBytes) return;
     if (this.#ports.keepsSegments()) return;
-    if (kernel.view.heap.shapes.hasFormerNames || isSnapshotDue(log, this.#ports.policy)) this.take(() => {});
+    const isDue = isSnapshotDue(log, this.#ports.policy) || this.#slowsStart(kernel, log);
+    if (kernel.view.heap.shapes.hasFormerNames || isDue) this.take(() => {});
+  }
+
+  #slowsStart({ view }: DrivenNode["kernel"], log: TurnLog): boolean {
+    const { sorted } = view.state;
+    if (sorted === undefined) return false;
+    const tailBytes = this.#began?.log === log ? log.counters.bytesWritten - this.#began.bytesWritten : log.liveBytes;
+    return isTailLong(tailBytes, log.snapshotBytes, sorted.buffer?.bytes ?? 0, this.#ports.policy);
   }
 
   /** See `Driver.freshSnapshot`. */
@@ -88,6 +98,7 @@ export class SnapshotSchedule {
     }
     if (this.#isBlocked) return done();
     this.#waiting = [done];
+    this.#began = { log, bytesWritten: log.counters.bytesWritten };
     this.omitsNames = kernel.view.heap.shapes.unused.blanks.size > 0 && !this.#ports.keepsSegments();
     new SnapshotTaking({
       kernel,

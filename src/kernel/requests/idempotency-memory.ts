@@ -15,6 +15,8 @@ const keyBytes = 512;
 const sessionBytes = 256;
 /** A node that has sorted files anyway moves this many keys at a time, which keeps its snapshots and restarts short. */
 const usualMoveCount = 15_000;
+/** Under a small budget for awake keys, it moves them when they take a quarter as much, but not fewer than this. */
+const smallMoveCount = 2_048;
 /** While the whole heap is short, this many keys are worth a move. */
 const minMoveCount = 1_000;
 /** After a move that has freed nothing, new keys are refused for this long without another try. */
@@ -114,7 +116,8 @@ export class IdempotencyMemory {
     if (!isHalfFull && count < minMoveCount) return false;
     // Each move passes over the keys that cannot move, so there must be enough others.
     const hasFiles = state.sorted !== undefined && state.sorted.files.length > 0;
-    const isWorthwhile = hasFiles && count >= Math.max(usualMoveCount, this.#stuckCount / 4);
+    const moveCount = Math.min(usualMoveCount, limits.awakeBytes / 4 / keyBytes);
+    const isWorthwhile = hasFiles && count >= Math.max(moveCount, smallMoveCount, this.#stuckCount / 4);
     return (isHalfFull || isWorthwhile || memory.verdict.shortage !== undefined) && this.#mayMove;
   }
 

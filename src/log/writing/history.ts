@@ -6,12 +6,14 @@
 import { DiskError, type Disk, pathIn, sizeOfFile, withFile } from "../disk/disk.ts";
 import { inOrderOfLog, listPastFiles, type PastFile, pastFile } from "../disk/file-names.ts";
 import { beginBytes, decodeBegin, pieceHeaderBytes } from "../format/snapshot-format.ts";
+import { defaultSnapshotPolicy } from "./snapshot-policy.ts";
 
 /** A number of bytes, or "unused": whatever the log leaves unused of the space that it may take anyway. */
 export type HistoryQuota = number | "unused";
 
 /** The sizes of the files that a recovery needs. */
 export interface NeededSpace {
+  /** Without the segment that is being written. */
   readonly liveBytes: number;
   readonly snapshotBytes: number;
   readonly isTakingSnapshot: boolean;
@@ -20,6 +22,8 @@ export interface NeededSpace {
 const mebibyte = 1024 * 1024;
 /** The history of a log in a database is smaller, because a process without a local copy has to download it. */
 const maxRemoteHistoryBytes = 32 * mebibyte;
+/** A snapshot that follows the previous one after less log than this was taken early. */
+const earlyLogBytes = 0.75 * defaultSnapshotPolicy.minLogBytes;
 /** A smaller file counts as this much, which bounds their number. */
 const minFileBytes = 64 * 1024;
 
@@ -80,7 +84,7 @@ export class History {
     const files = this.#files;
     let bytes = files.reduce((sum, file) => sum + weightOf(file), 0);
     while (bytes > roomBytes && files.length > 0) {
-      const needless = this.#needlessSnapshot();
+      const needless = this.#needlessSnapshot(roomBytes >= 2 * earlyLogBytes ? earlyLogBytes : 0);
       // Segments cannot be read without the snapshot before them.
       const next = files.findIndex(({ kind }, at) => at > 0 && kind === "snapshot");
       for (const file of needless > 0 ? files.splice(needless, 1) : files.splice(0, next > 0 ? next : files.length)) {
@@ -91,14 +95,14 @@ export class History {
   }
 
   /**
-   * Returns the index of a snapshot that is larger than the log since the previous one, or -1. Frequent backups leave
-   * such snapshots, and removing one loses no turn.
+   * Returns the index of a snapshot that is larger than the log since the previous one, or follows it after less than `minSinceBytes`, or
+   * -1. Frequent backups and nodes with sorted files leave such snapshots, and removing one loses no turn.
    */
-  #needlessSnapshot(): number {
+  #needlessSnapshot(minSinceBytes: number): number {
     let sinceBytes = Infinity;
     for (const [at, file] of this.#files.entries()) {
       if (file.kind === "segment") sinceBytes += file.sizeBytes;
-      else if (sinceBytes < file.sizeBytes) return at;
+      else if (sinceBytes < Math.max(file.sizeBytes, minSinceBytes)) return at;
       else sinceBytes = 0;
     }
     return -1;

@@ -43,6 +43,19 @@ export function isSnapshotDue(
 }
 
 /**
+ * Whether a node with sorted files should take a snapshot early, because its heap is so small that a start would mostly replay the log. A
+ * snapshot also has the write buffer, so it usually follows a flush. `tailBytes`: the log since the last snapshot began.
+ */
+export function isTailLong(
+  tailBytes: number,
+  snapshotBytes: number,
+  bufferBytes: number,
+  policy: SnapshotPolicy,
+): boolean {
+  return tailBytes >= Math.max(policy.minLogBytes / 4, 4 * snapshotBytes) + 2 * bufferBytes;
+}
+
+/**
  * Whether a snapshot is too slow. `logBytes`: growth of the log since it began; `writtenBytes`: its own size so far.
  */
 export function isBehind(logBytes: number, writtenBytes: number, policy: SnapshotPolicy): boolean {

@@ -137,7 +137,7 @@ export class TurnLog {
       directory,
       quota,
       needed: () => ({
-        liveBytes: this.liveBytes,
+        liveBytes: this.liveBytes - this.#segments.current.position,
         snapshotBytes: this.#snapshotBytes,
         isTakingSnapshot: this.#snapshot !== null,
       }),
