@@ -79,3 +79,17 @@ function rotate(value: number, bits: number): number {
 function hex(value: number): string {
   return (value >>> 0).toString(16).padStart(8, "0");
 }
+
+/** The sum is global, because the loader may run in a bundle with its own copy of this file. */
+const loadedCodeSum: unique symbol = Symbol.for("maceken.loadedCode");
+const globals = globalThis as { [loadedCodeSum]?: number };
+
+/** Adds the text of a module, or a hash of that text, to `hashOfLoadedCode`. The order of the calls does not matter. */
+export function noteLoadedCode(text: string): void {
+  const hash = Number.parseInt(contentHash(text).slice(0, 12), 16);
+  globals[loadedCodeSum] = (hashOfLoadedCode() + hash) % 2 ** 48;
+}
+
+export function hashOfLoadedCode(): number {
+  return globals[loadedCodeSum] ?? 0;
+}

@@ -65,7 +65,8 @@ export function countKept({ state, channels, keys, ledger, clock }: KernelView):
 /** A scan in the background stores the name or the group at which it goes on. */
 function countScans({ lists, sleep }: NodeState): number {
   const scanned = [...(lists?.values() ?? [])].filter(
-    ({ rebuild, duplicates }) => rebuild !== undefined || (duplicates !== undefined && duplicates.isFound !== true),
+    ({ rebuild, comparison, duplicates }) =>
+      (rebuild ?? comparison) !== undefined || (duplicates !== undefined && duplicates.isFound !== true),
   );
   return scanned.length + Number(typeof sleep?.pass?.after === "string");
 }

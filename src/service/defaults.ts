@@ -130,6 +130,12 @@ export const defaultsTable = {
     after: [true, "owners take turns with requests from outside, and those to one owner keep their order"],
     keep: "await the first request before you send the next, or `fair: false` in `app`",
   },
+  rebuildsOnSuspicion: {
+    since: "0.7",
+    before: [true, "the readers of a list wait for its rebuild if `upgraded` might change its rows"],
+    after: [false, "`readOnly` messages go on reading a list until `upgraded` is known to change its rows"],
+    keep: "remove `readOnly`",
+  },
 } as const satisfies Record<string, DefaultRow>;
 
 type Table = typeof defaultsTable;

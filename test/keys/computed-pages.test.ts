@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { partOf } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { ListRebuild } from "#maceken/turn/rebuild/list-rebuild.js";
+import { ListPass } from "#maceken/turn/pass/list-pass.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { card, cardsApp, deck, type Fields, outside, type Query, SlowNode } from "./slow-rebuild.ts";
 
@@ -94,7 +94,7 @@ for (const upgrades of [false, true])
 
 test("no reader runs the function of a rebuild that has become a dead letter", (t) => {
   const { slow, page } = filled(t, false);
-  ListRebuild.prototype.step = () => {
+  ListPass.prototype.step = () => {
     throw new Error("the rebuild fails");
   };
   slow.deploy("loud");

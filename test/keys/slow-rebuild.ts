@@ -2,10 +2,9 @@
 import type { TestContext } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, direct, list, type Messages, Rejection, Service } from "#maceken/index.js";
-import { ListRebuild } from "#maceken/turn/rebuild/list-rebuild.js";
-import { RebuildBatch } from "#maceken/turn/rebuild/rebuild-batch.js";
+import { ListPass } from "#maceken/turn/pass/list-pass.js";
+import { KeyBatch } from "#maceken/turn/pass/key-batch.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
-import { AllKeyNames } from "#maceken/turn/sorted/all-key-names.js";
 import { KernelOnFiles, type RequestOptions } from "../sleep/kernel-on-files.ts";
 
 export interface Fields {
@@ -221,18 +220,17 @@ export function cardsApp(edition: Edition) {
 export const deck = (name: string): string => nameOfPath(["decks", name]);
 export const card = (name: string, id: string): string => nameOfPath(["decks", name, "cards", id]);
 
-const { step } = ListRebuild.prototype;
-const { run } = RebuildBatch.prototype;
-const { withPrefix } = AllKeyNames.prototype;
+const { step } = ListPass.prototype;
+const isFull = Object.getOwnPropertyDescriptor(KeyBatch.prototype, "isFull")!;
 
-function runTwoKeys(this: RebuildBatch, prefix: string, after: string): string | undefined {
-  let names: string[] = [];
-  AllKeyNames.prototype.withPrefix = function (...args) {
-    AllKeyNames.prototype.withPrefix = withPrefix;
-    names = [...withPrefix.apply(this, args)];
-    return names.slice(0, 2);
-  };
-  return run.call(this, prefix, after) ?? (names.length > 2 ? names[1] : undefined);
+/** Without a size, batches are as large as usual. */
+export function limitBatches(size?: number): void {
+  const counts = new WeakMap<KeyBatch, number>();
+  function get(this: KeyBatch): boolean {
+    counts.set(this, (counts.get(this) ?? 0) + 1);
+    return isFull.get!.call(this) || counts.get(this) === size;
+  }
+  Object.defineProperty(KeyBatch.prototype, "isFull", size === undefined ? isFull : { get });
 }
 
 export class SlowNode {
@@ -244,13 +242,13 @@ export class SlowNode {
   constructor(t: TestContext) {
     Object.assign(outside, { version: 1, restarts: 0, brokenTitle: "", oddRank: 0 });
     const mayRun = (): boolean => this.#batches-- > 0;
-    ListRebuild.prototype.step = function (turn) {
+    ListPass.prototype.step = function (turn) {
       if (!mayRun()) throw waitFor(turn, { kind: "disk" }, "the test has paused the rebuild");
       step.call(this, turn);
     };
     t.after(() => {
-      ListRebuild.prototype.step = step;
-      RebuildBatch.prototype.run = run;
+      ListPass.prototype.step = step;
+      limitBatches();
     });
     this.node = new KernelOnFiles(cardsApp("plain"), { sleepsNow: () => this.sleeps, audit: "off" });
   }
@@ -266,7 +264,7 @@ export class SlowNode {
 
   /** Runs some batches of two keys, or else all rebuilds to their ends. */
   rebuild(batches = Infinity): void {
-    RebuildBatch.prototype.run = batches === Infinity ? run : runTwoKeys;
+    limitBatches(batches === Infinity ? undefined : 2);
     this.#batches = batches;
     this.node.pass(300);
     this.#batches = 0;

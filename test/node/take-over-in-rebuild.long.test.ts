@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startNode } from "#maceken/index.js";
-import { ListRebuild } from "#maceken/turn/rebuild/list-rebuild.js";
+import { ListPass } from "#maceken/turn/pass/list-pass.js";
+import { waitFor } from "#maceken/turn/running/needs.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { until } from "../lib/until.ts";
@@ -37,7 +38,9 @@ test("waiting readers and writers are asked to retry, and stored work goes on in
   await first.client("orders")("1").make();
   await first.stop();
 
-  const stalled = t.mock.method(ListRebuild.prototype, "hasWork", () => false);
+  const stalled = t.mock.method(ListPass.prototype, "step", (turn: any) => {
+    throw waitFor(turn, { kind: "disk" }, "the test has paused the rebuild");
+  });
   const regrouped = programVersion(program("b"));
   const desk = (await start(regrouped)).client("desk");
   await desk.later();

@@ -13,7 +13,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 export function mayPostpone(state: NodeState): boolean {
   if (state.erasing !== undefined) return true;
   for (const list of state.lists?.values() ?? [])
-    if (list.rebuild !== undefined || incompleteParts(state, list).length > 0) return true;
+    if ((list.rebuild ?? list.comparison) !== undefined || incompleteParts(state, list).length > 0) return true;
   return false;
 }
 

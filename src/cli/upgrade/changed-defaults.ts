@@ -59,6 +59,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   // An app with such an option does not get as far as this report.
   refusesUnknownOptions: () => false,
   assertionsEndNode: () => true,
+  rebuildsOnSuspicion: (app) => app.kinds.lists.size > 0,
   renewsVolatiles: (app) => app.hasSleepingKeys,
   passesHeldMessages: hasFairOwners,
   fairRequests: hasFairOwners,

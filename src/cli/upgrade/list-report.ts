@@ -1,5 +1,5 @@
 /** The lines of a dry run about duplicates in unique lists, and about those who would wait for a rebuild. */
-import type { ListDuplicates, ListWait } from "../../turn/lists/group-census.ts";
+import type { ListDuplicates, ListWait, ComparisonWait } from "../../turn/lists/group-census.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
 const maxGroupLength = 100;
@@ -17,14 +17,18 @@ export function duplicateRows({ list, keys, examples }: ListDuplicates): string[
   ];
 }
 
-export function listWaitRows({ rebuiltLists, listWaits }: UpgradeTrial): string[] {
+export function listWaitRows({ rebuiltLists, listWaits, comparisonWaits = [] }: UpgradeTrial): string[] {
   const rows = rebuiltLists.map(({ name, keys }) => {
     const wait = listWaits.find(({ list }) => list === name);
     return `${name}  ${wait === undefined ? "nobody: its pages are computed from their keys" : formatWait(wait, keys)}`;
   });
   if (rows.length > 0)
     rows.push("Selections (`select`) always wait until the rows of their owner, or of a global list, are rebuilt.");
-  if (listWaits.length === 0) return rows;
+  rows.push(...comparisonWaits.map((wait) => `${wait.list}  ${formatComparisonWait(wait)}`));
+  if (listWaits.length + comparisonWaits.length === 0) return rows;
+  const seconds = Math.max(...[...listWaits, ...comparisonWaits].map((wait) => wait.seconds ?? 0));
+  rows.push(`The longest wait will be ${formatEstimate(seconds)}, and more on a busy node.`);
+  if (listWaits.length === 0 && comparisonWaits.every(({ cause }) => cause !== "groups")) return rows;
   rows.push(
     "A request that has waited for 10 seconds gets 503.",
     "To avoid the wait, add the list under a new name first, and switch its readers in the next deployment.",
@@ -43,6 +47,18 @@ function formatWait({ cause, includesWriters, keysOfOwner }: ListWait, keys: num
   const who = `${readersByCause[cause]}${includesWriters ? ", and writers that enter a group," : ""}`;
   if (keysOfOwner === undefined) return `${who} wait for the rebuild of ${formatKeys(keys)}`;
   return `${who} wait for the rebuild of their owner, which has up to ${formatKeys(keysOfOwner)}`;
+}
+
+function formatComparisonWait({ cause, keysOfOwner }: ComparisonWait): string {
+  const keys = keysOfOwner === undefined ? "all its keys" : `their owner, which has up to ${formatKeys(keysOfOwner)}`;
+  if (cause === "groups") return `its readers wait for the rebuild of ${keys}, as soon as \`upgraded\` changes a row`;
+  const who = cause === "writers" ? "only turns that may write" : "only turns that enter a group";
+  return `${who} wait for the comparison of ${keys}`;
+}
+
+function formatEstimate(seconds: number): string {
+  if (seconds === 0) return "less than 1 second";
+  return seconds === 1 ? "about 1 second" : `about ${seconds} seconds`;
 }
 
 function formatGroup(group: readonly unknown[]): string {

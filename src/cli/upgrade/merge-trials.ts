@@ -1,6 +1,6 @@
 /** Merges the results of trying an upgrade on each part of a node into one result for the node. */
 import { firstValue, joinedBy, type MergeRules, minOf, merged } from "../../observe/state/merged.ts";
-import { maxDuplicateExamples } from "../../turn/lists/group-census.ts";
+import { maxDuplicateExamples, type ListWait } from "../../turn/lists/group-census.ts";
 import { maxNamedFailures } from "./try-sleepers.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 import { maxExamples } from "./upgrade-changes.ts";
@@ -25,10 +25,9 @@ export function mergeTrialFindings(findings: readonly [UpgradeTrial, ...Partial<
     suspended: joinedBy(({ count: _, ...fate }) => JSON.stringify(fate), { await: firstValue, number: firstValue }),
     resume: joinedBy((each) => `${each.class} ${each.entry}`, { others: (lists) => [...new Set(lists.flat())] }),
     rebuiltLists: joinedBy(({ name }) => name),
-    listWaits: joinedBy(({ list }) => list, {
-      cause: (causes) => (causes.includes("groups") ? "groups" : causes[0]!),
-      keysOfOwner: (counts) => Math.max(...counts),
-    }),
+    comparedLists: joinedBy(({ name }) => name),
+    listWaits: mergeWaits,
+    comparisonWaits: mergeWaits,
     duplicates: joinedBy(({ list }) => list, { examples: (lists) => lists.flat().slice(0, maxDuplicateExamples) }),
     heldLists: joinedBy((held) => `${held.function} ${held.list}`),
     messages: joinedBy(({ to }) => to),
@@ -41,4 +40,13 @@ export function mergeTrialFindings(findings: readonly [UpgradeTrial, ...Partial<
     sleeping: (all) => merged(all, { failures: (lists) => lists.flat().slice(0, maxNamedFailures) }),
   };
   return merged(findings as readonly UpgradeTrial[], rules);
+}
+
+function mergeWaits<Cause extends string>(waits: (readonly ListWait<Cause>[])[]): ListWait<Cause>[] {
+  const merge = joinedBy<ListWait<Cause>>(({ list }) => list, {
+    cause: (causes) => causes.find((cause) => cause === "groups") ?? causes[0]!,
+    keysOfOwner: (counts) => Math.max(...counts),
+    seconds: (estimates) => Math.max(...estimates),
+  });
+  return merge(waits);
 }

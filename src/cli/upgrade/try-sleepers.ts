@@ -59,10 +59,10 @@ export class SleeperFindings {
    * (turn/sorted/code-tags.ts). `objects` counts the objects that were seen.
    */
   readonly #classes = new Map<string, ClassChange>();
-  readonly #onWoken: (name: string) => void;
+  readonly #onWoken: (sleeper: Sleeper) => void;
 
   /** `onWoken` is called in the turn of each key that could wake. */
-  constructor(state: NodeState, app: AppDefinition, trials: SleeperTrials, onWoken: (name: string) => void) {
+  constructor(state: NodeState, app: AppDefinition, trials: SleeperTrials, onWoken: (sleeper: Sleeper) => void) {
     this.#onWoken = onWoken;
     this.heldLists = new HeldLists(app);
     this.#state = state;
@@ -99,7 +99,7 @@ export class SleeperFindings {
       done: (_, outputs) => {
         if (changes !== undefined) this.#addChanges(changes.take());
         this.#addOutputs(outputs);
-        this.#onWoken(sleeper.name);
+        this.#onWoken(sleeper);
       },
     });
     if (error !== undefined) this.#fail(formatName(sleeper.name), error);

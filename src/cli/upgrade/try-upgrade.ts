@@ -13,10 +13,10 @@ import { noPeers } from "../../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../../kernel/contract/kernel-effect.ts";
 import { headsIn, KernelLoader } from "../../kernel/kernel-loader.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { keyFigures } from "../../observe/state/key-figures.ts";
+import { keyFigures, type ListFigures } from "../../observe/state/key-figures.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 import { StoredReader } from "../../observe/log/stored-reader.ts";
-import type { ListDuplicates, ListWait } from "../../turn/lists/group-census.ts";
+import type { ListDuplicates, ListWait, ComparisonWait, GroupCensus } from "../../turn/lists/group-census.ts";
 import type { SleeperTrials } from "../../turn/start/sleeper-trials.ts";
 import type { UpgradeFacts, UpgradeWarning } from "../../turn/start/upgrade-facts.ts";
 import { namedServices } from "../../turn/state/service-table.ts";
@@ -51,11 +51,15 @@ import { memoryLimits } from "../../node/process/memory-limits.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 import { LastOutline } from "../../turn/state/code-outline.ts";
 import { type ChangedDefaults, changedDefaults } from "./changed-defaults.ts";
+import { hashOfProgram } from "../../node/process/program-hash.ts";
+import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
 
 /** How many entries are listed for each kind of waiting work. */
 const maxWaiting = 5;
 /** With fewer objects in memory, the first turn is too short to report. */
 const minObjectsForPause = 20_000;
+/** It is measured with `npm run bench -- rebuild --memory 1GB`. */
+const passMsPerAwakeKey = 0.05;
 
 export interface UpgradeTrial {
   readonly node: string;
@@ -76,6 +80,9 @@ export interface UpgradeTrial {
   readonly rebuiltLists: readonly { readonly name: string; readonly keys: number; readonly reason: string }[];
   /** Those among them for which somebody would wait. Empty in a quick trial. */
   readonly listWaits: readonly ListWait[];
+  /** The other lists that would be compared with their keys, and who would wait for a comparison. Absent if there are none. */
+  readonly comparedLists?: UpgradeTrial["rebuiltLists"];
+  readonly comparisonWaits?: readonly ComparisonWait[];
   /** How long the first turn has taken, with its checks. All requests wait for it. Absent if few objects are in memory. */
   readonly pauseMs?: number;
   /** The unique lists that would have duplicates. Empty in a quick trial. */
@@ -163,6 +170,7 @@ function tryWith(
     random: Math.random,
     newIncarnation,
     durable: true,
+    programHash: hashOfProgram(app),
     takesBack,
     sorted,
   });
@@ -235,6 +243,7 @@ function tryWith(
   const warned = new Set(loader.findings.warningNotes.map(({ message }) => message));
   const peerAt = (index: number): string => kernel.view.channels.at(index)!.peer;
   const defaults = error === null ? changedDefaults(kernel.view, lastDefaults) : undefined;
+  const comparedLists = error === null ? listsInPass(kernel.view, whyOnlyCompared) : [];
   const ofHeap: UpgradeTrial = {
     node: manifest.name,
     turn,
@@ -249,7 +258,8 @@ function tryWith(
     },
     ...(defaults && { defaults }),
     classes: facts.changes,
-    rebuiltLists: error === null ? rebuiltLists(kernel.view) : [],
+    rebuiltLists: error === null ? listsInPass(kernel.view, ({ rebuilding }) => rebuilding) : [],
+    ...(comparedLists.length > 0 && { comparedLists }),
     listWaits: [],
     ...(pauseMs !== undefined && { pauseMs }),
     duplicates: [],
@@ -275,13 +285,14 @@ function tryWith(
   };
   const trials = loader.findings.sleeperTrials;
   const census = error === null && onProgress !== undefined ? kernel.countGroups() : undefined;
-  const onWoken = (name: string): void => census?.add(name);
+  const onWoken = (sleeper: Sleeper): void => census?.addWoken(sleeper);
+  const trialsBeganMs = performance.now();
   // Without a trial, each key counts as one object.
   const asleep =
     trials === undefined || onProgress === undefined
       ? { classes: facts.changesAsleep }
       : trySleepers(new SleeperFindings(kernel.view.state, app, trials, onWoken), trials, onProgress);
-  const ofLists = census && { duplicates: census.duplicates(), listWaits: census.waits() };
+  const ofLists = census && findingsOf(census, passMsPerKey(kernel.view, performance.now() - trialsBeganMs));
   const isComplete = !("sleeping" in asleep) && facts.changesAsleep.length === 0;
   return { ...(isComplete ? ofHeap : mergeTrialFindings([ofHeap, asleep])), ...ofLists };
 }
@@ -304,9 +315,33 @@ function trySleepers(
   };
 }
 
-function rebuiltLists(kernel: KernelView): UpgradeTrial["rebuiltLists"] {
+function findingsOf(census: GroupCensus, msPerKey: number): Partial<UpgradeTrial> {
+  const comparisonWaits = census.comparisonWaits(msPerKey);
+  return {
+    duplicates: census.duplicates(),
+    listWaits: census.waits(msPerKey),
+    ...(comparisonWaits.length > 0 && { comparisonWaits }),
+  };
+}
+
+/** The trial of a sleeper does about the same work as the pass, and so shows what large keys, slow code and this machine add. */
+function passMsPerKey({ keys }: KernelView, trialsMs: number): number {
+  const { awake, asleep } = keys.count();
+  return (trialsMs + awake * passMsPerAwakeKey) / Math.max(1, awake + asleep);
+}
+
+function whyOnlyCompared({ rebuilding, comparing }: ListFigures): string | undefined {
+  return rebuilding === undefined ? comparing : undefined;
+}
+
+function listsInPass(
+  kernel: KernelView,
+  reasonOf: (list: ListFigures) => string | undefined,
+): UpgradeTrial["rebuiltLists"] {
   const { kinds = [], lists = [] } = keyFigures(kernel);
-  return lists.flatMap(({ name, rebuilding: reason }) => {
+  return lists.flatMap((list) => {
+    const { name } = list;
+    const reason = reasonOf(list);
     const { keys } = kinds.find((kind) => name.startsWith(`${kind.name}.`))!;
     return reason === undefined || keys === 0 ? [] : [{ name, keys, reason }];
   });

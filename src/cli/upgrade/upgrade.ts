@@ -132,6 +132,9 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
     ...trial.rebuiltLists.map(
       ({ name, keys, reason }) => `${name}  rebuilt from ${countOf(keys, "key")}, because ${reason}`,
     ),
+    ...(trial.comparedLists ?? []).map(
+      ({ name, keys, reason }) => `${name}  compared with ${countOf(keys, "key")}, because ${reason}`,
+    ),
     ...trial.duplicates.flatMap(duplicateRows),
     ...trial.heldLists.map(formatHeldList),
   ]);

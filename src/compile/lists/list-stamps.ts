@@ -18,6 +18,7 @@ export interface ListCall {
 
 export interface CompiledStamp extends Readonly<Record<"group" | "order" | "row", HashedSlice>> {
   readonly shortWords: readonly string[];
+  readonly isSelfContained: boolean;
 }
 
 type StampInsertion = [at: number, text: string];
@@ -57,13 +58,13 @@ function isEntryOfList(node: Node): boolean {
 }
 
 /** The stamp as an expression. `hasNames` is false in a finished bundle, where the names of the source no longer exist. */
-export function textOfStamp({ shortWords, ...slices }: CompiledStamp, hasNames: boolean): string {
+export function textOfStamp({ shortWords, isSelfContained, ...slices }: CompiledStamp, hasNames: boolean): string {
   const members = Object.entries(slices).map(([name, { outerValues, ...slice }]) => {
     const values = hasNames ? `[${outerValues.map((value) => `()=>${value}`)}]` : '"unknown"';
     const last = outerValues.length === 0 ? "" : `,"outerValues":${values}`;
     return `"${name}":${JSON.stringify(slice).slice(0, -1)}${last}}`;
   });
-  return `{${members},"shortWords":${JSON.stringify(shortWords)}}`;
+  return `{${members},"isSelfContained":${isSelfContained},"shortWords":${JSON.stringify(shortWords)}}`;
 }
 
 /** The calls that have room for a stamp, in the order of the text. The module may still have its types. */
@@ -122,7 +123,7 @@ function stampOfFunction(
   const group = hasher.hash([entry]);
   const order = hasher.hash(slices.results.map((values) => values.get("order")));
   const row = hasher.hash(slices.results.map((values) => values.get("row")));
-  return { group, order, row, shortWords: shortWordsOf(tree, code) };
+  return { group, order, row, shortWords: shortWordsOf(tree, code), isSelfContained: hasher.isSelfContained };
 }
 
 /** Whether the node can use a variable without naming it. */

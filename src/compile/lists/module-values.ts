@@ -19,6 +19,12 @@ export class ModuleValues {
     }
   }
 
+  /** Whether the name stands for a function or a primitive among the `definitions`. */
+  isImmutable(name: string): boolean {
+    const type = this.definitions.get(name)?.type;
+    return type !== undefined && type !== "ArrayExpression" && type !== "ObjectExpression";
+  }
+
   #addImports({ source, specifiers }: Node): void {
     // A build may change the extension.
     const path: string = source.value.replace(/\.[cm]?[jt]sx?$/, "");

@@ -8,10 +8,14 @@ import { type FunctionTree, propertyNameOf } from "./function-tree.ts";
 
 const constantGlobals: readonly string[] = ["undefined", "NaN", "Infinity", "Object", "Intl"];
 
+export function isBuiltIn(name: string): boolean {
+  return readingGlobals.has(name) || constantGlobals.includes(name);
+}
+
 /** The expression for the value that begins with this free name or `import.meta`. Undefined for built-in values and for helpers. */
 export function outerValueAt(tree: FunctionTree, start: Node): string | undefined {
   let text: string = start["name"] ?? "import.meta";
-  if (readingGlobals.has(text) || constantGlobals.includes(text) || tree.isIn("callee", start)) return undefined;
+  if (isBuiltIn(text) || tree.isIn("callee", start)) return undefined;
   for (let node = start; !tree.isWritten(node); node = tree.parentOf(node)) {
     const member = tree.parentOf(node);
     const name = tree.isIn("object", node) ? propertyNameOf(member) : undefined;

@@ -9,7 +9,7 @@ import { effectOfCall } from "./call-effects.ts";
 import { FunctionTree, propertyNameOf, someNode } from "./function-tree.ts";
 import type { ListSlices } from "./list-slices.ts";
 import type { ModuleValues } from "./module-values.ts";
-import { outerValueAt } from "./outer-values.ts";
+import { outerValueAt, isBuiltIn } from "./outer-values.ts";
 
 /** It is `SliceStamp` in service/list.ts, which describes the members. */
 export interface HashedSlice {
@@ -25,6 +25,8 @@ const layoutFields: ReadonlySet<string> = new Set(["start", "end", "range", "loc
 
 /** A slice refers by number to what earlier slices have defined. So its hash only means something while theirs are unchanged. */
 export class SliceHasher {
+  /** False once the code has used a name whose definition is in no hash, or may have read a member of the service without naming it. */
+  isSelfContained = true;
   readonly #slices: ListSlices;
   readonly #module: ModuleValues;
   readonly #isCaptured: (name: string) => boolean;
@@ -70,6 +72,7 @@ export class SliceHasher {
     const isOwn = this.#tree === this.#slices.tree;
     if (isOwn && this.#slices.extracted.has(node)) return "";
     if (effectOfCall(this.#tree, node) === "unknown") this.#readsAll = true;
+    if (node.type === "ThisExpression" || node.type === "MetaProperty") this.isSelfContained = false;
     if (isOwn) this.#noteOuterValue(node);
     return this.#normalised(node) ?? this.#asWritten(node);
   }
@@ -160,6 +163,10 @@ export class SliceHasher {
 
   #freeName(name: string): string {
     const outer = this.#tree;
+    const isImported = this.#module.imports.has(name);
+    // Other code may change an array or an object.
+    const isDefined = this.#module.isImmutable(name) || isBuiltIn(name);
+    if (isImported || !isDefined || this.#isCaptured(name)) this.isSelfContained = false;
     if (outer === this.#slices.tree && this.#isCaptured(name)) return `captured ${name}`;
     const imported = this.#module.imports.get(name);
     if (imported !== undefined) return `import${this.#text(imported)}`;
@@ -175,6 +182,7 @@ export class SliceHasher {
 
   #member(node: Node): string | undefined {
     const name = propertyNameOf(node);
+    if (name === undefined && this.#tree.variableOf(node["object"]) !== undefined) this.isSelfContained = false;
     if (name === undefined) return undefined;
     if (this.#tree === this.#slices.tree && this.#slices.isService(node["object"])) return this.#field(name);
     this.#properties.add(name);

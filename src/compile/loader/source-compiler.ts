@@ -9,7 +9,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { buildUrl } from "../../base/package-location-node.ts";
 import type { CompiledModule } from "../module/compile-module.ts";
 import { classPathOf } from "../text/class-path.ts";
-import { contentHash } from "../../base/hash.ts";
+import { contentHash, noteLoadedCode } from "../../base/hash.ts";
 import { decoratorsOf } from "../text/decorators.ts";
 import { earlierMapOf, mapChecksum } from "../text/earlier-map.ts";
 import { isDependency, isTypeScript, type ModuleFormat } from "../text/module-format.ts";
@@ -66,6 +66,7 @@ export class SourceCompiler {
    */
   compile(filename: string, found: string, format: ModuleFormat | undefined, isRetired = false): RunnableSource {
     const source = this.sourceOf(filename, found);
+    noteLoadedCode(source);
     const classPath = classPathOf(filename);
     const isOwn = !isDependency(filename);
     const sourceMap = this.#dependencyMaps || isTypeScript(filename) || isOwn;

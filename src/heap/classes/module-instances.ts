@@ -3,6 +3,7 @@
  * once for pages and once for routes. Each such instance has classes and constants of its own, under the same names.
  * While a node runs, these names mean the instances that its app was made with.
  */
+import { hashOfLoadedCode, noteLoadedCode } from "../../base/hash.ts";
 
 /** The objects that the variables of a module hold, by name. Reading one throws before the module has reached it. */
 export type ModuleVariables = () => Readonly<Record<string, () => unknown>>;
@@ -52,6 +53,8 @@ export interface CodeMoment {
   readonly appsBefore: number;
   /** The modules that were loaded for this app, since the app before it, by file. */
   readonly files: ReadonlyMap<string, ModuleInstance>;
+  /** A hash of all modules that were loaded by then. */
+  readonly codeHash: number;
 }
 
 /** Older instances of a file are forgotten when a node starts, so that a day of edits does not fill the memory. */
@@ -78,6 +81,8 @@ export function beginInstance(
   // An import with a query is how Node loads a module again.
   const file = source.file.replace(/^(file:[^?#]*).*/, "$1");
   const { load } = source;
+  // The loader sees neither the modules of a bundle nor those that its own thread compiles.
+  if (load !== undefined) noteLoadedCode(load.hash);
   const number = count++;
   const before = latestByFile.get(file);
   const changedAt = before !== undefined && before.load?.hash !== load?.hash ? number : (before?.changedAt ?? 0);
@@ -103,7 +108,8 @@ export function latestInstanceOfFile(file: string): ModuleInstance | undefined {
 
 /** Call it for each app. `before`: the moment of the app from which it is derived. */
 export function takeMoment(before?: CodeMoment): CodeMoment {
-  return before?.count === count ? before : { count, last, appsBefore: appsSinceLast++, files };
+  if (before?.count === count) return before;
+  return { count, last, appsBefore: appsSinceLast++, files, codeHash: hashOfLoadedCode() };
 }
 
 /** Lets names mean the instances of this moment, until the returned function is called. */

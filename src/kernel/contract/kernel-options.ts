@@ -48,6 +48,8 @@ export interface KernelOptions {
    * their code.
    */
   readonly drains?: boolean;
+  /** See `TurnPorts`. */
+  readonly programHash?: string | undefined;
   /** Allows a rollback: the operator has confirmed that the app may be older than the data. */
   readonly takesBack?: boolean | number;
   /** The watch is notified of each handler that runs. */

@@ -9,7 +9,7 @@
  *
  * A node that erases keys or rebuilds a list does little else, so nearly every kill would count against that work, and
  * parking it would stop it. Therefore the messages that drive this *upkeep* are not written down. The only code of the
- * program that they run is the function of a list, which is written down and counted for each key: kills hit different
+ * program that they run meanwhile is the function of a list, which is written down and counted for each key: kills hit different
  * keys, and a poison function the same one. A message that wakes one key, which may run its upgrade, is written down
  * like any other.
  */

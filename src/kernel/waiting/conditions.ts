@@ -15,6 +15,8 @@ export type ConditionKind =
   | "room"
   | "list"
   | "erasure"
+  /** Nothing signals it, so it lasts until the next probe. */
+  | "pause"
   | "disk"
   | "memory"
   | "outbox"
@@ -32,6 +34,7 @@ export interface Condition {
 
 /** The time between two probes. The kinds without one are always signalled. */
 const probeIntervalMs: Partial<Record<ConditionKind, number>> = {
+  pause: 20,
   disk: 250,
   list: 1_000,
   erasure: 1_000,

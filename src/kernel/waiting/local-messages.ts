@@ -2,9 +2,9 @@
 import { Queue } from "../../base/queue.ts";
 import { topOfName } from "../../base/service-key.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
-import { isUpkeep } from "../../turn/running/upkeep-messages.ts";
+import { drivesListPass } from "../../turn/running/upkeep-messages.ts";
 import { keptFor } from "../../turn/work/set-aside.ts";
-import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 import type { OwnerAdmission } from "./admission.ts";
 import type { OwnerLoad } from "./owner-load.ts";
@@ -81,7 +81,7 @@ export class LocalMessages {
       const isInherited = this.#isInherited(id);
       const peer = isInherited ? undefined : keptFor(local.get(id)!);
       if (isInherited) this.#lastInOrder = Math.max(this.#lastInOrder, id);
-      if (peer === undefined && id <= this.#lastInOrder && drivesRebuild(local.get(id)!)) this.#rebuildId = id;
+      if (peer === undefined && id <= this.#lastInOrder && drivesListPass(local.get(id)!)) this.#rebuildId = id;
       if (peer === undefined) this.#queue.add(id, this.#routeOf(id));
       else this.#ports.putAside({ kind: "local", id }, peer);
     }
@@ -231,8 +231,4 @@ export class LocalMessages {
     this.#dropTimesBefore(id);
     return this.#sentAt.peek()?.at;
   }
-}
-
-function drivesRebuild(message: LocalMessage): boolean {
-  return "request" in message && message.request.method === "rebuild" && isUpkeep(message.request);
 }

@@ -12,7 +12,7 @@ import { keptFor } from "../../turn/work/set-aside.ts";
 import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import { lengthOfArguments } from "../../turn/state/payload.ts";
 import { callOfInput, serviceName, type TurnInput, requestOf } from "../../turn/contract/turn-input.ts";
-import { keyToWake } from "../../turn/running/upkeep-messages.ts";
+import { keyToWake, isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import { makeLane, type Lane, type Lanes } from "./lanes.ts";
 import { LinkedMap } from "../../turn/collections/linked-map.ts";
 
@@ -215,6 +215,8 @@ function groupOfMessage(input: TurnInput, state: NodeState, sender = ""): string
   // background work. The messages of an upgrade are not tried again, and keep their order.
   const sleeper = request === undefined || request.method === "upgradeKey" ? undefined : keyToWake(request);
   if (sleeper !== undefined) return `waking ${sleeper}`;
+  // No other background work waits during the pauses of a comparison.
+  if (request?.method === "compare" && isUpkeep(request)) return "comparison";
   if (request !== undefined) return `${sender} to ${request.service}`;
   const call = callOfInput(input, state);
   const service = state.calls.get(call)?.service ?? null;

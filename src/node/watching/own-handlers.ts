@@ -6,8 +6,8 @@ const ownWork = "This is the node's own work.";
 /** The first pattern that matches a handler's name applies. The watchdog's thread gets a copy. */
 export const slowOwnHandlers: readonly (readonly [pattern: RegExp, advice: string])[] = [
   [
-    new RegExp(`^${upkeepService}\\.rebuild`),
-    `${ownWork} It rebuilds lists. Large keys, a slow function of a list, or a busy machine slow it down.`,
+    new RegExp(`^${upkeepService}\\.(?:rebuild|compare)`),
+    `${ownWork} It rebuilds lists. Large keys, a slow function of a list, a slow \`upgraded\`, or a busy machine slow it down.`,
   ],
   [
     new RegExp(`^${upkeepService}\\.(?:upgrade|wake)|\\.waking$`),

@@ -18,6 +18,8 @@ import { messageOf } from "../../base/error.ts";
 const noteIntervalMs = 1_000;
 /** After this much time, the network and other inputs are handled before the next turn. */
 const stepMs = 10;
+/** A batch of a pass over keys ends after this time, so that a slow `upgraded` delays other inputs by little more than one key. */
+const maxBatchMs = 25;
 /** The label under which turns are counted whose message does not exist. */
 const unknown = "others";
 
@@ -81,6 +83,10 @@ export class TurnStopwatch implements TurnWatch {
 
   get isStepLong(): boolean {
     return this.#sinceMs - this.#stepSinceMs > stepMs;
+  }
+
+  get isTurnLong(): boolean {
+    return performance.now() - this.#sinceMs > maxBatchMs;
   }
 
   begins(service: string, method: string): void {

@@ -5,6 +5,7 @@
 import { formatName } from "../../base/service-key.ts";
 import type { AwakeReason } from "../../turn/sleep/falling-asleep.ts";
 import { readableBytes } from "./readable-bytes.ts";
+import { formatProgress, type PassProgress } from "./list-state.ts";
 
 /** The idle keys that the last sweep could not put to sleep for one reason. */
 export interface StuckFigures {
@@ -24,6 +25,8 @@ export interface SleepFigures {
   /** How many of the sleeping keys an upgrade has yet to wake, at most, and how many it could not wake. */
   readonly upgradeDue: number;
   readonly upgradeFailed: number;
+  /** Absent unless the pass of an upgrade is under way. */
+  readonly upgrading?: PassProgress;
   /** How many erasures wait for the repair of a damaged file. Absent if none does. */
   readonly stalledErasures?: number;
   /** The idempotency keys that are in the files. */
@@ -68,6 +71,7 @@ export function sleepLines(figures: SleepFigures): [label: string, text: string]
     ["keys asleep", asleep],
     ["asleep since an earlier version", outdated],
     ["waiting for an upgrade", figures.upgradeDue],
+    ["upgraded so far", figures.upgrading && formatProgress(figures.upgrading)],
     ["could not be upgraded", figures.upgradeFailed],
     ["damaged sorted files", figures.damagedFiles],
     ["erasures stopped by damage", figures.stalledErasures],

@@ -12,6 +12,7 @@ const waitReasons = {
   read: "a read from disk",
   disk: "a disk that works",
   list: "the rebuild of a list",
+  pause: "the next batch of a comparison",
   erasure: "an erasure",
   outbox: "room in an outbox",
   letters: "room for a dead letter",

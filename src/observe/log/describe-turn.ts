@@ -376,7 +376,8 @@ class SystemDescriber {
         return true;
       }
       const moves = [list.movedOwners, list.movedGroups, list.movedGroups?.generations, list.lastSort];
-      if ([list.rebuild, list.rebuild?.ahead, ...moves, list.copies, ...copies].includes(object as never)) return true;
+      const cursors = [list.rebuild, list.rebuild?.ahead, list.comparison, list.comparison?.ahead];
+      if ([...cursors, ...moves, list.copies, ...copies].includes(object as never)) return true;
     }
     return false;
   }

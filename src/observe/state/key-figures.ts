@@ -4,7 +4,7 @@ import { incompleteParts } from "../../turn/rows/global-rows.ts";
 import type { ListState } from "../format/list-state.ts";
 import { joinedBy } from "./merged.ts";
 import type { SleepFigures } from "../format/sleep-lines.ts";
-import { hasSleepFigures, mergeSleepFigures, sleepFigures } from "./sleep-figures.ts";
+import { hasSleepFigures, mergeSleepFigures, sleepFigures, mergeProgress, progressOf } from "./sleep-figures.ts";
 
 export interface KindFigures {
   readonly name: string;
@@ -36,7 +36,7 @@ export interface KeyFigures {
 /** How the figures of parts are merged. Only part 0 has `waitsForPart`. */
 export const keyFigureRules = {
   kinds: joinedBy<KindFigures>(({ name }) => name),
-  lists: joinedBy<ListFigures>(({ name }) => name),
+  lists: joinedBy<ListFigures>(({ name }) => name, { progress: mergeProgress }),
   sleep: mergeSleepFigures,
 };
 
@@ -66,11 +66,16 @@ function kindFigures({ keys }: KernelView): KindFigures[] {
 export function listFigures(kernel: KernelView, name: string): ListFigures {
   const list = kernel.state.lists!.get(name)!;
   const waitsForPart = incompleteParts(kernel.state, list)[0];
+  const spelled = kernel.keys.kinds.spellList(name, "name");
+  const cursor = list.rebuild ?? list.comparison;
+  const kind = cursor && kindFigures(kernel).find((each) => spelled.startsWith(`${each.name}.`));
   return {
-    name: kernel.keys.kinds.spellList(name, "name"),
+    name: spelled,
     global: list.isGlobal,
     rows: kernel.keys.countRows(name),
     ...(list.rebuild !== undefined && { rebuilding: list.rebuild.reason }),
+    ...(list.comparison !== undefined && { comparing: list.comparison.reason }),
+    ...(cursor?.doneCount !== undefined && { progress: progressOf(kernel, cursor, cursor.doneCount, kind!.keys) }),
     ...(waitsForPart !== undefined && { waitsForPart }),
     ...(list.hasFailed === true && { failed: true }),
     ...(list.duplicates?.isFound === true && { hasDuplicates: true }),

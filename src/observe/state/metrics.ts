@@ -238,6 +238,11 @@ export function keyMetricsText({ kinds = [], lists = [], erasing = [] }: KeyFigu
       byList(({ rebuilding, waitsForPart }) => rebuilding !== undefined || waitsForPart !== undefined),
     ],
     [
+      "list_comparing",
+      "1 while the list is being compared with its keys after a deployment. It is read meanwhile.",
+      byList(({ comparing }) => comparing !== undefined),
+    ],
+    [
       "list_failed",
       "1 if the last rebuild of the list failed for some keys, so that rows are missing.",
       byList(({ failed }) => failed === true),
@@ -282,7 +287,7 @@ export function sleepMetricsText(figures: SleepFigures, isMemoryShort: boolean):
     ["gauge", "keys_awake", "Keys that are in memory.", figures.awake],
     ["gauge", "keys_asleep", "Keys that are only in the sorted files.", figures.asleep],
     ["gauge", "keys_outdated", "Sleeping keys that an earlier version of the app has stored.", figures.outdated],
-    ["gauge", "keys_upgrade_due", "Sleeping keys that an upgrade has yet to wake, at most.", figures.upgradeDue],
+    ["gauge", "keys_upgrade_due", "Sleeping keys that an upgrade has yet to change, at most.", figures.upgradeDue],
     ["gauge", "keys_upgrade_failed", "Sleeping keys that an upgrade could not wake.", figures.upgradeFailed],
     ["gauge", "keys_stuck", "Idle keys that the last sweep could not put to sleep, by reason.", byReason],
     ["gauge", "memory_short", "1 while the node is short of memory.", Number(isMemoryShort)],

@@ -7,13 +7,17 @@ import type { AwakeReason, StuckKeys } from "../../turn/sleep/falling-asleep.ts"
 import type { SleepFigures, StuckFigures } from "../format/sleep-lines.ts";
 import { joinedBy, merged } from "./merged.ts";
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
+import { estimateSeconds } from "../../turn/pass/pass-progress.ts";
+import type { PassProgress } from "../format/list-state.ts";
 
 /** Whether there is anything to report. */
 export function hasSleepFigures({ state, sleep }: KernelView): boolean {
   return state.sorted !== undefined || (sleep?.sweeper.stuck.size ?? 0) > 0;
 }
 
-export function sleepFigures({ state, sleep, keys }: KernelView): SleepFigures {
+export function sleepFigures(kernel: KernelView): SleepFigures {
+  const { state, sleep, keys } = kernel;
+  const pass = state.sleep?.pass;
   const files = state.sorted?.files ?? [];
   const bytes = files.reduce((sum, file) => sum + file.bytes, 0);
   const upgradeDue = keys.asleep.countDue();
@@ -21,7 +25,10 @@ export function sleepFigures({ state, sleep, keys }: KernelView): SleepFigures {
     ...keys.count(),
     outdated: keys.asleep.countOutdated(),
     upgradeDue,
-    upgradeFailed: Math.min(upgradeDue, state.sleep?.pass?.failed ?? 0),
+    upgradeFailed: Math.min(upgradeDue, pass?.failed ?? 0),
+    ...(typeof pass?.after === "string" && {
+      upgrading: progressOf(kernel, pass, pass.woken, pass.woken + upgradeDue),
+    }),
     ...(state.sorted?.stalledErasures && { stalledErasures: state.sorted.stalledErasures.size }),
     idempotencyKeys: countIdempotencyKeys(state).onDisk,
     files: files.length,
@@ -57,5 +64,17 @@ function stuckFigures(sleep: SleepView, reason: AwakeReason, stuck: StuckKeys): 
 }
 
 export function mergeSleepFigures(parts: SleepFigures[]): SleepFigures {
-  return merged(parts, { stuck: joinedBy<StuckFigures>(({ reason }) => reason) });
+  return merged(parts, { stuck: joinedBy<StuckFigures>(({ reason }) => reason), upgrading: mergeProgress });
+}
+
+/** The progress of an upgrade, a rebuild or a comparison, whose stored object is `cursor`. Keys may have been erased since they were done. */
+export function progressOf({ clock }: KernelView, cursor: object, doneCount: number, keys: number): PassProgress {
+  const done = Math.min(doneCount, keys);
+  const secondsLeft = estimateSeconds(cursor, doneCount, keys - done, clock.now);
+  return { done, keys, ...(secondsLeft !== undefined && { secondsLeft }) };
+}
+
+/** Parts work at the same time. */
+export function mergeProgress(parts: PassProgress[]): PassProgress {
+  return merged(parts, { secondsLeft: (seconds) => Math.max(...seconds) });
 }

@@ -75,7 +75,11 @@ export class OrderWatch {
 }
 
 function isRebuild(message: LocalMessage): boolean {
-  return "request" in message && message.request.service === upkeepService && message.request.method === "rebuild";
+  return (
+    "request" in message &&
+    message.request.service === upkeepService &&
+    ["rebuild", "compare"].includes(message.request.method)
+  );
 }
 
 function findAmongOldest<T>(

@@ -20,6 +20,7 @@ export function formatOutcome(outcome: Outcome<unknown>, errorLabel = "an error"
 export function formatTarget(handler: string): string {
   if (handler === `${upkeepService}.erase`) return "a batch of an erasure";
   if (handler === `${upkeepService}.rebuild`) return "a batch of a rebuild";
+  if (handler === `${upkeepService}.compare`) return "a batch of a comparison";
   const start = handler.indexOf("/") + 1;
   return handler.slice(0, start) + formatHandler(handler.slice(start));
 }

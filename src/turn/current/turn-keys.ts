@@ -30,8 +30,6 @@ export interface TurnKeys<Turn> {
   adopt(turn: Turn, service: object): void;
   /** Whether code that has run in the turn may have changed a volatile field. */
   hasUsedVolatiles(turn: Turn): boolean;
-  /** Has a sleeper woken and upgraded in a turn of its own. Returns false if that was tried before, and has failed. */
-  upgradeLater(turn: Turn, name: string): boolean;
   /** Whether the code that a rebuild has to run for this key may end the process, as it has before. */
   isRebuildParked(name: string): boolean;
   /** A new copy of a sleeper's service, which may only be read. It has the new fields of its classes, but `upgraded` has not run. */

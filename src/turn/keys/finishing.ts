@@ -10,7 +10,7 @@ import { nameOfService } from "../state/service-table.ts";
 import { settleEnded } from "./ending.ts";
 import { beginErasure, eraseKey } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
-import { scheduleErasure, scheduleRebuild } from "./upkeep.ts";
+import { scheduleErasure, scheduleListPass } from "./upkeep.ts";
 
 /** The Rejection for the turn's own key, if it enters an occupied group of a unique list. Errors: MK_LIST_FAILED. */
 export function findDuplicate(
@@ -32,7 +32,8 @@ function exists({ state }: ActiveTurn, key: EnteredKey): boolean {
 export function finishEntered(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap): void {
   if (!indexes.isLive) return;
   finishEach(turn, indexes, heap);
-  if (indexes.lists.stored.takeNewSearch()) scheduleRebuild(turn, indexes);
+  const hasNewRebuild = indexes.lists.corrections.settle(turn);
+  if (indexes.lists.stored.takeNewSearch() || hasNewRebuild) scheduleListPass(turn, indexes);
 }
 
 function finishEach(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap): void {
@@ -53,6 +54,7 @@ function finishEach(turn: ActiveTurn, indexes: KeyIndexes, heap: Heap): void {
 
 function removeKeys(turn: ActiveTurn, indexes: KeyIndexes): void {
   const { state, entered } = turn;
+  indexes.lists.noteRemovals(turn);
   indexes.work.addUncommitted();
   // A call that only reads can erase too, in the callee's `restarted()`.
   const hasCallees = entered.all.some(({ isOwn }) => !isOwn);

@@ -12,7 +12,8 @@ import { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import { KeyCache } from "../sleep/key-cache.ts";
 import { RecentKeys } from "../sleep/recent-keys.ts";
-import { UpgradePassRunner } from "../sleep/upgrade-pass.ts";
+import { ListPass } from "../pass/list-pass.ts";
+import { SleeperUpgrades } from "../pass/sleeper-upgrades.ts";
 import { Visits } from "../sleep/visits.ts";
 
 export class KeyIndexes {
@@ -24,7 +25,8 @@ export class KeyIndexes {
   readonly lists: Lists;
   readonly watcher: TableWatcher;
   readonly sleepers: Sleepers;
-  readonly pass: UpgradePassRunner;
+  readonly upgrades: SleeperUpgrades;
+  readonly listPass: ListPass;
   readonly recent = new RecentKeys();
   readonly cache: KeyCache;
   readonly visits: Visits;
@@ -60,7 +62,6 @@ export class KeyIndexes {
     this.#state = () => loaded ?? (heap.root as NodeState);
     this.#hasSleepingKeys = app.hasSleepingKeys && sleepers.store.isAvailable;
     this.sleepers = sleepers;
-    this.pass = new UpgradePassRunner(sleepers);
     this.cache = new KeyCache(this.#state);
     this.kinds = kinds;
     this.isLive = isLive;
@@ -70,6 +71,9 @@ export class KeyIndexes {
     this.work = new KeyWork(this.#state, kinds, this.watcher);
     this.lists = new Lists(kinds, this.allNames, this.watcher, sleepers, isLive);
     this.visits = new Visits(heap, this);
+    const hasDeferred = (name: string): boolean => this.work.deferred.has(name);
+    this.upgrades = new SleeperUpgrades(this, { heap, sleepers, app, hasDeferred });
+    this.listPass = new ListPass(this);
   }
 
   /** Indexes the tables that are not indexed yet. Call it between turns, when the state may have got new ones. */
@@ -106,5 +110,6 @@ export class KeyIndexes {
     this.cache.endTurn(isUndone);
     this.work.forgetUncommitted();
     this.lists.forgetTurn();
+    this.listPass.endTurn(isUndone);
   }
 }

@@ -4,7 +4,7 @@
  * durable, takes turns with all other inputs, and needs nothing of the kernel.
  *
  * Erasing and rebuilding each have their own message. So neither waits for the other, and a list function that crashes the process until its
- * message is a dead letter stops no erasure.
+ * message is a dead letter stops no erasure. Comparisons have a third one, which pauses. Releases before 0.7.0 drop it.
  */
 import { upkeepService } from "../../base/service-key.ts";
 import { failNextCalls, type PeerLoss } from "../work/lost-peer.ts";
@@ -12,12 +12,13 @@ import { type CopyMessage, receiveCopy } from "../rows/global-rows.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { sendUpkeep } from "../running/upkeep-messages.ts";
 import { nextErasure } from "../state/erasures.ts";
-import { topics } from "../state/live-reads.ts";
 import type { WaitingReplies } from "../running/waiting-replies.ts";
 import type { DeadLetter, RequestMessage } from "../state/node-state.ts";
 import { continueErasure } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { cancelCallOfKey, dropEffectOfKey, retryLetterOfKey, dropLetterOfKey } from "../sleep/sleeper-operations.ts";
+import { continueUpgrade, upgradeKey } from "../pass/upgrade-pass.ts";
+import { hasPass } from "../rows/stored-lists.ts";
 
 export function runUpkeep(
   turn: ActiveTurn,
@@ -26,20 +27,23 @@ export function runUpkeep(
   { method, args }: RequestMessage,
 ): void {
   turn.code.noteHousekeeping();
+  const hasFailed = indexes.upgrades.beginTurn(turn, method === "upgradeKey" ? (args[0] as string) : undefined);
   if (method === "erase") {
     turn.ports.watch?.begins(upkeepService, method);
     continueErasure(turn, indexes);
     scheduleErasure(turn, indexes);
-  } else if (method === "rebuild") {
-    indexes.lists.rebuild.step(turn);
-    turn.liveReads.publish(topics.lists);
-    scheduleRebuild(turn, indexes);
+  } else if (method === "rebuild" || method === "compare") {
+    if (!hasFailed) continueListPass(turn, indexes, method);
+    scheduleListPass(turn, indexes);
   } else if (method === "upgrade") {
-    for (const name of indexes.pass.step(turn)) sendUpkeep(turn, "upgradeKey", [name]);
+    // After a crash, the message of the lists may be about to become a dead letter, which must not stop upgrades.
+    const hasListPass = isScheduled(indexes, "rebuild") || isScheduled(indexes, "compare");
+    const isReliable = hasListPass && turn.ports.seeksPoison?.() !== true;
+    if (!hasFailed) continueUpgrade(turn, indexes, isReliable ? indexes.listPass : undefined);
+    if (isReliable) scheduleListPass(turn, indexes);
     scheduleUpgrade(turn, indexes);
-  } else if (method === "upgradeKey") {
-    if (!isPoison(indexes, args[0] as string)) indexes.pass.upgradeKey(turn, args[0] as string);
-  } else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
+  } else if (method === "upgradeKey") upgradeKey(turn, indexes, args[0] as string);
+  else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
   else if (method === "cancel") cancelCallOfKey(turn, ...(args as [string, string]));
   else if (method === "dropEffect") dropEffectOfKey(turn, ...(args as [string, string]));
   else if (method === "retry") retryLetterOfKey(turn, ...(args as [string, number, DeadLetter]));
@@ -49,48 +53,50 @@ export function runUpkeep(
   else receiveCopy(turn, indexes.sleepers.store, [method, ...args] as unknown as CopyMessage);
 }
 
+function continueListPass(turn: ActiveTurn, indexes: KeyIndexes, method: "rebuild" | "compare"): void {
+  const { listPass } = indexes;
+  if (method === "rebuild") listPass.step(turn);
+  else if (!listPass.isUrgent(turn.state)) listPass.stepSlowly(turn, isScheduled(indexes, "upgrade"));
+}
+
 /** Does nothing if the app has no such list. */
 export function beginRebuild(turn: ActiveTurn, indexes: KeyIndexes, id: string, reason: string): void {
   const list = indexes.kinds.lists.get(id);
   if (list === undefined) return;
-  indexes.lists.rebuild.begin(turn, list, reason);
-  scheduleRebuild(turn, indexes);
+  indexes.lists.passes.rebuild(turn, list, reason);
+  scheduleListPass(turn, indexes);
 }
 
 export function scheduleErasure(turn: ActiveTurn, indexes: KeyIndexes): void {
   if (nextErasure(turn.state) !== undefined) schedule(turn, indexes, "erase");
 }
 
-export function scheduleRebuild(turn: ActiveTurn, indexes: KeyIndexes): void {
-  if (indexes.lists.rebuild.hasWork(turn.state)) schedule(turn, indexes, "rebuild");
+export function scheduleListPass(turn: ActiveTurn, indexes: KeyIndexes): void {
+  if (indexes.listPass.isUrgent(turn.state)) schedule(turn, indexes, "rebuild");
+  else if (hasPass(turn.state)) schedule(turn, indexes, "compare");
 }
 
 export function scheduleUpgrade(turn: ActiveTurn, indexes: KeyIndexes): void {
   if (typeof turn.state.sleep?.pass?.after === "string") schedule(turn, indexes, "upgrade");
 }
 
-/** Sends the message for the next batch, unless one is under way. */
-function schedule(turn: ActiveTurn, { work }: KeyIndexes, method: "erase" | "rebuild" | "upgrade"): void {
-  work.addUncommitted();
-  if (work.local.of(`${upkeepService}.${method}`).length > 0) return;
-  sendUpkeep(turn, method, []);
+type BatchMethod = "erase" | "rebuild" | "compare" | "upgrade";
+
+/** Sends the message for the next batch, unless one is under way. That of a pass serves all owners, so it does not count as the running key's. */
+function schedule(turn: ActiveTurn, indexes: KeyIndexes, method: BatchMethod): void {
+  indexes.work.addUncommitted();
+  if (isScheduled(indexes, method)) return;
+  if (method === "erase") sendUpkeep(turn, method, []);
+  else turn.entered.withKey(undefined, () => sendUpkeep(turn, method, []));
 }
 
-/** Has a due key woken ahead of the pass, in a turn of its own. Returns false if that has failed before. */
-export function upgradeLater(turn: ActiveTurn, indexes: KeyIndexes, name: string): boolean {
-  if (isPoison(indexes, name) || indexes.pass.hasFailed(name)) return false;
-  sendUpkeep(turn, "upgradeKey", [name]);
-  return true;
+function isScheduled({ work }: KeyIndexes, method: BatchMethod): boolean {
+  return work.local.of(`${upkeepService}.${method}`).length > 0;
 }
 
 /** During a rebuild: whether its message, or that of this key's upgrade, has become a dead letter. */
 export function isRebuildParked(indexes: KeyIndexes, name: string): boolean {
-  return indexes.work.local.of(`${upkeepService}.rebuild`).length === 0 || isPoison(indexes, name);
-}
-
-/** Whether the key's upgrade has ended the process until its message became a dead letter. Only a retry of that letter runs it again. */
-function isPoison({ work }: KeyIndexes, name: string): boolean {
-  return work.dead.of(name).some(([, { input }]) => input.kind === "request" && input.method === "upgradeKey");
+  return !isScheduled(indexes, "rebuild") || indexes.upgrades.isPoison(name);
 }
 
 /** Cancels a call of a sleeping key in a later turn, which wakes the key. */

@@ -7,11 +7,14 @@ import { formatName } from "../../base/service-key.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
 import type { Sortable } from "../../service/list.ts";
 import { maxSorted } from "../rebuild/computed-pages.ts";
-import { groupOfRow, hashOfText, rowsIn } from "../rows/row-format.ts";
+import { groupOfRow, hashOfText, rowsIn, areSameRows } from "../rows/row-format.ts";
 import { decodeSequence } from "../rows/sortable.ts";
 import { storedList, type StoredLists, tryComputeRows } from "../rows/stored-lists.ts";
 import { activeTurn } from "../running/active-turn.ts";
 import type { NodeState } from "../state/node-state.ts";
+import type { Comparison, Sleeper } from "../state/key-tables.ts";
+import type { Corrections } from "../rebuild/corrections.ts";
+import { isExpected } from "../rebuild/moved-rows.ts";
 
 export const maxDuplicateExamples = 3;
 
@@ -23,15 +26,20 @@ export interface ListDuplicates {
   readonly examples: readonly { readonly group: readonly Sortable[]; readonly keys: readonly string[] }[];
 }
 
-export interface ListWait {
+export interface ListWait<Cause = "groups" | "parts" | "largeGroups"> {
   readonly list: string;
   /** The groups may change, or the list is global in a node in parts, or some groups are too large to be sorted for each reader. */
-  readonly cause: "groups" | "parts" | "largeGroups";
+  readonly cause: Cause;
   /** Whether turns that enter a group wait too, because the list is unique. */
   readonly includesWriters: boolean;
   /** The keys of the largest owner whose readers wait. Absent for a global list, whose readers wait for all keys. */
   readonly keysOfOwner?: number;
+  /** An estimate of that wait, from the time that the trial has taken for each key. Absent below half a second. */
+  readonly seconds?: number;
 }
+
+/** The turns that a comparison holds, or "groups" if it will become a rebuild, because `upgraded` changes rows. */
+export type ComparisonWait = ListWait<NonNullable<Comparison["holds"]> | "groups">;
 
 interface UniqueGroups {
   /** The first key of each group. */
@@ -50,12 +58,16 @@ interface GroupSizes {
 export class GroupCensus {
   readonly #state: NodeState;
   readonly #lists: StoredLists;
+  readonly #corrections: Corrections;
+  /** The compared lists whose rows the upgrade of a sleeper changes. */
+  readonly #upgraded = new Set<DeclaredList>();
   readonly #unique = new Map<DeclaredList, UniqueGroups>();
   readonly #reordered = new Map<DeclaredList, GroupSizes>();
 
   /** Counts the keys that are awake. Call it in a turn. */
-  constructor(state: NodeState, lists: StoredLists) {
+  constructor(state: NodeState, lists: StoredLists, corrections: Corrections) {
     this.#state = state;
+    this.#corrections = corrections;
     this.#lists = lists;
     for (const list of lists.kinds.lists.values()) {
       if (list.definition.isUnique) this.#unique.set(list, { holders: new Map(), examples: new Map(), duplicates: 0 });
@@ -78,6 +90,20 @@ export class GroupCensus {
     }
   }
 
+  /** Like `add`, for a key that the open turn has woken. */
+  addWoken(sleeper: Sleeper): void {
+    const turn = activeTurn("counting groups");
+    const { name } = sleeper;
+    this.add(name);
+    for (const list of this.#lists.kinds.keyOf(name)?.kind.lists ?? []) {
+      const { comparison, rebuild, rows, table } = storedList(this.#state, list.id);
+      if (comparison?.holds !== "writers" || this.#upgraded.has(list)) continue;
+      const change = { before: sleeper.rows.get(table), after: rows.get(name) };
+      if (rebuild === undefined ? areSameRows(change.before, change.after) : isExpected(rebuild, change)) continue;
+      if (this.#corrections.hasUpgradeChanged(turn, list, sleeper, change.after)) this.#upgraded.add(list);
+    }
+  }
+
   duplicates(): ListDuplicates[] {
     return [...this.#unique].flatMap(([list, found]) =>
       found.duplicates === 0
@@ -96,26 +122,42 @@ export class GroupCensus {
     }));
   }
 
-  waits(): ListWait[] {
+  /** `msPerKey`: about how long the pass will take for one key. */
+  waits(msPerKey: number): ListWait[] {
+    return this.#waitsBy((list) => this.#causeOfWait(list), msPerKey);
+  }
+
+  /** Leaves out the lists whose readers wait for a rebuild anyway. */
+  comparisonWaits(msPerKey: number): ComparisonWait[] {
+    return this.#waitsBy((list) => {
+      if (this.#causeOfWait(list) === "groups") return undefined;
+      return this.#upgraded.has(list) ? "groups" : storedList(this.#state, list.id).comparison?.holds;
+    }, msPerKey);
+  }
+
+  #waitsBy<Cause>(causeOf: (list: DeclaredList) => Cause | undefined, msPerKey: number): ListWait<Cause>[] {
     return [...this.#lists.kinds.lists.values()].flatMap((list) => {
-      const cause = this.#causeOfWait(list);
-      if (cause === undefined || this.#lists.names.count(list.kind) === 0) return [];
-      const wait = { list: list.id, cause, includesWriters: list.definition.isUnique };
-      return [list.isGlobal ? wait : { ...wait, keysOfOwner: this.#keysOfLargestOwner(list) }];
+      const cause = causeOf(list);
+      const keysOfKind = this.#lists.names.count(list.kind);
+      if (cause === undefined || keysOfKind === 0) return [];
+      const owners = cause === "largeGroups" ? this.#reordered.get(list)!.largeOwners : undefined;
+      const keys = list.isGlobal ? keysOfKind : this.#keysOfLargestOwner(list, owners);
+      const seconds = Math.round((keys * msPerKey) / 1_000);
+      const wait = { list: list.id, cause, includesWriters: list.definition.isUnique, ...(seconds > 0 && { seconds }) };
+      return [list.isGlobal ? wait : { ...wait, keysOfOwner: keys }];
     });
   }
 
   #causeOfWait(list: DeclaredList): ListWait["cause"] | undefined {
     const { rebuild } = storedList(this.#state, list.id);
     if (rebuild === undefined) return undefined;
-    if (rebuild.outdated === undefined) return "groups";
+    if (rebuild.outdated === undefined || this.#upgraded.has(list)) return "groups";
     if (list.isGlobal && (this.#state.part?.count ?? 1) > 1) return "parts";
     return (this.#reordered.get(list)?.largeOwners.size ?? 0) > 0 ? "largeGroups" : undefined;
   }
 
   /** The names are in order, so the keys of one owner follow each other. */
-  #keysOfLargestOwner(list: DeclaredList): number {
-    const waiting = this.#reordered.get(list)?.largeOwners;
+  #keysOfLargestOwner(list: DeclaredList, waiting: ReadonlySet<string> | undefined): number {
     let lastOwner: string | undefined;
     let count = 0;
     let maxCount = 0;

@@ -6,7 +6,10 @@ import type { HookAccess } from "../../heap/classes/class-record.ts";
 import { classOf } from "../../heap/classes/class-registry.ts";
 import { findField } from "../../heap/loading/field-moves.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
-import { type Slice, slices } from "../../service/list.ts";
+import { type Slice, slices, type SliceStamp } from "../../service/list.ts";
+import type { Shape } from "../../heap/objects/shapes.ts";
+import { Service } from "../../service/service.ts";
+import { isOfFrame, isShapeOfProgram } from "../sorted/code-tags.ts";
 
 export type ChangedNames = readonly string[] | "all";
 
@@ -18,10 +21,14 @@ export interface KeyChanges {
   readonly renames: ReadonlyMap<string, string>;
   /** What `upgraded` may change. Undefined if no key has to run it. */
   readonly byUpgraded: ChangedNames | undefined;
+  /** Those among them that its code names. */
+  readonly namedByUpgraded: readonly string[];
   /** The fields whose objects it may change in place. */
   readonly mutated: readonly string[];
   /** Whether the app's version rises. If not, only keys that have slept through an earlier start run `upgraded`. */
   readonly isNewVersion: boolean;
+  /** Whether the app's version falls. */
+  readonly isTakeBack: boolean;
   /** False if `upgraded` neither reads nor changes its key, for example because all its steps are for earlier versions. */
   readonly usesKey: boolean;
 }
@@ -30,8 +37,10 @@ export const noKeyChanges: KeyChanges = {
   byClasses: [],
   renames: new Map(),
   byUpgraded: undefined,
+  namedByUpgraded: [],
   mutated: [],
   isNewVersion: false,
+  isTakeBack: false,
   usesKey: false,
 };
 
@@ -57,7 +66,11 @@ export function accessesOfUpgraded(prototype: object, from: number, holder: obje
 export function changedByUpgraded(type: WithPrototype, from: number): ChangedNames {
   const accesses = accessesOfUpgraded(type.prototype, from);
   if (accesses.some(({ kind, name }) => kind === "any" || (kind !== "nested" && isComputed(type, name!)))) return "all";
-  return accesses.flatMap(({ kind, name }) => (kind === "read" ? [] : name!));
+  return writtenNames(accesses);
+}
+
+export function writtenNames(accesses: readonly HookAccess[]): string[] {
+  return accesses.flatMap(({ kind, name }) => (kind === "read" ? [] : (name ?? [])));
 }
 
 /** The first slice of the list's function that may read one of these. */
@@ -67,10 +80,29 @@ export function firstSliceReading({ definition, kind }: DeclaredList, changed: C
   // Unknown code may also end the key, which takes it out of a list that reads no field.
   if (stamp === undefined || changed === "all") return "group";
   return slices.find((slice) => {
-    const { fields, properties, readsAll } = stamp[slice];
-    if (readsAll || fields.some((field) => isComputed(kind.type, field))) return true;
-    return changed.some((name) => fields.includes(name) || properties.includes(name));
+    const { fields, readsAll } = stamp[slice];
+    return readsAll || fields.some((field) => isComputed(kind.type, field)) || namesAny(stamp[slice], changed);
   });
+}
+
+/** The first slice of the list's function that names one of these. */
+export function firstSliceNaming(
+  { definition: { stamp } }: DeclaredList,
+  changed: readonly string[],
+): Slice | undefined {
+  return stamp && slices.find((slice) => namesAny(stamp[slice], changed));
+}
+
+function namesAny({ fields, properties }: SliceStamp, names: readonly string[]): boolean {
+  return names.some((name) => fields.includes(name) || properties.includes(name));
+}
+
+/** Whether the list's stamp covers all code that its function can run. Stored objects of other classes bring their own code with them. */
+export function isCoveredByStamp({ definition: { stamp }, kind }: DeclaredList, stored: readonly Shape[]): boolean {
+  if (stamp?.isSelfContained !== true) return false;
+  const members = slices.flatMap((slice) => [...stamp[slice].fields, ...stamp[slice].properties]);
+  if (members.some((name) => isComputed(kind.type, name))) return false;
+  return !stored.some((shape) => isShapeOfProgram(shape) && !isOfFrame(shape) && !(shape.prototype instanceof Service));
 }
 
 /** Whether the member is a method, an accessor or a volatile field, whose code may use any other. */

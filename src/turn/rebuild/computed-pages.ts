@@ -14,6 +14,7 @@ import { LiveRead, topics } from "../state/live-reads.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import type { FreshKey, FreshRows } from "./fresh-rows.ts";
 import { groupsOfMove, isExpected } from "./moved-rows.ts";
+import type { WantedGroups } from "./wanted-groups.ts";
 
 /** The keys of a group that is sorted for a reader, and the rows that one turn sorts in all. */
 export const maxSorted = { keys: 1_000, rows: 50_000 } as const;
@@ -23,13 +24,15 @@ type KeyOfRow = Pick<ListedKey, "name" | "params">;
 export class ComputedPage {
   readonly #turn: ActiveTurn;
   readonly #fresh: FreshRows;
+  readonly #wanted: WantedGroups;
   readonly #list: DeclaredList;
   readonly #stored: StoredList;
   readonly #query: PageQuery;
 
-  constructor(turn: ActiveTurn, fresh: FreshRows, list: DeclaredList, query: PageQuery) {
+  constructor(turn: ActiveTurn, fresh: FreshRows, wanted: WantedGroups, list: DeclaredList, query: PageQuery) {
     this.#turn = turn;
     this.#fresh = fresh;
+    this.#wanted = wanted;
     this.#list = list;
     this.#stored = storedList(turn.state, list.id);
     this.#query = query;
@@ -37,7 +40,10 @@ export class ComputedPage {
 
   /** `storedSources` returns the stored rows below those that the turn has staged. Undefined if the reader has to wait. */
   sources(storedSources: () => readonly RowSource[]): PageSources | undefined {
-    const keepsPositions = this.#stored.rebuild!.outdated === "row";
+    const rebuild = this.#stored.rebuild!;
+    if (this.#query.groups.every((group) => this.#wanted.isRebuilt(rebuild, group)))
+      return { sources: storedSources() };
+    const keepsPositions = rebuild.outdated === "row";
     // The upgrade of a key stages rows, so the page is read again until it needs no upgrade.
     for (;;) {
       const { upgradeCount } = this.#fresh;
@@ -68,6 +74,9 @@ export class ComputedPage {
       const rows = this.#readGroup(sources, group);
       const keys = rows && this.#compute(rows.values());
       if (keys === undefined) return undefined;
+      // A turn that has taken a key out of the group may yet be undone.
+      if (!this.#turn.entered.hasWritingCalls)
+        this.#wanted.add(this.#list, this.#stored.rebuild!, group, [...keys.keys()]);
       for (const [row, { name }] of rows!) if (!keys.has(name)) index.add(name, row);
       for (const [name, { rebuilt, visible }] of keys) {
         for (const row of rowsIn(visible)) if (groupOfRow(row) === group) index.add(name, row);

@@ -18,12 +18,18 @@ interface StoredStamp extends SliceIdentities {
   /** An earlier release changes the list's source without its stamp, which then no longer counts. */
   readonly source: string;
   readonly isUnique: boolean;
+  /** The hash of the program that ran last. Version 0.6.0 drops it, so its own runs count as a change. Without a stamp, only this is stored. */
+  readonly program?: string;
 }
 
 export interface FunctionChange {
   /** The first slice that differs. With `isSameText`, only an outer value or a helper in the same module has changed. */
   readonly slice: Slice | undefined;
   readonly isSameText: boolean;
+  /** Whether both functions have a stamp, so that `slice` also covers their helpers. */
+  readonly hasStamps: boolean;
+  /** The hash of the program that ran last, if it is known. */
+  readonly program: string | undefined;
   /** Whether the stored list was unique. It is only known if the function is unchanged. */
   readonly wasUnique: boolean;
   /** The fields that the former function has read under their former names. */
@@ -51,10 +57,11 @@ function hashedBytes(text: string, isUnique: boolean): Uint8Array {
   return writer.view();
 }
 
-/** Undefined for a function that the compiler has not stamped. */
-export function stampToStore(definition: ListDefinition): string | undefined {
+/** `program`: the hash of the program. Undefined if there is neither that nor a stamp. */
+export function stampToStore(definition: ListDefinition, program?: string): string | undefined {
   const { stamp, isUnique } = definition;
-  return stamp && JSON.stringify({ source: hashOfFunction(definition), isUnique, ...identitiesOf(definition) });
+  const ofFunction = stamp && { source: hashOfFunction(definition), isUnique, ...identitiesOf(definition) };
+  return ofFunction === undefined && program === undefined ? undefined : JSON.stringify({ ...ofFunction, program });
 }
 
 /** The slices of a stamped function, with their outer values in their hashes. If those are unknown, the function's text stands for them. */
@@ -105,11 +112,14 @@ export function compareFunction(
   if (stamp === undefined || before?.source !== stored.source) {
     const isSame = isSameText || wasMinifiedOtherwise(definition, stored.source);
     const wasUnique = isToggled ? !isUnique : isUnique;
-    return { slice: isSame ? undefined : "group", isSameText: isSame, wasUnique, followed: [] };
+    const slice = isSame ? undefined : "group";
+    return { slice, isSameText: isSame, hasStamps: false, program: before?.program, wasUnique, followed: [] };
   }
   return {
     slice: firstDifference(before, identitiesOf(definition), renames),
     isSameText,
+    hasStamps: true,
+    program: before.program,
     wasUnique: before.isUnique,
     followed: slices.flatMap((slice) => before[slice].fields.flatMap((field) => renames.get(field) ?? [])),
   };

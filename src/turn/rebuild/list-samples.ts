@@ -8,17 +8,34 @@ import type { DeclaredList, KindDefinition } from "../../service/kinds.ts";
 import { isExpected } from "./moved-rows.ts";
 import { fieldsSharingObjects } from "./shared-objects.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import { spacesOf } from "../sorted/all-key-names.ts";
 import { awaitsUpgrade } from "../sorted/code-tags.ts";
-import { type Sleeper, sleeperRange, sleeperTag } from "../sorted/sleeper-format.ts";
 import type { StoredList, StoredRows } from "../state/key-tables.ts";
 import { areSameRows, computeRows, type ListedKey } from "../rows/row-format.ts";
-import { awaitsRebuild, storedList, type StoredLists } from "../rows/stored-lists.ts";
+import { awaitsRebuild, storedList, type StoredLists, isAheadOf } from "../rows/stored-lists.ts";
+import { sampleSleepers } from "./sleeper-sample.ts";
+import type { NodeState } from "../state/node-state.ts";
 
-/** The number of keys of each kind. Sleepers (keys on disk) fill what the awake keys leave of it. */
-const sampleSize = 1_000;
-/** The limit for the encoded size of the sleepers that are read from each end of the files. */
-const maxImageBytes = 2 * 1024 * 1024;
+export const sampleSizes = {
+  /** The number of keys of each kind. Sleepers (keys on disk) get what the awake keys leave of it, and at least half. */
+  full: 1_000,
+  /** The same for a larger kind whose code is unchanged. Only a setting, such as a variable of the environment, can have changed its rows. */
+  routine: 50,
+} as const;
+
+export interface SampleOptions {
+  /** The lists whose function is new. */
+  readonly edited: ReadonlySet<DeclaredList>;
+  /** All awake keys are compared, because `upgraded` has just used them. */
+  readonly takesAllAwake: boolean;
+  /** Nothing is known to have changed for the lists of the kind. */
+  readonly isRoutine: boolean;
+}
+
+export interface SampleResult {
+  /** The lists that have other rows than their function returns. */
+  readonly changed: readonly DeclaredList[];
+  readonly hasAllKeys: boolean;
+}
 
 interface SampledKey {
   readonly key: ListedKey;
@@ -27,21 +44,23 @@ interface SampledKey {
   storedIn(list: StoredList): StoredRows | undefined;
 }
 
-/**
- * Returns the lists of a kind that have other rows than their function returns. Errors: MK_LIST_FAILED if the function of one of the
- * `edited` lists throws.
- */
-export function findChangedLists(
+/** Errors: MK_LIST_FAILED if the function of one of the `edited` lists throws. */
+export function checkSample(
   turn: ActiveTurn,
   lists: StoredLists,
   kind: KindDefinition,
-  edited: ReadonlySet<DeclaredList>,
-  isUpgraded: boolean,
-): DeclaredList[] {
+  { edited, takesAllAwake, isRoutine }: SampleOptions,
+): SampleResult {
   const changed = new Set<DeclaredList>();
-  for (const { key, role, storedIn } of sampleOf(turn, lists, kind, isUpgraded))
+  const keyCount = lists.names.count(kind);
+  const size = isRoutine && keyCount > sampleSizes.full ? sampleSizes.routine : sampleSizes.full;
+  let sampledCount = 0;
+  for (const { key, role, storedIn } of sampleOf(turn, lists, kind, size, takesAllAwake)) {
+    sampledCount++;
     for (const list of kind.lists) {
       const stored = storedList(turn.state, list.id);
+      // A restart must not close a list for a row that its comparison would correct anyway.
+      if (isRoutine && !takesAllAwake && isAheadOf(stored.comparison, list, key)) continue;
       // A rebuild does not come back to the keys that it has done. For the others, readers rely on what is not outdated.
       const rebuild = awaitsRebuild(list, stored, key) ? stored.rebuild : undefined;
       const isAllOutdated = rebuild !== undefined && rebuild.outdated === undefined;
@@ -57,7 +76,8 @@ export function findChangedLists(
       }
       if (!isAllOutdated) changed.add(list);
     }
-  return kind.lists.filter((list) => changed.has(list));
+  }
+  return { changed: kind.lists.filter((list) => changed.has(list)), hasAllKeys: sampledCount === keyCount };
 }
 
 /** The other listed fields that `upgraded` may change in sleepers when it changes the objects in the fields `mutated`. */
@@ -69,7 +89,7 @@ export function findSharingFields(
 ): string[] {
   if (mutated.length === 0 || lists.names.count(kind) === lists.names.awake.count(kind)) return [];
   const found = new Set<string>();
-  for (const { key } of sampleOf(turn, lists, kind, false))
+  for (const { key } of sampleOf(turn, lists, kind, sampleSizes.full, false))
     for (const field of fieldsSharingObjects(turn.state, kind, key.service, mutated)) found.add(field);
   return [...found];
 }
@@ -78,14 +98,15 @@ function* sampleOf(
   turn: ActiveTurn,
   lists: StoredLists,
   kind: KindDefinition,
-  isUpgraded: boolean,
+  size: number,
+  takesAllAwake: boolean,
 ): Iterable<SampledKey> {
   const { awake } = lists.names;
-  const stride = Math.ceil(awake.count(kind) / sampleSize);
+  const stride = Math.ceil(awake.count(kind) / size);
   let at = 0;
   for (const name of awake.all(kind)) {
     const role = at++ % stride === 0 ? "sample" : "upgraded";
-    const key = role === "sample" || isUpgraded ? lists.keyOf(turn.state, name) : undefined;
+    const key = role === "sample" || takesAllAwake ? lists.keyOf(turn.state, name) : undefined;
     if (key !== undefined) yield { key, role, storedIn: ({ rows }) => rows.get(name) };
   }
   if (!lists.sleepers.store.isAvailable) return;
@@ -93,31 +114,17 @@ function* sampleOf(
     const { rebuild } = storedList(turn.state, id);
     return rebuild !== undefined && rebuild.outdated === undefined;
   });
-  for (const space of spacesOf(kind))
-    for (const sleeper of readSleepers(lists, space, sampleSize - awake.count(kind))) {
-      if (lists.isBeingErased(turn.state, sleeper.name)) continue;
-      const role = awaitsUpgrade(turn.state, sleeper) ? "due" : "sample";
-      if (role === "due" && isAllOutdated) continue;
-      const key = lists.copyOf(turn, sleeper);
-      if (!(key instanceof MaceKenError)) yield { key, role, storedIn: ({ table }) => sleeper.rows.get(table) };
-    }
+  for (const sleeper of sampleSleepers(lists.sleepers, kind, Math.max(size / 2, size - awake.count(kind)))) {
+    if (lists.isBeingErased(turn.state, sleeper.name)) continue;
+    const role = awaitsUpgrade(turn.state, sleeper) ? "due" : "sample";
+    if (role === "due" && isAllOutdated) continue;
+    const key = lists.copyOf(turn, sleeper);
+    if (!(key instanceof MaceKenError)) yield { key, role, storedIn: ({ table }) => sleeper.rows.get(table) };
+  }
 }
 
-/** The files cannot be read by position, so this takes the first and the last keys. Damage must not keep the node from starting. */
-function readSleepers({ sleepers }: StoredLists, space: string, max: number): Sleeper[] {
-  const total = Math.min(max, sleepers.count(sleeperTag.space(space)));
-  const found: Sleeper[] = [];
-  for (const reverse of [false, true]) {
-    const end = reverse ? total : Math.ceil(total / 2);
-    let bytes = 0;
-    try {
-      for (const sleeper of found.length < end ? sleepers.all({ ...sleeperRange(space), reverse }) : []) {
-        bytes += sleeper.image.length;
-        if (found.push(sleeper) === end || bytes > maxImageBytes) break;
-      }
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-    }
-  }
-  return found;
+/** The names of the sampled sleepers whose upgrade is due. */
+export function sampleDueKeys(state: NodeState, { sleepers }: StoredLists, kind: KindDefinition): string[] {
+  const due = sampleSleepers(sleepers, kind, sampleSizes.full).filter((sleeper) => awaitsUpgrade(state, sleeper));
+  return due.map(({ name }) => name);
 }

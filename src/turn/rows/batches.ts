@@ -12,3 +12,8 @@ export function costOfKey(entries: number): number {
 export function listTopic(id: string, prefix = ""): string {
   return `${id} ${prefix}`;
 }
+
+/** Names what the readers of all owners wait for while a sample of the list's keys is upgraded. */
+export function sampleTopic(id: string): string {
+  return listTopic(id, "#sample");
+}

@@ -109,6 +109,18 @@ export function noteMove(state: NodeState, list: StoredList, owner: string | nul
   else noteMoveOfOwner(list, owner, generation);
 }
 
+/** Like `noteMove`, for a comparison. The list is read all the time, so each turn needs a new generation. */
+export function noteCorrectedMove(
+  list: StoredList,
+  owner: string | null,
+  groups: readonly string[],
+  generation: number,
+): void {
+  noteMoveOfGroups(list, groups.map(hashOfGroup), generation);
+  if (owner === null) noteMoveOfAll(list, generation);
+  else noteMoveOfOwner(list, owner, generation);
+}
+
 export function noteMoveOfAll(list: StoredList, generation: number): void {
   if (generation > (list.movedIn ?? 0)) touch(list).movedIn = generation;
 }

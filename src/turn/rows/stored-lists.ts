@@ -10,7 +10,7 @@ import type { AllKeyNames } from "../sorted/all-key-names.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import type { Sleepers } from "../sorted/sleepers.ts";
 import { erasureOf } from "../state/erasures.ts";
-import type { NumberedRows, RowTable, StoredList, StoredRows } from "../state/key-tables.ts";
+import type { NumberedRows, RowTable, StoredList, StoredRows, PassCursor } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { TableWatcher } from "../state/table-watcher.ts";
 import { isInFoundGroup, searchFrom } from "./duplicates.ts";
@@ -102,15 +102,14 @@ export class StoredLists {
     }
   }
 
-  /** Stores the rows of a key if they differ. `resends`: part 0 gets them in any case. */
-  write(turn: ActiveTurn, { id }: DeclaredList, name: string, rows: StoredRows | undefined, resends = false): void {
+  /** Stores the rows of a key if they differ. */
+  write(turn: ActiveTurn, { id }: DeclaredList, name: string, rows: StoredRows | undefined): void {
     const list = storedList(turn.state, id);
     const before = list.rows.get(name);
-    if (!areSameRows(before, rows)) {
-      if (rows === undefined) list.rows.delete(name);
-      else list.rows.set(name, rows);
-      this.#announce(turn, id, name, before, rows);
-    } else if (resends && rows !== undefined) replicateRows(turn, id, list, name, rows);
+    if (areSameRows(before, rows)) return;
+    if (rows === undefined) list.rows.delete(name);
+    else list.rows.set(name, rows);
+    this.#announce(turn, id, name, before, rows);
   }
 
   /** Like `write`, for a key that sleeps. Returns the rows that it had. Its header is left to the caller. */
@@ -162,16 +161,43 @@ export function storedList({ lists }: NodeState, id: string): StoredList {
 }
 
 /**
- * Whether a rebuild has yet to reach this key. It reaches keys in the order of their names, or earlier, because a reader
- * has asked for their owner's list.
+ * Whether the cursor of a rebuild or a comparison has yet to reach this key. It reaches keys in the order of their names, or earlier,
+ * because a reader has asked for their owner's list.
  */
-export function awaitsRebuild(
+export function isAheadOf(
+  cursor: PassCursor | undefined,
   { kind, isGlobal }: DeclaredList,
-  { rebuild }: StoredList,
   key: Pick<ListedKey, "name" | "params">,
 ): boolean {
-  if (rebuild === undefined || key.name <= rebuild.after) return false;
-  return isGlobal || key.name > (rebuild.ahead.get(prefixBelow(kind, key.params[0]!)) ?? "");
+  if (cursor === undefined || key.name <= cursor.after) return false;
+  return isGlobal || cursor.ahead.size === 0 || key.name > (cursor.ahead.get(prefixBelow(kind, key.params[0]!)) ?? "");
+}
+
+export function awaitsRebuild(
+  list: DeclaredList,
+  stored: StoredList,
+  key: Pick<ListedKey, "name" | "params">,
+): boolean {
+  return isAheadOf(stored.rebuild, list, key);
+}
+
+/** Whether the key's stored rows may come from earlier code, because a rebuild or a comparison has yet to reach it. */
+export function awaitsPass(list: DeclaredList, stored: StoredList, key: Pick<ListedKey, "name" | "params">): boolean {
+  return isAheadOf(stored.rebuild, list, key) || isAheadOf(stored.comparison, list, key);
+}
+
+/** Whether any list is being rebuilt or compared. */
+export function hasPass({ lists }: NodeState): boolean {
+  if (lists === undefined) return false;
+  for (const { rebuild, comparison } of lists.values())
+    if (rebuild !== undefined || comparison !== undefined) return true;
+  return false;
+}
+
+/** The name up to which the keys with this prefix are done. */
+export function doneUpTo({ after, ahead }: PassCursor, prefix: string): string {
+  const afterOfOwner = ahead.get(prefix) ?? "";
+  return afterOfOwner > after ? afterOfOwner : after;
 }
 
 /** Reports that keys are missing from a list, and has the next start try them again. */

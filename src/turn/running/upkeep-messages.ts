@@ -1,6 +1,6 @@
 /** The messages of the node to itself that drive background work on keys. keys/upkeep.ts handles them. */
 import { upkeepService } from "../../base/service-key.ts";
-import type { RequestMessage } from "../state/node-state.ts";
+import type { RequestMessage, LocalMessage } from "../state/node-state.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 
 export function sendUpkeep(turn: ActiveTurn, method: string, args: readonly unknown[]): void {
@@ -26,6 +26,11 @@ export function keyToWake({ service, method, args, sender }: RequestMessage): st
 /** Only the node itself, and its other parts, can send these. To anybody else there is no such service. */
 export function isUpkeep({ service, sender }: RequestMessage): boolean {
   return service === upkeepService && sender.kind === "self";
+}
+
+/** Whether the message runs the next batch of a rebuild or a comparison, for which readers of lists may be waiting. */
+export function drivesListPass(message: LocalMessage): boolean {
+  return "request" in message && isUpkeep(message.request) && ["rebuild", "compare"].includes(message.request.method);
 }
 
 /** Wakes a key by a message, which is tried again and parked if that fails. */

@@ -71,6 +71,8 @@ export class KeyCache {
   #contestedCount = 0;
   /** The keys that the running turn has opened or added. */
   #opened: CachedKey[] = [];
+  /** The new rows that the running turn has given to keys without opening them. */
+  readonly #newRows = new Map<CachedKey, Sleeper["rows"]>();
 
   constructor(state: () => NodeState) {
     this.#state = state;
@@ -131,6 +133,20 @@ export class KeyCache {
     this.#measure(key);
   }
 
+  /** Call it when the running turn replaces only the rows in a sleeper's header. A cached key stays cached. */
+  replaceRows(name: string, rows: Sleeper["rows"]): void {
+    const key = this.#keys.get(name);
+    if (key !== undefined) this.#newRows.set(key, rows);
+  }
+
+  #takeNewRows(isUndone: boolean): void {
+    for (const [key, rows] of isUndone ? [] : this.#newRows) {
+      key.sleeper = { ...key.sleeper, rows };
+      if (key.isLinked) this.#measure(key);
+    }
+    this.#newRows.clear();
+  }
+
   /** Call it when a key enters the heap or is erased. */
   delete(name: string): void {
     const key = this.#keys.get(name);
@@ -139,6 +155,7 @@ export class KeyCache {
 
   /** Call it when a turn is over, however it has ended. */
   endTurn(isUndone: boolean): void {
+    if (this.#newRows.size > 0) this.#takeNewRows(isUndone);
     if (this.#opened.length === 0) return;
     for (const key of this.#opened) {
       if (!key.isLinked) continue;

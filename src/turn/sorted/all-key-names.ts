@@ -3,7 +3,7 @@ import type { MaceKenError } from "../../base/error.ts";
 import type { KindDefinition } from "../../service/kinds.ts";
 import type { KeyNames } from "../state/key-names.ts";
 import { mergeSorted } from "../state/sorted-texts.ts";
-import { sleeperTag } from "./sleeper-format.ts";
+import { sleeperTag, type Sleeper } from "./sleeper-format.ts";
 import type { Sleepers } from "./sleepers.ts";
 
 /**
@@ -41,6 +41,18 @@ export class AllKeyNames {
   ): Iterable<string> {
     const asleep = spacesOf(kind).map((space) => this.#sleepers.names(space, prefix, after, damaged));
     return asleep.reduce((all, names) => mergeSorted(all, names), this.awake.withPrefix(kind, prefix, after));
+  }
+
+  /** Like `withPrefix`, with the whole entry in place of the name of each sleeper. */
+  withSleepers(
+    kind: KindDefinition,
+    prefix: string,
+    after: string,
+    damaged: (error: MaceKenError) => void,
+  ): Iterable<string | Sleeper> {
+    let all: Iterable<string | Sleeper> = this.awake.withPrefix(kind, prefix, after);
+    for (const space of spacesOf(kind)) all = mergeSorted(all, this.#sleepers.inSpace(space, prefix, after, damaged));
+    return all;
   }
 
   /** The first of those names. */

@@ -87,6 +87,10 @@ function frameTag(frame: object, isHeld: boolean): string {
   return [isHeld ? "H" : "F", number, $at, shapeOfThis ?? 0, ...notKept].join(" ");
 }
 
+export function isCodeTag(tag: string): boolean {
+  return /^[SCFHTW] /.test(tag);
+}
+
 export function isShapeTag(tag: string): boolean {
   return tag.startsWith("S ") || tag.startsWith("C ");
 }
@@ -154,7 +158,7 @@ export function eraOf({ sleep }: NodeState, sleeper: Tagged): Era | undefined {
   return sleep?.eras?.get(serviceTagOf(sleeper).era);
 }
 
-/** Whether the key is due: an upgrade has to run code for it, which only waking does. */
+/** Whether the key is due: an upgrade has to run code for it. */
 export function awaitsUpgrade({ sleep }: NodeState, { tags }: Tagged): boolean {
   const due = sleep?.pass?.tags;
   return due !== undefined && tags.some((tag) => due.includes(tag));

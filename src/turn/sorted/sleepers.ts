@@ -29,6 +29,7 @@ import {
   sleeperTag,
   spaceOf,
   viewOfSleeper,
+  encodeSleeper,
 } from "./sleeper-format.ts";
 import { countHolder, keepShared } from "./shared-objects.ts";
 import { followShifts } from "./sleeping-timers.ts";
@@ -173,6 +174,15 @@ export class Sleepers {
     const next = { name, version, shifts, tags, entries, rows, image };
     this.store.replace(sleeperKey(name), viewOfSleeper(next, image));
     return next;
+  }
+
+  /** Replaces the entry of a key that sleeps on. Its other entries must stay right, and the write buffer must be open. */
+  rewrite(before: Sleeper, after: Sleeper): void {
+    if (after.tags !== before.tags) {
+      this.#addToCounts({ tags: after.tags.filter((tag) => !before.tags.includes(tag)) }, 1);
+      this.#addToCounts({ tags: before.tags.filter((tag) => !after.tags.includes(tag)) }, -1);
+    }
+    this.store.replace(sleeperKey(after.name), encodeSleeper(after, after.image));
   }
 
   /** Adds a key that has never been in the heap. */

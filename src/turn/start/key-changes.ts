@@ -5,7 +5,7 @@ import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { KindDefinition } from "../../service/kinds.ts";
 import { methodOf } from "../../service/service-class.ts";
 import { Service } from "../../service/service.ts";
-import { accessesOfUpgraded, changedByUpgraded, type KeyChanges } from "../rebuild/changed-fields.ts";
+import { accessesOfUpgraded, changedByUpgraded, type KeyChanges, writtenNames } from "../rebuild/changed-fields.ts";
 import type { SleeperPlan } from "./sleeper-plan.ts";
 import type { StartNote, UpgradeFacts } from "./upgrade-facts.ts";
 
@@ -14,6 +14,7 @@ export class ChangesOfStart {
   readonly #sleepers: SleeperPlan;
   /** The version of the data, if that of the app is higher. */
   readonly #from: number | undefined;
+  readonly #isTakeBack: boolean;
   /** The prototypes of the changed classes that are services, by the names of the classes. */
   readonly #services = new Map<string, object>();
 
@@ -22,6 +23,7 @@ export class ChangesOfStart {
     this.#changes = [...changes, ...changesAsleep];
     this.#sleepers = sleepers;
     this.#from = fromVersion < version ? fromVersion : undefined;
+    this.#isTakeBack = fromVersion > version;
     for (const { name } of this.#changes) {
       const record = resolveClass(name);
       if ("type" in record && record.type.prototype instanceof Service) this.#services.set(name, record.type.prototype);
@@ -38,8 +40,10 @@ export class ChangesOfStart {
       byClasses: [...own, ...others].flatMap(changedFieldsOf),
       renames: commonRenames(own),
       byUpgraded: from === undefined ? undefined : changedByUpgraded(type, from),
+      namedByUpgraded: writtenNames(accesses),
       mutated: accesses.flatMap(({ kind, name }) => (kind === "mutate" ? name! : [])),
       isNewVersion: this.#from !== undefined,
+      isTakeBack: this.#isTakeBack,
       usesKey: accesses.length > 0,
     };
   }

@@ -11,7 +11,7 @@ import { adoptEndedOfOldReleases, settleEnded } from "../keys/ending.ts";
 import { finishEntered } from "../keys/finishing.ts";
 import type { KeyedServices } from "../keys/keyed-services.ts";
 import { adoptLastEffects } from "../keys/last-effects.ts";
-import { scheduleErasure, scheduleRebuild, scheduleUpgrade } from "../keys/upkeep.ts";
+import { scheduleErasure, scheduleListPass, scheduleUpgrade } from "../keys/upkeep.ts";
 import { adoptPromises } from "../work/key-of-work.ts";
 
 /** Before any code of the program runs. `changesOf` is absent at birth. */
@@ -27,7 +27,7 @@ export function beginKeys(
   else if (!keys.isUndivided && state.isUndivided === true) delete touch(state).isUndivided;
   // An older release would change keys without their rows.
   if (keys.kinds.lists.size > 0 && state.minFormat === undefined) touch(state).minFormat = "kinds";
-  keys.lists.rebuild.declare(turn, changesOf);
+  keys.lists.review.declare(turn, changesOf);
   if (changesOf === undefined) return;
   // The damaged file may have been replaced.
   if (state.sorted?.stalledErasures !== undefined) delete touch(state.sorted).stalledErasures;
@@ -89,8 +89,8 @@ export function finishKeys(turn: ActiveTurn, keys: KeyedServices, heap: Heap, su
   // An earlier release may have run in between, and have finished the calls of ended keys.
   if (state.ended !== undefined) indexes.work.addUncommitted();
   for (const [service, { name }] of [...(state.ended ?? [])]) settleEnded(turn, indexes, name, service);
-  keys.lists.rebuild.checkSamples(turn);
+  keys.lists.review.finish(turn);
   scheduleErasure(turn, indexes);
-  scheduleRebuild(turn, indexes);
+  scheduleListPass(turn, indexes);
   scheduleUpgrade(turn, indexes);
 }
