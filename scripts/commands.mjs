@@ -48,6 +48,11 @@ export const commands = {
         "generated programs that must do the same awake, asleep, restarted and in parts",
       ],
       [
+        "programs:edits",
+        "test/programs/edits/campaign.ts",
+        "generated deployments that edit lists, their helpers and `upgraded`",
+      ],
+      [
         "mutants",
         "test/mutants/campaign.ts",
         "whether simulate and crashpoints find bugs that were planted on purpose",
@@ -78,6 +83,7 @@ export const commands = {
       ["peers", "bench/peers/main.ts", "other systems with the same work"],
       ["growth", "bench/growth.ts", "whether a step gets slower with more keys, timers, waiting calls or data"],
       ["savepoints", "bench/savepoints.ts", "whether a direct call gets slower beside a larger collection"],
+      ["rebuild", "bench/rebuild/main.ts", "how long an edit of lists or an upgrade closes a table"],
       ["lists", "bench/lists.ts", "what a list adds to a write, and how long pages and erasures take"],
       ["select", "bench/select/main.ts", "searches and sums with `select`, beside SQLite's FTS5 and PostgreSQL"],
       ["import", "bench/import.ts", "the rate and the memory of `maceken import`, beside a minimal HTTP client"],

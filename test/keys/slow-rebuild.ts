@@ -3,8 +3,8 @@ import type { TestContext } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, direct, list, type Messages, Rejection, Service } from "#maceken/index.js";
 import { ListPass } from "#maceken/turn/pass/list-pass.js";
-import { KeyBatch } from "#maceken/turn/pass/key-batch.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
+import { limitBatches } from "../lib/batch-size.ts";
 import { KernelOnFiles, type RequestOptions } from "../sleep/kernel-on-files.ts";
 
 export interface Fields {
@@ -221,17 +221,6 @@ export const deck = (name: string): string => nameOfPath(["decks", name]);
 export const card = (name: string, id: string): string => nameOfPath(["decks", name, "cards", id]);
 
 const { step } = ListPass.prototype;
-const isFull = Object.getOwnPropertyDescriptor(KeyBatch.prototype, "isFull")!;
-
-/** Without a size, batches are as large as usual. */
-export function limitBatches(size?: number): void {
-  const counts = new WeakMap<KeyBatch, number>();
-  function get(this: KeyBatch): boolean {
-    counts.set(this, (counts.get(this) ?? 0) + 1);
-    return isFull.get!.call(this) || counts.get(this) === size;
-  }
-  Object.defineProperty(KeyBatch.prototype, "isFull", size === undefined ? isFull : { get });
-}
 
 export class SlowNode {
   readonly node: KernelOnFiles;

@@ -1,0 +1,181 @@
+/**
+ * Goal: one pass upgrades sleepers and corrects their lists at the cost of one decoding, and a comparison holds up only those whom the
+ * guarantees name. Method: versions of a program follow each other on a node whose sample misses the last key.
+ */
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { nameOfPath } from "#maceken/base/service-key.js";
+import { formatListState } from "#maceken/observe/format/list-state.js";
+import { keyFigures } from "#maceken/observe/state/key-figures.js";
+import { keyMetricsText } from "#maceken/observe/state/metrics.js";
+import { sampleSizes } from "#maceken/turn/rebuild/list-samples.js";
+import { sampleSleepers } from "#maceken/turn/rebuild/sleeper-sample.js";
+import { limitBatches } from "../lib/batch-size.ts";
+import { programVersion } from "../lib/program-version.ts";
+import { KernelOnFiles, shown } from "./kernel-on-files.ts";
+
+const base = `const { app, direct, list, Service } = require("maceken");
+  let codeOf = (bill) => bill.code;
+  class Bill extends Service {
+    static messages = { set: { creates: true }, peek: { readOnly: true } };
+    static lists = {
+      byCode: list((bill) => ({ group: [codeOf(bill)], row: 0 }), { unique: true }),
+      inOrder: list((bill) => ({ order: codeOf(bill), row: codeOf(bill) })),
+      plain: list((bill) => ({ group: [0], order: bill.rank, row: bill.rank })),
+    };
+    code = 0; rank = 0; spare = 0;
+    set(code) { this.code = code; this.rank = code; }
+    peek() { return this.spare; }
+    /* members */
+  }
+  class Firm extends Service {
+    static messages = { fill: { creates: true }, first: { readOnly: true }, decide: true, lowest: { readOnly: true } };
+    fill(name, size) { for (let code = 100; code < 100 + size; code++) direct(Bill, name, "" + code).set(code); }
+    first(after) { return Bill.lists.inOrder().page({ limit: 1, after }); }
+    decide() { return this.first(); }
+    lowest(group) { return Bill.lists.plain(group).page({ limit: 1 }).rows; }
+  }
+  exports.default = app({ version: 1, defaults: "0.7" }).keyed("firms/:firm", Firm).keyed("firms/:firm/bills/:id", Bill);`;
+
+type Edit = readonly [from: string, to: string];
+
+const upgraded = (code: string): Edit[] => [
+  ["version: 1", "version: 2"],
+  ["/* members */", `upgraded() { ${code} }`],
+];
+const newHelper: Edit = ["=> bill.code;", "=> (bill.code === 159 ? 1 : bill.code);"];
+const oldDefaults: Edit = ['"0.7"', '"0.6"'];
+const bill = (id: number): string => nameOfPath(["firms", "a", "bills", `${id}`]);
+
+function sleepingFirms(t: TestContext, sizes: Record<string, number> = { a: 60 }, ...always: Edit[]) {
+  const usualSizes = { ...sampleSizes };
+  Object.assign(sampleSizes, { full: 4, routine: 2 });
+  limitBatches(3);
+  t.after(() => {
+    Object.assign(sampleSizes, usualSizes);
+    limitBatches();
+  });
+  let sleeps = true;
+  const appWith = (edits: Edit[]) =>
+    programVersion([...always, ...edits].reduce((text, edit) => text.replace(...edit), base));
+  const setting = { sleepsNow: () => sleeps, programHash: "", limits: { turnsPerStep: 1 }, audit: "off" as const };
+  const node = new KernelOnFiles(appWith([]), setting);
+  for (const [name, size] of Object.entries(sizes)) node.call(`firms.--${name}.fill`, [name, size]);
+  node.pass(100);
+  sleeps = false;
+  const lists = () => keyFigures(node.kernel.view).lists!;
+  return {
+    node,
+    lists,
+    states: () =>
+      lists().map(({ rebuilding, comparing }) => (rebuilding ? "rebuilt" : comparing ? "compared" : "complete")),
+    deploy(...edits: Edit[]) {
+      setting.programHash = edits.join();
+      node.restart(appWith(edits), { settles: false });
+    },
+    /** Runs no further than to the answer. */
+    call(target: string, ...args: unknown[]): any {
+      const outcome = node.ask(target.includes(".") ? target : `firms.--a.${target}`, args);
+      for (let left = 2_000; left > 0 && outcome() === undefined; left--) node.step(1);
+      return outcome()?.ok ? shown(outcome()) : (outcome()?.error as any)?.code;
+    },
+  };
+}
+
+test("a key is decoded once and written once for its upgrade and three lists, and sleeps on", (t) => {
+  const { node, deploy, call } = sleepingFirms(t, { a: 60 }, oldDefaults);
+  deploy(...upgraded("this.code *= -1; this.rank *= -1;"));
+  const { sleepers } = node.kernel.executor;
+  const [loads, writes] = [t.mock.method(sleepers, "load"), t.mock.method(sleepers, "rewrite")];
+  assert.deepEqual(call("first").rows, [-159]);
+  node.pass(1_000);
+  const billLoads = loads.mock.calls.filter(({ arguments: [{ name }] }) => name.includes("bills"));
+  assert.deepEqual([billLoads.length, writes.mock.callCount(), node.kernel.state.keyed!.size], [60, 60, 0]);
+});
+
+test("a comparison is paced and visible, holds up nobody, keeps the cache, and ends the cursors of what it moves", (t) => {
+  const { node, deploy, call, states, lists } = sleepingFirms(t);
+  deploy(newHelper);
+  assert.deepEqual(states(), ["compared", "compared", "complete"]);
+  const page = call("decide");
+  assert.deepEqual([page.rows, call(`${bill(159)}.peek`), call(`${bill(200)}.set`, 200)], [[100], 0, undefined]);
+  node.pass(100);
+  assert.match(formatListState(lists()[1]!)!, /^being compared, because .* \(\d+ of 61 keys, about 1 s left\)$/);
+  assert.match(keyMetricsText(keyFigures(node.kernel.view), 0), /^maceken_list_comparing\{list="bills.inOrder"\} 1$/m);
+  const writes = t.mock.method(node.kernel.executor.sleepers, "rewrite");
+  node.pass(1_000);
+  assert.deepEqual(
+    [call("first").rows, call("first", page.next), writes.mock.callCount()],
+    [[1], "MK_CURSOR_INVALID", 1],
+  );
+  assert.equal(node.notes.filter(({ message }) => message.includes("has found outdated rows")).length, 2);
+  assert.ok(node.kernel.executor.keyIndexes!.cache.peek(bill(159)));
+  call(`${bill(159)}.set`, 300);
+  assert.deepEqual(call("first").rows, [100]);
+  deploy(newHelper);
+  assert.deepEqual(states(), ["complete", "complete", "complete"]);
+});
+
+test("at a new version of a class with `upgraded`, a key enters a unique group only after the comparison", (t) => {
+  const { deploy, call, states } = sleepingFirms(t, { a: 60 }, oldDefaults);
+  deploy(newHelper, ...upgraded(""));
+  assert.deepEqual([states(), call("decide").rows], [["compared", "compared", "complete"], [100]]);
+  assert.equal(call(`${bill(200)}.set`, 1), "MK_NOT_UNIQUE");
+});
+
+test("a suspicion against `upgraded` closes a list only without the new defaults", (t) => {
+  const { deploy, states } = sleepingFirms(t, { a: 60 }, oldDefaults);
+  deploy(...upgraded("this.spare = 1;"));
+  assert.deepEqual(states(), ["rebuilt", "rebuilt", "complete"]);
+});
+
+test("under suspicion, a read may get an old row, but a turn that may write waits for its owner", (t) => {
+  const { node, deploy, call, states } = sleepingFirms(t, { a: 60, b: 60 });
+  deploy(...upgraded("if (this.code === 159) this.code = 1;"));
+  assert.deepEqual([call("first").rows, states()], [[100], ["compared", "compared", "complete"]]);
+  assert.deepEqual([call("decide").rows, states()], [[1], ["rebuilt", "rebuilt", "complete"]]);
+  assert.deepEqual(call("firms.--b.first").rows, [1]);
+  node.pass(1_000);
+  assert.deepEqual(states(), ["complete", "complete", "complete"]);
+});
+
+test("nobody gets an old row if the upgrade of a sampled key changes one", (t) => {
+  const { deploy, call } = sleepingFirms(t);
+  deploy(...upgraded("this.code *= -1;"));
+  assert.deepEqual(call("first").rows, [-159]);
+});
+
+test("an upgrade that throws or stores a function costs only its key", (t) => {
+  const { node, deploy, call } = sleepingFirms(t);
+  deploy(
+    ...upgraded(
+      "this.spare++; if (this.code === 101) throw new Error('a bug'); if (this.code === 131) this.spare = () => 1;",
+    ),
+  );
+  node.pass(1_000);
+  const answers = Array.from({ length: 60 }, (_, at) => call(`${bill(100 + at)}.peek`));
+  assert.deepEqual(
+    answers.flatMap((answer, at) => (answer === 1 ? [] : 100 + at)),
+    [101, 131],
+  );
+  assert.deepEqual([call("decide").rows, node.kernel.state.sleep!.pass!.failed], [[100], 2]);
+});
+
+test("during a rebuild for a new order, a group is rebuilt when it is first read", (t) => {
+  const { node, deploy, call, states } = sleepingFirms(t, { a: 200 }, ["[0]", "[bill.code >= 250]"]);
+  deploy(["order: bill.rank", "order: -bill.rank"]);
+  assert.deepEqual(call("lowest", true), [299]);
+  const { wantedGroups } = node.kernel.executor.keyIndexes!.lists.passes;
+  node.settleUntil(() => wantedGroups.first() === undefined);
+  const loads = t.mock.method(node.kernel.executor.sleepers, "load");
+  assert.deepEqual([call("lowest", true), states()[2]], [[299], "rebuilt"]);
+  assert.ok(loads.mock.calls.every(({ arguments: [{ name }] }) => name < bill(250)));
+});
+
+test("a sample has keys of the owners in the middle, and all keys of a small kind", (t) => {
+  const { node } = sleepingFirms(t, { a: 200, m: 30, z: 200 });
+  const { kinds, sleepers } = node.kernel.executor.keyIndexes!;
+  const namesOf = (max: number) => sampleSleepers(sleepers, kinds.keyOf(bill(1))!.kind, max).map(({ name }) => name);
+  assert.equal(new Set(namesOf(140).map((name) => kinds.ownerOf(name))).size, 3);
+  assert.deepEqual([namesOf(1_000).length, new Set(namesOf(1_000)).size], [430, 430]);
+});
