@@ -434,3 +434,29 @@ test("a birth or a visit that stores an object of a module leaves it writable", 
     );
   }
 });
+
+for (const { what, lengths, maxLoads } of [
+  { what: "a key that needs the room of idle keys", lengths: [150_000], maxLoads: 1 },
+  { what: "a key that exceeds the budget", lengths: [500_000], maxLoads: 1 },
+  { what: "two keys that need the room of idle keys", lengths: [85_000, 85_000], maxLoads: 4 },
+])
+  test(`requests keep ${what} cached, also before a sweep has ended`, () => {
+    const keys = new Shop(smallBudget);
+    for (const [id, length] of lengths.entries())
+      keys.run(`sessions/${id}`, (key) => key.value.push("x".repeat(length)));
+    keys.each(range(0, 40), add);
+    keys.sleep();
+    for (const id of range(100, 110))
+      keys.run(`items/${id}`, (key) => key.value.push("x".repeat(12_000), key.turn.schedule(key.ring, 1e9)));
+    assert.equal(keys.inHeap, 10);
+    restarts = 0;
+    keys.node.files.isBusy = true;
+    for (const id of range(0, 40)) {
+      keys.each([...lengths.keys()], countOf, "read", Session);
+      keys.read(`items/${id}`, countOf);
+    }
+    assert.ok(restarts <= maxLoads, `${restarts} loads`);
+    keys.node.files.isBusy = false;
+    keys.node.settle();
+    assert.equal(keys.inHeap, 0);
+  });

@@ -12,6 +12,8 @@ const minIdleShare = 1 / 16;
 const minGrownShare = 1 / 8;
 /** That happens at this use of the budget, so before the cache has to evict. */
 const nearlyFull = 15 / 16;
+/** The cache may use this share of the budget in advance, while a sweep moves idle keys out of the heap. */
+const maxAdvanceShare = 1 / 2;
 
 type BudgetedKeys = Pick<NonNullable<TurnExecutor["keyIndexes"]>, "cache" | "recent">;
 
@@ -21,8 +23,11 @@ export class CacheBudget {
   /** The keys in the heap, as the last sweep has left them. */
   #heapBytes: number;
   #stuckCount = 0;
-  /** The cache's `evictedBytes` when the idle keys were last counted. */
+  /** The cache's `evictedBytes` and `excessBytes` when the idle keys were last counted. */
   #countedAtBytes = 0;
+  #countedAtExcess = 0;
+  /** The memory of the idle keys that the running sweep moves. */
+  #advanceBytes = 0;
 
   constructor(keys: BudgetedKeys, budgetBytes: number, heapBytes: number) {
     this.#keys = keys;
@@ -36,9 +41,16 @@ export class CacheBudget {
     this.#stuckCount = stuckCount;
   }
 
+  /** Call it when a sweep has ended, also after a failure. */
+  endAdvance(): void {
+    this.#advanceBytes = 0;
+  }
+
   /** `grownBytes`: how much the keys in the heap have grown since they were measured, at most. */
   resizeCache(grownBytes: number, isMemoryShort: boolean): void {
-    const roomBytes = this.#budgetBytes - Math.max(0, this.#heapBytes + grownBytes);
+    // The growth is negative once the sweep has freed memory, which must not count twice.
+    const changeBytes = Math.min(grownBytes, Math.max(0, grownBytes) - this.#advanceBytes);
+    const roomBytes = this.#budgetBytes - Math.max(0, this.#heapBytes + changeBytes);
     this.#keys.cache.resize(isMemoryShort ? 0 : Math.max(roomBytes, this.#budgetBytes * minCacheShare));
   }
 
@@ -49,17 +61,31 @@ export class CacheBudget {
     const isFull = this.#heapBytes + grownBytes + cache.bytes > this.#budgetBytes * nearlyFull;
     if (isFull && grownBytes >= Math.max(this.#budgetBytes * minGrownShare, this.#heapBytes / 2)) return true;
     // Counting the keys must cost far less than the misses since the last count did.
-    if (cache.evictedBytes - this.#countedAtBytes <= this.#heapBytes / 2) return false;
+    const hasManyMisses = cache.evictedBytes - this.#countedAtBytes > this.#heapBytes / 2;
+    if (!hasManyMisses && cache.excessBytes - this.#countedAtExcess < this.#budgetBytes * minIdleShare) return false;
     this.#countedAtBytes = cache.evictedBytes;
-    return this.countKeysToKeep() !== undefined;
+    this.#countedAtExcess = cache.excessBytes;
+    return this.#countActiveKeys() !== undefined;
+  }
+
+  /** Call it when a sweep begins to move keys. Returns how many it should keep at most, and gives the room of the others to the cache. */
+  planSweep(): number | undefined {
+    const activeCount = this.#countActiveKeys();
+    if (activeCount !== undefined)
+      this.#advanceBytes = Math.min(this.#idleBytes(activeCount), this.#budgetBytes * maxAdvanceShare);
+    return activeCount;
   }
 
   /** How many keys of the heap the cache would not have evicted by now. Undefined if the others are too few to be moved. */
-  countKeysToKeep(): number | undefined {
+  #countActiveKeys(): number | undefined {
     const { cache, recent } = this.#keys;
     if (recent.oldestUse >= cache.evictedUpTo) return undefined;
     const activeCount = recent.countUsedSince(cache.evictedUpTo);
-    const idleBytes = (this.#heapBytes * (recent.size - activeCount - this.#stuckCount)) / recent.size;
-    return idleBytes >= this.#budgetBytes * minIdleShare ? activeCount : undefined;
+    return this.#idleBytes(activeCount) >= this.#budgetBytes * minIdleShare ? activeCount : undefined;
+  }
+
+  #idleBytes(activeCount: number): number {
+    const { size } = this.#keys.recent;
+    return (this.#heapBytes * (size - activeCount - this.#stuckCount)) / size;
   }
 }

@@ -26,6 +26,8 @@ const bytesPerKey = 1_400;
 const maxOnProbation = 64;
 /** A full cache keeps one in so many of the keys whose probation ends, so that it follows a working set that changes. */
 const admissionPeriod = 8;
+/** Loading a key that takes more than this share of the cache costs as much as loading very many others. */
+const minLargeShare = 1 / 8;
 
 export class CachedKey extends UseLink implements KeyCopy {
   readonly name: string;
@@ -80,6 +82,11 @@ export class KeyCache {
 
   get size(): number {
     return this.#keys.size;
+  }
+
+  /** By how much a large key makes the cache exceed its size. */
+  get excessBytes(): number {
+    return Math.max(0, this.bytes - this.#maxBytes);
   }
 
   countIn(space: string): number {
@@ -186,7 +193,10 @@ export class KeyCache {
     for (const key of this.#keys.values()) this.#drop(key);
   }
 
-  /** One key stays however large it is, because a page asks the same question again and again. */
+  /**
+   * One key stays however large it is, because a page asks the same question again and again. A large key also stays until the keys
+   * that were used after it fill the cache alone, or each use of another key could evict it. So the excess is at most one key.
+   */
   #evict(): void {
     while (this.#probationCount > maxOnProbation) this.#endProbation(this.#probation.oldest!);
     while (this.bytes > this.#maxBytes && this.#keys.size > 1) {
@@ -194,12 +204,17 @@ export class KeyCache {
       const newcomer = this.#probation.oldest;
       const victim = (newcomer?.usedAt ?? Infinity) <= (oldest?.usedAt ?? Infinity) ? newcomer! : oldest!;
       this.evictedUpTo = victim.usedAt;
+      if (this.#isLarge(victim) && this.bytes - victim.bytes <= this.#maxBytes) return;
       this.#dropForRoom(victim);
     }
   }
 
+  #isLarge(key: CachedKey): boolean {
+    return key.sleeper.image.length > maxImageBytes && key.bytes > this.#maxBytes * minLargeShare;
+  }
+
   #endProbation(key: CachedKey): void {
-    const isContested = this.bytes > this.#maxBytes && !noticesLoading(key);
+    const isContested = this.bytes > this.#maxBytes && !noticesLoading(key) && !this.#isLarge(key);
     if (isContested) this.#contestedCount++;
     if (isContested && this.#contestedCount % admissionPeriod !== 0) this.#dropForRoom(key);
     else this.#protect(key);
