@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, ref } from "#maceken/index.js";
+import { app, type Messages, ref, Service } from "#maceken/index.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import { answerMessage } from "#maceken/node/handover/conversation.js";
 import { jsonBytes } from "#maceken/node/http/json-bytes.js";
@@ -82,6 +82,18 @@ test("a request is refused at its turn if its sender has no room for the answer"
 const bytes = 10_000;
 const burst = 30;
 
+/** Returns a function that tells how many answers one step has had at most. */
+function watchSteps({ kernel }: TestNode): () => number {
+  const step = kernel.step.bind(kernel);
+  let maxAnswers = 0;
+  kernel.step = (...args) => {
+    const effects = step(...args);
+    maxAnswers = Math.max(maxAnswers, effects.filter(({ kind }) => kind === "answer").length);
+    return effects;
+  };
+  return () => maxAnswers;
+}
+
 for (const { what, method, key, limits, runOf } of [
   { what: "writes", method: write, runOf: (at: number) => at + 2 },
   { what: "reads", method: read, runOf: () => 1 },
@@ -93,13 +105,7 @@ for (const { what, method, key, limits, runOf } of [
     const extra = key === undefined ? {} : { key };
     node.call("maker.run", [write, bytes], extra);
     const { kernel } = node;
-    const step = kernel.step.bind(kernel);
-    let maxAnswers = 0;
-    kernel.step = (...args) => {
-      const effects = step(...args);
-      maxAnswers = Math.max(maxAnswers, effects.filter(({ kind }) => kind === "answer").length);
-      return effects;
-    };
+    const maxAnswers = watchSteps(node);
     // The driver also adds the requests that have arrived together without a step between them.
     const first = 1_000;
     for (let at = 0; at < burst - 1; at++)
@@ -119,5 +125,26 @@ for (const { what, method, key, limits, runOf } of [
       numbers.map((number) => summary(node.answerOf(number))),
       numbers.map((_, at) => [runOf(at), bytes]),
     );
-    assert.equal(maxAnswers, 3);
+    assert.equal(maxAnswers(), 3);
   });
+
+class SlowMaker extends Service {
+  static readonly messages: Messages<SlowMaker> = { make: true };
+  runs = 0;
+  async make(): Promise<string> {
+    await this.turn.sleep("1 min");
+    return `${++this.runs} ${"x".repeat(bytes)}`;
+  }
+}
+
+test("the repetitions that have joined a suspended call get its large answer a few at a time", () => {
+  const world = new TestWorld();
+  const slow = app({ version: 1 }).service("maker", () => new SlowMaker());
+  const node = world.node("a", slow, [], { unsentAnswerBytes: 2.5 * bytes });
+  world.pass(50);
+  const maxAnswers = watchSteps(node);
+  const numbers = Array.from({ length: burst }, () => node.ask("maker.make", [], { key: "same" }));
+  world.pass(61_000);
+  for (const number of numbers) assert.deepEqual(summary(node.answerOf(number)), [1, bytes]);
+  assert.equal(maxAnswers(), 3);
+});

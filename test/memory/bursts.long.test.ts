@@ -123,16 +123,16 @@ test("a node outlives a burst of live queries with large answers", async (t) => 
   assert.doesNotMatch(node.stderr, /out of memory|MK_HELD_BACK/);
 });
 
-test("a node outlives a loop that asks node.client for large answers", async (t) => {
-  const root = temporaryDirectory("bursts");
-  t.after(() => removeDirectory(root));
-  const args = [
-    `--max-old-space-size=${heapMebibytes}`,
-    "--import",
-    "maceken/register",
-    "test/memory/call-loop.ts",
-    join(root, "data"),
-  ];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: repository });
-  assert.match(stdout, /^800000000$/m);
-});
+for (const [loop, count, length] of [
+  ["reads", 400, 2_000_000],
+  ["repetitions of a suspended call", 60, 2_000],
+  ["unread responses", 60, 4_000_000],
+] as const)
+  test(`a node outlives a loop in its own process that asks for large answers: ${loop}`, async (t) => {
+    const root = temporaryDirectory("bursts");
+    t.after(() => removeDirectory(root));
+    const engine = [`--max-old-space-size=${heapMebibytes}`, "--import", "maceken/register"];
+    const args = [...engine, "test/memory/call-loop.ts", join(root, "data"), loop, `${count}`, `${length}`];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: repository });
+    assert.match(stdout, new RegExp(`^${count * length}$`, "m"));
+  });

@@ -7,6 +7,7 @@ class Reports extends Service {
   static readonly messages: Messages<Reports> = {
     write: true,
     later: true,
+    figures: true,
     keep: true,
     read: { readOnly: true },
     count: { readOnly: true },
@@ -22,6 +23,12 @@ class Reports extends Service {
   async later(bytes: number): Promise<string> {
     await this.turn.sleep("1 s");
     return this.write(bytes);
+  }
+
+  /** Callers can share a text, but each needs its own copy of these rows, which take 2 KB each. */
+  async figures(count: number): Promise<number[][]> {
+    await this.turn.sleep("1 s");
+    return Array.from({ length: count }, (_, at) => new Array<number>(250).fill(at + 0.5));
   }
 
   read(bytes: number): string {

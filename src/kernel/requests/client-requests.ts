@@ -6,6 +6,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { none } from "../../base/short-list.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Need } from "../../turn/contract/turn-result.ts";
 import { IdempotencyLookup } from "../../turn/sorted/idempotency-entries.ts";
@@ -255,13 +256,13 @@ export class ClientRequests {
       for (const request of requests) if (stillWaits(request)) this.#join(key, request);
   }
 
-  /** The numbers of all requests in this process that wait for the answer. */
-  recipients(answer: RequestAnswer): number[] {
-    if (answer.key === null) return [answer.request];
+  /** The numbers of the repetitions in this process that wait for the answer too. */
+  takeJoined(answer: RequestAnswer): readonly number[] {
+    if (answer.key === null) return none;
     this.#memory.noteAnswer(answer.key);
-    const waiters = this.#waiters.get(answer.key) ?? [];
+    const waiters = this.#waiters.get(answer.key) ?? none;
     this.#waiters.delete(answer.key);
-    return [answer.request, ...waiters];
+    return waiters;
   }
 }
 

@@ -2,9 +2,11 @@
  * Counts the large answers that the kernel has made and the driver has not taken yet. Such an answer stays in the heap
  * until its step has ended and its turn is durable, and no record shows its size. So a burst of small requests for
  * large answers would fill the heap between two checks of the memory guard. Above the limit, turns and repeated
- * requests wait (backpressure).
+ * requests wait (backpressure), and so do the answers for repetitions that have joined a suspended call.
  */
 import { Queue } from "../../base/queue.ts";
+import type { RequestAnswer } from "../../turn/contract/turn-outputs.ts";
+import type { KernelEffect } from "../contract/kernel-effect.ts";
 
 /** Smaller answers are not counted, because the memory guard's regular checks notice them in time (memory-use.ts). */
 const minBytes = 4 * 1024;
@@ -17,6 +19,7 @@ export interface UnsentAnswerPorts {
   readonly executed: number;
   readonly durable: number;
   readonly queue: { resume(kind: "room"): void };
+  emitWhenDurable(answer: Extract<KernelEffect, { kind: "answer" }>): void;
 }
 
 export class UnsentAnswers {
@@ -26,11 +29,38 @@ export class UnsentAnswers {
   readonly #ports: UnsentAnswerPorts;
   /** Each answer leaves when its turn is durable. */
   readonly #answers = new Queue<{ readonly turn: number; readonly bytes: number }>();
+  /** Each caller makes its own copy of a shared answer. No turn runs until this queue is empty, which bounds it. */
+  readonly #joined = new Queue<{ readonly request: number; readonly answer: RequestAnswer }>();
   #bytes = 0;
   #uncheckedBytes = 0;
 
   constructor(ports: UnsentAnswerPorts) {
     this.#ports = ports;
+  }
+
+  get joinedCount(): number {
+    return this.#joined.length;
+  }
+
+  /** Sends the answer to its own request, and to the `joined` repetitions as far as there is room. */
+  send(answer: RequestAnswer, joined: readonly number[]): void {
+    this.#sendTo(answer.request, answer);
+    if (joined.length === 0) return;
+    for (const request of joined) this.#joined.push({ request, answer });
+    this.sendJoined();
+  }
+
+  /** Call it before the turns of a step. */
+  sendJoined(): void {
+    while (this.#joined.length > 0 && !this.isFull) {
+      const { request, answer } = this.#joined.shift()!;
+      this.#sendTo(request, answer);
+    }
+  }
+
+  #sendTo(request: number, { outcome, bytes }: RequestAnswer): void {
+    this.add(bytes);
+    this.#ports.emitWhenDurable({ kind: "answer", request, outcome });
   }
 
   add(bytes: number): void {
