@@ -16,7 +16,7 @@ export type {
 } from "./browser-types.ts";
 import type { Widened } from "../service/widened.ts";
 import { withSkippedOf } from "./arguments.ts";
-import type { OptionsParameter } from "../service/foreign-options.ts";
+import type { OptionsParameter, OrErased } from "../service/foreign-options.ts";
 export { CallError } from "./call-error.ts";
 
 /** A service or a key. Messages read it when they are sent. */
@@ -56,7 +56,7 @@ const onLogin = new WeakMap<object, () => void>();
 export function browserClient<A, C = never, Read = never, Use extends unknown = null>(
   url: string,
   options?: OptionsParameter<BrowserOptions<Widened<KeepName, Read>>, "paths", Use>,
-): BrowserClient<A, C>;
+): OrErased<BrowserClient<A, C>, BrowserClient<any, any>, Use>;
 export function browserClient<A, C = never, Read = never>(
   url: string,
   options: BrowserOptions<Widened<KeepName, Read>> = {},

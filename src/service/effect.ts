@@ -16,6 +16,7 @@ import {
   findStrays,
   type OptionTypes,
   type OptionsParameter,
+  type OrErased,
   type StrayOption,
   withoutForeign,
 } from "./foreign-options.ts";
@@ -286,7 +287,7 @@ export function effect<
     Use,
     EarlierPerKey<BehindContext<F>>
   >,
-): (args: BehindContext<F>, context: EffectContext) => ReturnType<F>;
+): (args: BehindContext<F>, context: EffectContext) => OrErased<ReturnType<F>, unknown, Use>;
 export function effect(run: (context: EffectContext, ...args: never[]) => unknown, options: object = {}): object {
   const made = (args: never[], context: EffectContext): unknown => run(context, ...args);
   const { screened, strays } = screenEffectOptions(options ?? {});

@@ -39,6 +39,14 @@ export type OptionsParameter<Options, Later extends string, Use, Earlier = never
             : ([Later] extends [never] ? Options : OrEarlier<Options, Later>) | Earlier
       : never);
 
+/**
+ * The result of a function with an `OptionsParameter`, which is just `Result` in every call. While `Use` is unresolved, `Erased` is accepted
+ * too. So a function that is not generic can have the type `typeof f`, as it could in 0.6.0, whose overloads made TypeScript erase the
+ * type parameters.
+ * @group Supporting types
+ */
+export type OrErased<Result, Erased, Use> = Result | UnlessNever<Exclude<Use, unknown>, Erased>;
+
 /** This accepts a `T` even while `Use` is unresolved, so a wrapper can give its parameter a default. */
 type UnlessNever<Use, T> = Use extends unknown ? T : never;
 

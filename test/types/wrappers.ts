@@ -70,6 +70,15 @@ export const replacements: [typeof app, typeof startNode, typeof client, Turn<{}
   async (_delay: Duration) => {},
 ];
 
+/** Replacements that are not generic. */
+export const plainStart: typeof startNode = async (...args: Parameters<typeof startNode>) => startNode(...args);
+export const plainShared: typeof sharedNode = (given: Parameters<typeof sharedNode>[0]) => sharedNode(given);
+export const shopStart: typeof startNode = () => startNode(settings);
+export const loggedClient: typeof client = logged(client);
+export const tillClient: typeof client = (url: string) => client<Till>(url);
+export const shopPage: typeof browserClient = (url: string) => browserClient<typeof shop>(url);
+export const fakeEffect: typeof effect = () => () => "sent";
+
 /** The program's own settings also pass through wrappers, generic code and calls with type arguments. */
 export function ownSettings<Own extends typeof settings & { log: boolean; paths: number }>(own: Own): void {
   void [startNode(own), wrapped.startNode(own), startNode<{ till: Till }>(own)];

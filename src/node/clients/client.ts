@@ -19,7 +19,7 @@ import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { randomName } from "../process/random-name.ts";
 import { queryForLostSegments } from "./service-url.ts";
-import type { OptionsParameter } from "../../service/foreign-options.ts";
+import type { OptionsParameter, OrErased } from "../../service/foreign-options.ts";
 
 /**
  * Limits and headers of a client: the second argument of `client`.
@@ -85,7 +85,7 @@ export interface ClientSettings {
 export function client<T, Read = never, Use extends unknown = null>(
   url: string,
   options?: OptionsParameter<ClientOptions<Widened<DurationLike, Read>>, "headers" | "reportWaiting", Use>,
-): Client<T>;
+): OrErased<Client<T>, Client<any>, Use>;
 export function client<T, Read = never>(
   url: string,
   options: ClientOptions<Widened<DurationLike, Read>> = {},
