@@ -169,6 +169,10 @@ export class MemoryGuard implements MemoryGauge {
     return this.#verdict;
   }
 
+  isFree(bytes: number): boolean {
+    return this.#pressure.hasRoomFor(bytes);
+  }
+
   hasRoomFor(bytes: number): boolean {
     const { scheduler } = this.#ports;
     const pressure = this.#pressure;

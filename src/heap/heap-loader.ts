@@ -86,7 +86,7 @@ export class HeapLoader {
   constructor(heap: Heap, beforeGrowth: (bytes: number) => void = () => {}) {
     this.#heap = heap;
     this.#images = new ImageReader(heap.shapes);
-    this.#images.tables = new TableWatch({ beforeGrowth, makeRoom: (bytes) => heap.growth.memory?.makeRoom(bytes) });
+    this.#images.tables = new TableWatch({ beforeGrowth, memory: () => heap.growth.memory });
     this.#growths = new LoadedGrowths(heap.shapes);
   }
 

@@ -82,7 +82,10 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   #notesAtBegin = 0;
   #newerContentAtBegin = 0;
   readonly dirty = new DirtyList();
-  readonly growth = new GrowthGuard((note) => this.note(note));
+  readonly growth = new GrowthGuard(
+    (note) => this.note(note),
+    (collection) => this.#closeIterators(collection),
+  );
   readonly encoded = new EncodedValues();
   readonly #unordered = new WeakSet<object>();
   readonly #labels: RootLabels;
@@ -221,6 +224,11 @@ export class Heap implements RunningHeap, SnapshottedHeap, AuditedHeap {
   releaseAudited(): void {
     this.#audit?.abandonWalk();
     this.#amortised?.forgetRemoved();
+  }
+
+  #closeIterators(collection: object): void {
+    this.#audit?.abandonWalk();
+    this.logged.snapshot?.closeIterator(collection);
   }
 
   /** Undefined if `openAudit` was never called. */

@@ -3,9 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Writer } from "#maceken/codec/writer.js";
 import { ArrayChanges } from "#maceken/heap/changes/array-changes.js";
+import { tableOf } from "#maceken/heap/changes/hash-tables.js";
 import { Heap } from "#maceken/heap/heap.js";
 import { EarlierArray } from "#maceken/heap/images/earlier-array.js";
 
+const refusal = new Error("no room");
 const tableSize = 2 ** 16;
 const range = (length: number): number[] => Array.from({ length }, (_, i) => i);
 
@@ -22,7 +24,7 @@ function crowded<T extends object>(
   heap.plant({ collection });
   heap.commit(new Writer());
   let wanted = 0;
-  const refusal = new Error("no room");
+  heap.growth.memory = { isFree: () => false, makeRoom: () => {}, startHasRoomFor: () => true };
   heap.growth.room = {
     has(bytes) {
       wanted = bytes;
@@ -129,4 +131,31 @@ test("a dictionary may change its values and replace keys, but not keep growing"
   };
   assert.deepEqual([turn(put("k")), turn(replace), turn(put("new")) > 0], [0, 0, true]);
   assert.equal(Object.keys(dictionary).length, 60_000);
+});
+
+test("undoing deletes from a full Map or Set restores its order without a larger table", () => {
+  for (const collection of [new Set(range(tableSize)), new Map(range(tableSize).map((i) => [i, -i]))]) {
+    const before = [...collection].join();
+    const turn = crowded(collection);
+    for (const keys of [[tableSize - 3], [60_000, 5]]) {
+      turn(() => {
+        for (const key of keys) collection.delete(key);
+        throw refusal;
+      });
+      assert.ok([...collection].join() === before);
+      assert.equal(tableOf(collection).capacity, tableSize);
+    }
+  }
+});
+
+test("a dictionary that is compacted in a loop over it, or in an undo, keeps its properties in order", () => {
+  const entries = range(60_000).map((i) => [i === 50_000 ? "__proto__" : `k${i}`, i] as const);
+  const dictionary = Object.fromEntries(entries);
+  let visited = 0;
+  crowded(dictionary)(() => {
+    for (const name in dictionary) if (visited++ % 2 === 1) delete dictionary[name];
+    throw refusal;
+  });
+  assert.equal(visited, entries.length);
+  assert.ok(Object.entries(dictionary).join() === entries.join());
 });

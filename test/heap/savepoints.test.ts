@@ -595,3 +595,23 @@ describe("a snapshot that is writing a large Map loses no key", () => {
     }
   }
 });
+
+it("a snapshot loses no key of a full Map that a rollback and an undo compact", () => {
+  const map = new Map(entries(2 ** 16));
+  const harness = HeapHarness.planted({ map });
+  harness.heap.growth.memory = { isFree: () => false, makeRoom: () => {}, startHasRoomFor: () => true };
+  const snapshot = new HeapSnapshot(harness.heap);
+  const chunks = range(3).map(() => snapshot.slice(1, 300).slice());
+  harness.turn(() => {
+    const calls = callsOn(harness);
+    // The second rollback gives the Map a virtual order.
+    for (const key of ["k60000", "k7", "k9"]) calls.rolledBack(() => map.delete(key));
+  });
+  chunks.push(snapshot.slice(2, 300).slice());
+  harness.undone(() => map.delete("k60000"));
+  while (!snapshot.done) chunks.push(snapshot.slice(2, 100_000).slice());
+  snapshot.end();
+  harness.snapshot = { chunks, from: 1 };
+  for (const found of [map, harness.recoveredOver().root.map as typeof map])
+    assert.ok([...found].join() === entries(2 ** 16).join());
+});

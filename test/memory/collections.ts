@@ -1,5 +1,5 @@
-/** A program with one large collection of each sort. Run by collections.long.test.ts and restarts.long.test.ts. */
-import { app, type Messages, Service } from "maceken";
+/** A program with one large collection of each sort. Run by the long tests of this folder. */
+import { app, type Messages, Rejection, Service } from "maceken";
 
 export type Sort = "map" | "set" | "array" | "names" | "numbers" | "ids" | "cache";
 
@@ -14,6 +14,9 @@ class Warehouse extends Service {
     add: true,
     addQuietly: true,
     change: true,
+    replace: true,
+    removeAndFail: true,
+    checkOrder: true,
     count: true,
     keepText: true,
     replaceDraft: true,
@@ -26,6 +29,7 @@ class Warehouse extends Service {
   readonly array: number[] = [];
   readonly object: Record<string, number> = {};
   added = 0;
+  removed = 0;
   changes = 0;
 
   add(sort: Sort, count: number) {
@@ -44,6 +48,24 @@ class Warehouse extends Service {
     else if (sort === "set") this.set.add(id);
     else if (sort === "array") this.array.push(0);
     else this.object[keyOf(sort, id)] = 0;
+  }
+  /** Deletes the oldest keys of the Map or the object, and adds new ones. */
+  replace(sort: Sort, removedCount: number, addedCount: number) {
+    for (let i = 0; i < removedCount; i++) {
+      if (sort === "map") this.map.delete(this.removed++);
+      else delete this.object[keyOf(sort, this.removed++)];
+    }
+    this.add(sort, addedCount);
+  }
+  removeAndFail(sort: Sort) {
+    this.replace(sort, 1, 0);
+    throw new Rejection("refused");
+  }
+  checkOrder(sort: Sort) {
+    let id = this.removed;
+    for (const key of sort === "map" ? this.map.keys() : Object.keys(this.object))
+      if (`${key}` !== `${keyOf(sort, id++)}`) throw new Rejection(`${key} is out of order`);
+    if (id !== this.added) throw new Rejection("keys are missing");
   }
   /** Changes the collection without making it larger. */
   change(sort: Sort) {

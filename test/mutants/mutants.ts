@@ -405,8 +405,8 @@ const turns: readonly Mutant[] = [
     name: "undo-forgets-order",
     file: "heap/changes/keyed-changes.js",
     invariant: "K1",
-    find: "if (this.#deleted > 0)\n            this.putInOrder(",
-    replace: "if (this.#deleted > 99)\n            this.putInOrder(",
+    find: "if (this.#deleted > 0)\n            this.moveToEnd(",
+    replace: "if (this.#deleted > 99)\n            this.moveToEnd(",
     why: "undoing a delete leaves the key at the end of the Map",
   },
   {

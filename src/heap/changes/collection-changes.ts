@@ -6,13 +6,27 @@
  */
 import { noteClear, noteDelete } from "./hash-tables.ts";
 import { KeyedChanges } from "./keyed-changes.ts";
+import { lacksSlots, moveWithoutGrowth, reserveSlots } from "./table-compaction.ts";
 
 export type Collection = Map<unknown, unknown> | Set<unknown>;
 
 const { get: mapGet, set: mapSet, delete: mapDelete, clear: mapClear, has: mapHas } = Map.prototype;
 const { add: setAdd, delete: setDelete, clear: setClear, has: setHas } = Set.prototype;
 
-export class MapChanges extends KeyedChanges {
+abstract class CollectionChanges extends KeyedChanges {
+  abstract override readonly collection: Collection;
+
+  override moveToEnd(keys: readonly unknown[], start: number, end: number): void {
+    if (lacksSlots(this, end - start)) moveWithoutGrowth(this, keys.slice(start, end));
+    else super.moveToEnd(keys, start, end);
+  }
+
+  protected beforePut(key: unknown): void {
+    if (lacksSlots(this, 1) && !this.has(key)) reserveSlots(this, 1);
+  }
+}
+
+export class MapChanges extends CollectionChanges {
   readonly collection: Map<unknown, unknown>;
   readonly hasValues = true;
 
@@ -30,6 +44,7 @@ export class MapChanges extends KeyedChanges {
   }
 
   put(key: unknown, value: unknown): void {
+    this.beforePut(key);
     mapSet.call(this.collection, key, value);
   }
 
@@ -56,7 +71,7 @@ export class MapChanges extends KeyedChanges {
   }
 }
 
-export class SetChanges extends KeyedChanges {
+export class SetChanges extends CollectionChanges {
   readonly collection: Set<unknown>;
   readonly hasValues = false;
 
@@ -74,6 +89,7 @@ export class SetChanges extends KeyedChanges {
   }
 
   put(key: unknown): void {
+    this.beforePut(key);
     setAdd.call(this.collection, key);
   }
 

@@ -9,6 +9,7 @@ import { OwnBefore } from "../objects/own-before.ts";
 import { isIndex, type Properties, setOwn } from "../objects/own-properties.ts";
 import { forgetOrder } from "./key-order.ts";
 import { KeyedChanges, puts } from "./keyed-changes.ts";
+import { beforePropertyDelete, moveInBatches } from "./table-compaction.ts";
 
 /** Each savepoint that deletes asks for `followsOrder`. After more operations than this, it lists the keys once instead. */
 const maxCheckedKeys = 1_000;
@@ -40,7 +41,10 @@ export class DictionaryChanges extends KeyedChanges {
     if (!deletes) {
       this.beforeSet(name);
       if (!present) this.#awaited = name;
-    } else if (present) this.beforeDelete(name);
+    } else if (present) {
+      if (this.growth !== undefined) beforePropertyDelete(this.collection, name);
+      this.beforeDelete(name);
+    }
   }
 
   override beforeAnything(): void {
@@ -73,6 +77,11 @@ export class DictionaryChanges extends KeyedChanges {
     else forgetOrder(this.collection);
   }
 
+  override moveToEnd(keys: readonly unknown[], start: number, end: number): void {
+    const remaining = moveInBatches(this.collection, keys as readonly string[], start, end);
+    super.moveToEnd(keys, remaining, end);
+  }
+
   has(key: unknown): boolean {
     return Object.hasOwn(this.collection, key as string);
   }
@@ -86,6 +95,7 @@ export class DictionaryChanges extends KeyedChanges {
   }
 
   remove(key: unknown): void {
+    beforePropertyDelete(this.collection, key as string);
     delete this.collection[key as string];
   }
 
@@ -98,7 +108,11 @@ export class DictionaryChanges extends KeyedChanges {
   }
 
   orderedKeys(): unknown[] {
-    return propertyNames(this.collection).filter((name) => !isIndex(name));
+    const names = propertyNames(this.collection);
+    // The engine lists the indexes first.
+    const start = names.findIndex((name) => !isIndex(name));
+    names.splice(0, start === -1 ? names.length : start);
+    return names;
   }
 
   protected entries(): [unknown, unknown][] {

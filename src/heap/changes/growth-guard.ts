@@ -11,7 +11,8 @@
 import { keyCountOf } from "../objects/key-counts.ts";
 import { isIndex } from "../objects/own-properties.ts";
 import type { GrowthWatch, HeapNote } from "../objects/shapes.ts";
-import { capacityFor, hasPropertyTable, minLargeSize, propertyTableBytes, tableOf } from "./hash-tables.ts";
+import { capacityFor, hasPropertyTable, minLargeSize, propertyTableBytes, slotBytes, tableOf } from "./hash-tables.ts";
+import { allowCompaction, type TableMemory } from "./table-compaction.ts";
 
 /** The port through which the guard asks for memory. */
 export interface GrowthRoom {
@@ -22,9 +23,7 @@ export interface GrowthRoom {
 }
 
 /** The port to the memory of the process, which can also be used between turns. */
-export interface ProcessMemory {
-  /** Collects garbage if that is needed before this much is allocated. */
-  makeRoom(bytes: number): void;
+export interface ProcessMemory extends TableMemory {
   /** Whether a start could allocate this much at the end of the log. If it could not, a snapshot becomes due. */
   startHasRoomFor(bytes: number): boolean;
 }
@@ -41,7 +40,6 @@ interface History {
   refusedBytes: number;
 }
 
-const slotBytes = { Map: 28, Set: 20 } as const;
 /** An array grows by half, and the engine can free the old elements before it counts the new ones. */
 const grownElementBytes = 4;
 /** A collection whose size varies by less than this, such as a queue, does not grow. */
@@ -55,14 +53,17 @@ export class GrowthGuard {
   tableBytes = 0;
   readonly #histories = new WeakMap<object, History>();
   readonly #warn: (note: HeapNote) => void;
+  readonly #closeIterators: (collection: object) => void;
 
-  constructor(warn: (note: HeapNote) => void) {
+  constructor(warn: (note: HeapNote) => void, closeIterators: (collection: object) => void) {
     this.#warn = warn;
+    this.#closeIterators = closeIterators;
   }
 
   /** Call it at the turn's first change of the collection. Undefined if it is not large. */
   watchTable(collection: Map<unknown, unknown> | Set<unknown>, kind: "Map" | "Set"): GrowthWatch | undefined {
     if (collection.size < minLargeSize) return undefined;
+    allowCompaction(collection, this.memory, this.#closeIterators);
     const table = tableOf(collection);
     const history = this.#historyOf(collection, collection.size);
     const nextBytes = (): number => table.nextCapacity * slotBytes[kind];
@@ -96,7 +97,7 @@ export class GrowthGuard {
     let count = keyCountOf(dictionary);
     if (count < minLargeSize) return undefined;
     const history = this.#historyOf(dictionary, count);
-    let hasDeleted = false;
+    allowCompaction(dictionary, this.memory);
     return {
       beforeInsert: (key) => {
         // Undone inserts leave holes, for which the engine makes a new table too. So further tries end before their first insert.
@@ -108,15 +109,12 @@ export class GrowthGuard {
           bytes > propertyTableBytes(count) && bytes !== history.checkedBytes && hasPropertyTable(count, key as string);
         count++;
         if (!isNew) return;
-        // Undoing a delete takes much memory too, so such a turn does not wait for the snapshot, which then follows it.
-        if (hasDeleted) this.#require(history, `an object of ${count} properties`, bytes);
-        else this.#requireTable(history, `an object of ${count} properties`, bytes);
+        this.#requireTable(history, `an object of ${count} properties`, bytes);
         this.tableBytes += bytes;
         history.checkedBytes = bytes;
       },
       beforeDelete: () => {
         count--;
-        hasDeleted = true;
       },
     };
   }

@@ -9,13 +9,19 @@ import { countDelete, fillSlots } from "./deleted-keys.ts";
 /** A smaller collection needs a few megabytes at most when it grows. */
 export const minLargeSize = 50_000;
 
+export const slotBytes = { Map: 28, Set: 20 } as const;
+
 export function capacityFor(count: number): number {
   return count <= 4 ? 4 : 2 ** (32 - Math.clz32(count - 1));
 }
 
-/** The size of the table for the properties of a dictionary, which the engine keeps at most two thirds full. */
+/** The slots of the table for the properties of a dictionary, which the engine keeps at most two thirds full. */
+export function propertyCapacity(count: number): number {
+  return capacityFor(Math.ceil(1.5 * count));
+}
+
 export function propertyTableBytes(count: number): number {
-  return capacityFor(Math.ceil(1.5 * count)) * 24;
+  return propertyCapacity(count) * 24;
 }
 
 /**

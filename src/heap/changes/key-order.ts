@@ -31,15 +31,15 @@ export class KeyOrder {
     return found.reverse();
   }
 
-  /** Returns the shortest end of the first `length` keys that has all `wanted` ones. */
-  suffixWith(wanted: readonly unknown[], length: number): unknown[] {
+  /** Returns where the shortest end of the first `length` keys begins that has all `wanted` ones. */
+  startOfSuffix(wanted: readonly unknown[], length: number): number {
     const missing = new Set(wanted);
     let start = length;
     while (start > 0 && missing.size > 0) {
       start--;
       missing.delete(this.keys[start]);
     }
-    return this.keys.slice(start, length);
+    return start;
   }
 }
 

@@ -9,6 +9,7 @@ import { appended, none } from "../../base/short-list.ts";
 import type { OwnBefore } from "../objects/own-before.ts";
 import type { GrowthWatch } from "../objects/shapes.ts";
 import { forgetOrder, KeyOrder, retainedOrder, retainOrder, maxSmallCollectionSize } from "./key-order.ts";
+import { isShortOfMemory } from "./table-compaction.ts";
 
 /** `insert` is the `set` of a new key, which comes after all others. The log has it as a `set`. */
 export const operation = { set: 0, delete: 1, clear: 2, insert: 3 } as const;
@@ -223,20 +224,21 @@ export abstract class KeyedChanges {
     const { order } = this;
     if (order === undefined) return;
     order.keys.length = this.#orderLength;
-    if (this.#deleted > 0) this.putInOrder(order.sequence(this.#orderLength, (key) => this.has(key)));
+    if (this.#deleted > 0)
+      this.moveToEnd(order.keys, order.startOfSuffix(this.#returnedKeys(), this.#orderLength), this.#orderLength);
   }
 
-  /** Removes and inserts again all keys from the first one that is out of order. */
-  putInOrder(sequence: readonly unknown[]): void {
-    const now = this.orderedKeys();
-    let at = 0;
-    while (at < sequence.length && Object.is(now[at], sequence[at])) at++;
-    this.moveToEnd(sequence.slice(at));
+  /** The keys that the turn has deleted, and that `undo` has put back behind all others. */
+  #returnedKeys(): unknown[] {
+    return this.keys.filter(
+      (key, at) => this.operations[at] === operation.delete && this.has(key) && this.isOrdered(key),
+    );
   }
 
-  /** Removes and inserts again those of the keys that exist. If a key occurs twice, its last position counts. */
-  moveToEnd(keys: readonly unknown[]): void {
-    for (const key of keys) {
+  /** Removes and inserts again those keys of the range that exist. If a key occurs twice, its last position counts. */
+  moveToEnd(keys: readonly unknown[], start: number, end: number): void {
+    for (let at = start; at < end; at++) {
+      const key = keys[at];
       if (!this.has(key)) continue;
       const value = this.get(key);
       this.remove(key);
@@ -245,17 +247,15 @@ export abstract class KeyedChanges {
   }
 
   /**
-   * Call it after the commit. Compacts the stored order, so that it stays proportional to the size of the collection.
+   * Call it after the commit. Drops a stored order that has too many stale entries, so that the next delete lists the keys again.
    */
   settle(): void {
     const { order } = this;
     if (order === undefined) return;
     order.stale += this.#deleted;
     const live = order.keys.length - order.stale;
-    if (this.copy !== undefined || live <= maxSmallCollectionSize) forgetOrder(this.collection);
-    else if (order.stale > live) {
-      order.keys = this.orderedKeys();
-      order.stale = 0;
-    }
+    // Stale entries keep their deleted keys in memory.
+    const isWasteful = order.stale > live || (order.stale > live / 16 && isShortOfMemory(this.collection, live));
+    if (this.copy !== undefined || live <= maxSmallCollectionSize || isWasteful) forgetOrder(this.collection);
   }
 }

@@ -16,7 +16,7 @@ interface Table {
   readonly hasValues: boolean;
   has(key: unknown): boolean;
   get(key: unknown): unknown;
-  moveToEnd(keys: readonly unknown[]): void;
+  moveToEnd(keys: readonly unknown[], start: number, end: number): void;
 }
 
 const { apply } = Reflect;
@@ -90,7 +90,7 @@ export class VirtualOrder extends KeyOrder {
   /** Gives the table this order. Open iterators are not affected, because they follow `keys`. */
   applyToTable(): void {
     this.catchUp();
-    this.table.moveToEnd(this.keys.slice(this.#firstMisplaced));
+    this.table.moveToEnd(this.keys, this.#firstMisplaced, this.keys.length);
     this.#firstMisplaced = Infinity;
     unapplied.delete(this);
   }

@@ -112,6 +112,10 @@ export class HeapSnapshot extends ImageWriter<SnapshottedHeap> implements OpenSn
     if (this.#large?.object === object) this.#large.afterRollback(isReordered);
   }
 
+  closeIterator(collection: object): void {
+    if (this.#large?.object === collection) this.#large.closeIterator();
+  }
+
   seeUnstorable(object: object): void {
     if (this.#withGaps.has(object)) this.#unstorable = object;
   }

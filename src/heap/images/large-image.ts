@@ -12,6 +12,7 @@
  *
  * heap-snapshot.ts uses this for the objects that `isLarge` selects, and image-reader.ts reads the parts. K1.
  */
+import { assert } from "../../base/assert.ts";
 import { ArrayChanges } from "../changes/array-changes.ts";
 import { turnRecordOf } from "../changes/dirty-list.ts";
 import { isSameKey, KeyedChanges, operation } from "../changes/keyed-changes.ts";
@@ -111,6 +112,11 @@ export class LargeImage {
     this.#continueBehindLast();
   }
 
+  /** Lets go of the engine's table while keys are put back. `afterUndo` or `afterRollback` then finds the position again. */
+  closeIterator(): void {
+    this.#entries = undefined;
+  }
+
   /** Begins again if the key written last is gone, or may have moved behind keys that are not written yet. */
   #continueBehindLast(): void {
     this.#takeChanges();
@@ -192,6 +198,7 @@ export class LargeImage {
   }
 
   #writeBytes({ writer }: ImageWriter, maxBytes: number): boolean {
+    assert(this.shape.kind === "arrayBuffer", "the iterator of a Map or Set is open between turns");
     const buffer = this.object as ArrayBuffer;
     const bytes = new Uint8Array(
       buffer,

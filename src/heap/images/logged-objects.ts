@@ -19,6 +19,8 @@ export interface OpenSnapshot extends PatchWatcher {
   seeUndone(object: object, before: object): void;
   /** Call it when a savepoint that changed the object was rolled back. `isReordered`: keys were put back in order. */
   seeRolledBack(object: object, isReordered: boolean): void;
+  /** Called before an undo or a rollback compacts the table of a Map or Set. */
+  closeIterator(collection: object): void;
   /** Call it when an untracked write has left something in the object that no patch can log. */
   seeUnstorable(object: object): void;
 }

@@ -75,6 +75,7 @@ export function keyedTarget(object: object, tables?: TableWatch): KeyedTarget {
       setOwn(dictionary, key as string, value);
     },
     delete(key) {
+      tables?.beforeDelete(dictionary, key as string);
       addToKeyCount(dictionary, -1);
       delete dictionary[key as string];
     },

@@ -3,13 +3,14 @@
  * will be, so each table is doubled step by step, and needs its old and its new memory at the same time.
  */
 import { hasPropertyTable, minLargeSize, propertyTableBytes, tableOf } from "../changes/hash-tables.ts";
+import { allowCompaction, beforePropertyDelete, type TableMemory } from "../changes/table-compaction.ts";
 import { entriesBytes, transientDictionaryBytes } from "../images/load-size.ts";
+import { keyCountOf } from "../objects/key-counts.ts";
 
 export interface TableWatchPorts {
   /** Called before a Map or Set allocates this many bytes. It may throw. */
   beforeGrowth(bytes: number): void;
-  /** Called when a dictionary is likely to allocate this many bytes soon. */
-  makeRoom(bytes: number): void;
+  memory(): TableMemory | undefined;
 }
 
 const { has: mapHas } = Map.prototype;
@@ -46,6 +47,12 @@ export class TableWatch {
     this.transientBytes = Math.max(this.transientBytes, transientDictionaryBytes(count, key));
     // The count may be a little too low, so room is made one check earlier too.
     const bytes = propertyTableBytes(count + 2 * keysPerCheck);
-    if (bytes > propertyTableBytes(count) && hasPropertyTable(count, key)) this.#ports.makeRoom(bytes);
+    if (bytes > propertyTableBytes(count) && hasPropertyTable(count, key)) this.#ports.memory()?.makeRoom(bytes);
+  }
+
+  beforeDelete(dictionary: object, key: string): void {
+    if (keyCountOf(dictionary) < minLargeSize) return;
+    allowCompaction(dictionary, this.#ports.memory());
+    beforePropertyDelete(dictionary, key);
   }
 }

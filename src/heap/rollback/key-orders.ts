@@ -6,6 +6,7 @@
 import { assert } from "../../base/assert.ts";
 import { DictionaryChanges } from "../changes/dictionary-changes.ts";
 import { turnRecordOf } from "../changes/dirty-list.ts";
+import { minLargeSize } from "../changes/hash-tables.ts";
 import { wrapSerializers } from "../changes/host-functions.ts";
 import { KeyOrder, maxSmallCollectionSize, retainedOrder, retainOrder } from "../changes/key-order.ts";
 import { type KeyedAccess, KeyedChanges } from "../changes/keyed-changes.ts";
@@ -54,8 +55,13 @@ export class KeyOrders {
   #list(access: KeyedAccess): KeyOrder {
     const order = new ListedOrder(access.orderedKeys());
     // The turn's record would list the keys a second time, which takes 14 ms for 30,000 properties.
-    if (isUntouched(access.collection) && order.keys.length > maxSmallCollectionSize)
-      retainOrder(access.collection, new KeyOrder([...order.keys]));
+    if (isUntouched(access.collection) && order.keys.length > maxSmallCollectionSize) {
+      // The heap may have no room for two lists of a huge collection.
+      const isShared = order.keys.length >= minLargeSize;
+      const stored = new KeyOrder(isShared ? order.keys : [...order.keys]);
+      retainOrder(access.collection, stored);
+      if (isShared) return stored;
+    }
     if (this.#mayGetAnyKey(access)) return order;
     order.isOfProperties = access instanceof DictionaryChanges;
     if (order.isOfProperties)
@@ -133,15 +139,16 @@ export class KeyOrders {
   /** Moves the returned keys into their positions, unless the collection gets a virtual order, which is returned. */
   #moveOrDefer(access: KeyedAccess, { order, length }: EarlierOrder, returned: unknown[]): VirtualOrder | undefined {
     const { collection } = access;
-    const keys = order.suffixWith(returned, length);
+    const start = order.startOfSuffix(returned, length);
+    const count = length - start;
     this.#movedCounts ??= new WeakMap();
     const movedCount = this.#movedCounts.get(collection) ?? 0;
-    const isCostly = movedCount > 0 && movedCount + keys.length > maxMovedKeys && keys.length > maxSmallCollectionSize;
+    const isCostly = movedCount > 0 && movedCount + count > maxMovedKeys && count > maxSmallCollectionSize;
     const virtual = isCostly && this.#mayBeVirtual(access) ? addVirtualOrder(access) : undefined;
     if (virtual === undefined) {
-      access.moveToEnd(keys);
-      this.#movedCounts.set(collection, movedCount + keys.length);
-      const becomesSlow = movedCount < minReportedKeys && movedCount + keys.length >= minReportedKeys;
+      access.moveToEnd(order.keys, start, length);
+      this.#movedCounts.set(collection, movedCount + count);
+      const becomesSlow = movedCount < minReportedKeys && movedCount + count >= minReportedKeys;
       if (becomesSlow && access instanceof DictionaryChanges) this.#heap.note({ message: slowRollbacks });
     } else {
       wrapSerializers();

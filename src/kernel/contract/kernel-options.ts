@@ -97,6 +97,8 @@ export interface MemoryGauge {
   hasRoomFor(bytes: number): boolean;
   /** How much a cache may grow without bringing the heap near a shortage. */
   freeCacheBytes?(): number;
+  /** Like `hasRoomFor`, but collects no garbage, and may be called at any time. */
+  isFree?(bytes: number): boolean;
   /** Collects garbage if that is needed before this much is allocated. */
   makeRoom?(bytes: number): void;
   /** Called in a turn: whether a start could allocate this much at the end of the log. If not, a snapshot becomes due. */

@@ -50,6 +50,10 @@ export class MemoryUse {
     return this.#heap.growth.tableBytes;
   }
 
+  isFree(bytes: number): boolean {
+    return this.#gauge?.isFree?.(bytes) !== false;
+  }
+
   makeRoom(bytes: number): void {
     this.#gauge?.makeRoom?.(bytes);
   }
