@@ -3,6 +3,7 @@
  * that have a tombstone in the write buffer, and adds the buffer's own rows. So a turn never changes a count: each new file brings the
  * counts of the groups that it changes, and the name of a group leaves the files together with its last row.
  */
+import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
@@ -10,9 +11,10 @@ import type { MayWait } from "../running/needs.ts";
 import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { SortedBatch } from "../sorted/write-buffer.ts";
 import type { NodeState } from "../state/node-state.ts";
-import type { TableIndex } from "../state/table-watcher.ts";
-import { countKeyOf, findsDroppedRows, isRowKey, rowTablesOf } from "./row-entries.ts";
-import { ChurnMap, Counts } from "../collections/churn-map.ts";
+import { afterAll } from "../state/sorted-texts.ts";
+import type { TableIndex, WatchedTable } from "../state/table-watcher.ts";
+import { findsDroppedRows, groupInKey, isRowKey, rowTablesOf } from "./row-entries.ts";
+import { Counts } from "../collections/churn-map.ts";
 
 /**
  * A *sweep* writes a new file in slices between turns. One slice reads this many counts, or passes this many entries.
@@ -38,25 +40,28 @@ export function decodeCount(bytes: Uint8Array): number | undefined {
   return bytes.length === 0 ? undefined : new Reader(bytes).uint();
 }
 
-/** An index of the write buffer's entries or of its tombstones, in memory. */
+/** Counts the rows among the write buffer's entries or among its tombstones, in memory. */
 class RowsByGroup implements TableIndex<string, string> {
-  readonly #rows = new ChurnMap<string, true>();
-  readonly #counts = new Counts<string>();
+  readonly countsKeys = true;
+  #counts = new Counts<string>();
+
+  fill(table: WatchedTable<string, string>): void {
+    this.#counts = new Counts();
+    for (const key of table.keys()) this.add(key);
+  }
 
   add(key: string): void {
-    if (!isRowKey(key) || this.#rows.has(key)) return;
-    this.#rows.set(key, true);
-    this.#counts.add(countKeyOf(key), 1);
+    if (isRowKey(key)) this.#counts.add(groupInKey(key), 1);
   }
 
   remove(key: string): void {
-    if (!isRowKey(key) || !this.#rows.has(key)) return;
-    this.#rows.delete(key);
-    this.#counts.add(countKeyOf(key), -1);
+    if (isRowKey(key)) this.#counts.add(groupInKey(key), -1);
   }
 
   count(countKey: string): number {
-    return this.#counts.get(countKey);
+    const count = this.#counts.get(countKey.slice(0, -afterAll.length));
+    assert(count >= 0, "only rows that were counted are removed");
+    return count;
   }
 }
 
@@ -95,14 +100,15 @@ export class RowCounts {
     let work = 0;
     for (const [key, value] of entries) {
       if (++work % perSlice.entries === 0) yield;
-      if (!isRowKey(key) || isDropped(key)) continue;
+      if (!isRowKey(key)) continue;
       const change = Number(value !== null) - Number(this.#store.buffer?.hasTombstone(key) === true);
-      const group = countKeyOf(key);
+      const group = groupInKey(key);
       changes.set(group, (changes.get(group) ?? 0) + change);
     }
     work = 0;
-    for (const [key, change] of changes) {
-      if (change === 0) continue;
+    for (const [group, change] of changes) {
+      if (change === 0 || isDropped(group)) continue;
+      const key = group + afterAll;
       if (++work % perSlice.counts === 0) yield;
       const stored = this.#tryStoredCount(key);
       if (stored === undefined) entries.set(key, unknownCount);

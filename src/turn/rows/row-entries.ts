@@ -68,7 +68,12 @@ export function countKey(table: number, group: string): string {
 
 /** The key of the count that includes this row. */
 export function countKeyOf(rowKey: string): string {
-  return rowKey.slice(0, endOfSequence(rowKey, rowKey.indexOf(" ") + 1)) + afterAll;
+  return groupInKey(rowKey) + afterAll;
+}
+
+/** The beginning of a row's key, with its table and its group. */
+export function groupInKey(rowKey: string): string {
+  return rowKey.slice(0, endOfSequence(rowKey, rowKey.indexOf(" ") + 1));
 }
 
 export function copiedRowsKey(table: number, name: string): string {
