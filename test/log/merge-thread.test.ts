@@ -17,10 +17,12 @@ import { DiskWork } from "#maceken/log/disk/disk-work.js";
 import { sortedName } from "#maceken/log/disk/file-names.js";
 import { mergeSortedFiles, writeSortedFile } from "#maceken/log/sorted/whole-file.js";
 import { type SortedJobResult, SortedJobs } from "#maceken/log/writing/sorted-jobs.js";
+import { mergeProtocol } from "#maceken/node/merging/merge-messages.js";
 import { startMergeWorker, ThreadOffloader } from "#maceken/node/merging/merge-offloader.js";
 import { findsExpiredBy } from "#maceken/turn/sleep/expired-entries.js";
 import { entriesOf, idOf, valueFor } from "./sorted-harness.ts";
 
+const program = new URL("../../dist/bundle/sorted-merge-thread.js", import.meta.url);
 const expiry = { rowTables: { last: 2, live: new Set([2]) }, expiredUpTo: 5 };
 /** An expired idempotency key, ordinary entries, a value that is longer than all buffers, and rows of a dropped and a live table. */
 const older: SortedEntry[] = [
@@ -119,7 +121,7 @@ function errorOf(result: SortedJobResult): MaceKenError {
 }
 
 test("large merges share one thread and give the same bytes, and new files wait behind too many", async (t) => {
-  const rig = new Rig(t);
+  const rig = new Rig(t, () => new Worker(program, { execArgv: [], workerData: mergeProtocol }));
   await rig.assertMerges(mergeInto(3, { sourceBytes: 1_000 }));
   assert.equal(rig.workers.length, 0);
   rig.disk.readCount = 0;
@@ -178,7 +180,13 @@ test("a merge fails if its thread ends halfway, and the next one needs no thread
   assert.equal(rig.workers.length, 1);
 });
 
-const program = new URL("../../dist/bundle/sorted-merge-thread.js", import.meta.url);
+test("a small container starts no thread", async (t) => {
+  t.mock.method(process, "constrainedMemory", () => 256 * 1024 * 1024);
+  const rig = new Rig(t);
+  await rig.assertMerges(mergeInto(3));
+  assert.equal(rig.workers.length, 0);
+});
+
 const absentThreads: Record<string, () => Worker> = {
   "is forbidden": () => assert.fail("no permission"),
   "has no file": () => new Worker(new URL("missing.js", program), { execArgv: [] }),

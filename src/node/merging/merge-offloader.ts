@@ -21,6 +21,8 @@ const maxWriteBytes = 128 * 1024;
 const idleTimeoutMs = 60_000;
 /** After a thread has failed, the log merges by itself for this long. That includes the next try of a failed merge. */
 const restartDelayMs = 600_000;
+/** The thread takes about 25 MB, which a smaller container may not have left. */
+const minContainerBytes = 500_000_000;
 
 export function startMergeWorker(): Worker {
   return new Worker(new URL("./sorted-merge-thread.js", import.meta.url), {
@@ -81,7 +83,7 @@ export class ThreadOffloader implements MergeOffloader {
   }
 
   #start(): MergeThread | undefined {
-    if (performance.now() < this.#noStartBeforeMs) return undefined;
+    if (performance.now() < this.#noStartBeforeMs || !suitsProcess()) return undefined;
     let thread: MergeThread;
     try {
       thread = { freeBuffers: [newSharedBuffer()], merges: new Map(), worker: this.#startWorker() };
@@ -115,6 +117,12 @@ export class ThreadOffloader implements MergeOffloader {
     if (thread === this.#thread) this.#thread = undefined;
     void thread.worker.terminate();
   }
+}
+
+function suitsProcess(): boolean {
+  // Only Node is known to share the memory behind a view in a message. With a copy, the log would write wrong bytes.
+  if ("Bun" in globalThis || "Deno" in globalThis) return false;
+  return (process.constrainedMemory() || Infinity) >= minContainerBytes;
 }
 
 function newSharedBuffer(): Uint8Array {
