@@ -9,6 +9,7 @@ import { MaceKenError } from "#maceken/base/error.js";
 import { app, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
+import { StandbyReads } from "#maceken/kernel/standby-reads.js";
 import { isUpToDate } from "#maceken/kernel/collections/timer-queue.js";
 import { collectGarbage } from "#maceken/node/process/engine-heap.js";
 import type { AppDefinition } from "#maceken/service/app.js";
@@ -36,6 +37,7 @@ class Hall extends Service {
 
 class Booth extends Service<typeof effects> {
   static readonly messages: Messages<Booth> = {
+    look: { readOnly: true },
     move: true,
     remind: true,
     repeat: true,
@@ -56,6 +58,9 @@ class Booth extends Service<typeof effects> {
   constructor(hall: string, _id: string) {
     super();
     this.hall = hall;
+  }
+  look() {
+    return this.moves;
   }
   move() {
     this.moves++;
@@ -217,6 +222,16 @@ test("indexes and checks that have followed a log agree with those that are made
   }
   for (const each of ["a missing kind", "a missing method", "timers", "calls", "effects", "deferred", "dead", "ended"])
     assert.ok(seen.has(each), `some log ends with ${each}`);
+});
+
+test("the reads of a standby leave its indexes as they are", async () => {
+  const node = new KernelOnFiles(fairOf(1), { audit: "off" });
+  for (const booth of booths) node.call(`${booth}.move`);
+  const standby = await load(node, fairOf(1), indexInAdvance);
+  assert.ok(standby.loader.show());
+  const reads = new StandbyReads(standby.kernel, standby.loader);
+  assert.equal(reads.answer({ service: booths[0]!, method: "look", args: [], via: "http" }, 0)?.value, 1);
+  assert.deepEqual(start(standby), start(await load(node, fairOf(1))));
 });
 
 /** The Maps and Sets of which the action reads more than the first entry. */
