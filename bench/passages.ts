@@ -30,6 +30,7 @@ const tables: Readonly<Record<string, readonly RunName[]>> = {
   "## A long run with one busy owner": ["tpcc-long"],
   "## Lists and erasing": ["lists", "lists-million", "lists-awake"],
   "## Sleeping keys": ["sleep"],
+  "## Pauses": ["pause"],
   "## A backlog": ["backlog"],
   "## Export and SQL": ["export"],
   "## Import": ["import"],
@@ -43,6 +44,7 @@ export function passagesOf(committed: Committed): Passage[] {
   return [
     { path: "README.md", heading: "## How fast", text: headline(committed) },
     { path: "docs/guide/when-to-use.md", heading: "## Speed", text: workflows },
+    { path: "docs/guide/sleep.md", heading: "## A budget for awake keys", text: restartAgainstSpeed() },
     { path: "docs/benchmarks/README.md", heading: "# How fast it is", text: peerTable(committed) },
     { path: overview, heading: "# Measurements and targets", text: summary(committed) },
     ...Object.entries(tables).map(([heading, runs]) => ({ path: overview, heading, text: tableOf(runs) })),
@@ -62,6 +64,12 @@ function tableOf(names: readonly RunName[]): string {
   const runs = names.map((name) => readResult(name) as SavedReadings);
   const table = markdown(cellsOf(runs.flatMap(({ readings }) => readings)));
   return `${table}\n\n${captionOf(names, runs[0]!)}`;
+}
+
+function restartAgainstSpeed(): string {
+  const { readings } = readResult("pause") as SavedReadings;
+  const shown = ["keys that sleep", "requests a second", "processor time of a request", "`kill -9`"];
+  return markdown(cellsOf(readings.filter(({ what }) => shown.includes(what))));
 }
 
 function againstLastRelease(): string {

@@ -18,6 +18,7 @@ export const publishedRuns = {
   tpcc: { args: "tpcc" },
   "tpcc-long": { args: "tpcc --long 100000 --skip-crash" },
   sleep: { args: "sleep --keys 1000000 --new-machine" },
+  pause: { args: "pause --awake-memory 16MB,64MB,1GB --events kill --rounds 3" },
   lists: { args: "lists" },
   "lists-million": { args: "lists --keys 1000000" },
   "lists-awake": { args: "lists --keys 1000000 --awake" },

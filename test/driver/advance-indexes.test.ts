@@ -71,7 +71,7 @@ class Booth extends Service<typeof effects> {
   repeat() {
     this.turn.every(this.move, 400);
   }
-  ring() {
+  private ring() {
     this.moves++;
   }
   async wait() {
@@ -87,7 +87,7 @@ class Booth extends Service<typeof effects> {
   spoil() {
     this.turn.schedule(this.fail, 1);
   }
-  fail() {
+  private fail() {
     throw new Error("spoilt");
   }
   later() {}
