@@ -243,6 +243,7 @@ export class KernelLoader {
       }
       // The first turn of a process may change what any entry means, and so may another class.
       if (head.run?.kind === "began" || classChanges !== this.#heap.progress.classChanges) this.dropIndexes();
+      if (head.run?.kind === "began") kernel.hasRehearsedLists = false;
       if (this.#advance !== undefined) {
         this.#heap.prepare();
         this.#advance.afterTurn();
@@ -277,6 +278,11 @@ export class KernelLoader {
     this.#advance?.indexes.abandon();
     this.#advance = undefined;
     this.#updateWatches();
+  }
+
+  /** Call it if a rehearsal of this start has left no list to be rebuilt. The start then samples fewer keys. */
+  trustLists(): void {
+    this.#kernel.hasRehearsedLists = true;
   }
 
   /** See HeapLoader.show. */

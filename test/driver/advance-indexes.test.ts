@@ -22,6 +22,13 @@ const effects = { print: effect(async () => null) };
 const failure = { ok: false, error: new MaceKenError("MK_PARKED", "no paper") } as const;
 const methods = ["move", "move", "remind", "repeat", "wait", "ask", "print", "spoil", "later", "end", "erase"] as const;
 
+let computedRows = 0;
+
+function aisleOf(moves: number): number {
+  computedRows++;
+  return moves % 3;
+}
+
 class Hall extends Service {
   static readonly messages: Messages<Hall> = { answer: true, erase: true };
   constructor(_hall: string) {
@@ -50,7 +57,7 @@ class Booth extends Service<typeof effects> {
     erase: true,
   };
   static readonly lists = {
-    byAisle: list(({ moves }: Booth) => ({ group: [moves % 3], order: moves, row: moves })),
+    byAisle: list(({ moves }: Booth) => ({ group: [aisleOf(moves)], order: moves, row: moves })),
     byStep: list(({ moves }: Booth) => [1, 2].slice(moves % 3).map((step) => ({ group: [step], row: moves }))),
   };
   readonly hall: string;
@@ -232,6 +239,20 @@ test("the reads of a standby leave its indexes as they are", async () => {
   const reads = new StandbyReads(standby.kernel, standby.loader);
   assert.equal(reads.answer({ service: booths[0]!, method: "look", args: [], via: "http" }, 0)?.value, 1);
   assert.deepEqual(start(standby), start(await load(node, fairOf(1))));
+});
+
+test("a start after a clean rehearsal computes the rows of few keys", async () => {
+  const node = new KernelOnFiles(fairOf(1), { audit: "off" });
+  for (let id = 0; id < 1_001; id++) node.ask(`${halls[0]}.--booths.--${id}.move`);
+  node.settle();
+  const sampledBy = async (between?: (loader: KernelLoader) => void): Promise<number> => {
+    const { loader } = await load(node, fairOf(1), between);
+    computedRows = 0;
+    finish(loader);
+    return computedRows;
+  };
+  assert.equal(await sampledBy(), 501);
+  assert.equal(await sampledBy((loader) => loader.trustLists()), 48);
 });
 
 /** The Maps and Sets of which the action reads more than the first entry. */

@@ -171,9 +171,10 @@ export class Standby implements Predecessor {
       .catch(() => undefined);
     const follower = load(kernel);
     const isOther = this.#changesVersion(kernel, follower);
-    const { rehearsedMs, reversibleVersion }: Rehearsal = isOther
+    const { rehearsedMs, keepsLists, reversibleVersion }: Rehearsal = isOther
       ? rehearseHandOver(load(makeCopy()), kernel.view.options.app, atStart(), () => this.#ports.nowMs())
       : { rehearsedMs: 0 };
+    if (keepsLists === true) follower.loader.trustLists();
     // Garbage is collected now, or the engine would do it while clients wait.
     this.#options.collectGarbage();
     const caughtUp = (): void => {

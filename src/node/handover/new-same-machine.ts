@@ -217,7 +217,7 @@ export class TakeOver implements Predecessor {
         level: "info",
         message: `this process loads ${Math.round(bytes / 1e6)} MB, and tries its version on a copy: the node goes on meanwhile`,
       });
-    const { rehearsedMs, reversibleVersion } = await this.read(() =>
+    const { rehearsedMs, keepsLists, reversibleVersion } = await this.read(() =>
       rehearseHandOver(load(makeCopy()), kernel.view.options.app, atStart(), () => performance.now()),
     );
     await bindPorts?.();
@@ -227,6 +227,7 @@ export class TakeOver implements Predecessor {
         message: `the first turn of this version takes about ${(rehearsedMs / 1000).toFixed(1)} s: requests wait for it`,
       });
     const follower = load(kernel);
+    if (keepsLists === true) follower.loader.trustLists();
     const known = new KnownSegments();
     known.open = follower.segment ?? 0;
     await this.read(() => openLog(known));

@@ -11,6 +11,8 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 
 export interface Rehearsal {
   readonly rehearsedMs: number;
+  /** Whether no list has to be rebuilt. */
+  readonly keepsLists?: boolean;
   /** The version of the new app, if the old code can go on after its first turn. */
   readonly reversibleVersion?: number | undefined;
 }
@@ -23,7 +25,8 @@ export function rehearseHandOver(
   nowMs: () => number,
 ): Rehearsal {
   const rehearsedMs = rehearse(copy, time, nowMs);
-  return { rehearsedMs, reversibleVersion: isReversible(copy, app) ? app.version : undefined };
+  const keepsLists = [...(copy.loader.state.lists?.values() ?? [])].every(({ rebuild }) => rebuild === undefined);
+  return { rehearsedMs, keepsLists, reversibleVersion: isReversible(copy, app) ? app.version : undefined };
 }
 
 function isReversible({ loader }: KernelFollower, app: AppDefinition): boolean {

@@ -18,7 +18,7 @@ import type { NodeState } from "../state/node-state.ts";
 export const sampleSizes = {
   /** The number of keys of each kind. Sleepers (keys on disk) get what the awake keys leave of it, and at least half. */
   full: 1_000,
-  /** The same for a larger kind whose code is unchanged. Only a setting, such as a variable of the environment, can have changed its rows. */
+  /** The same for a larger kind after a rehearsal, or if only a setting, such as a variable of the environment, can have changed its rows. */
   routine: 50,
 } as const;
 
@@ -53,7 +53,8 @@ export function checkSample(
 ): SampleResult {
   const changed = new Set<DeclaredList>();
   const keyCount = lists.names.count(kind);
-  const size = isRoutine && keyCount > sampleSizes.full ? sampleSizes.routine : sampleSizes.full;
+  const isTrusted = isRoutine || turn.ports.hasRehearsedLists?.() === true;
+  const size = isTrusted && keyCount > sampleSizes.full ? sampleSizes.routine : sampleSizes.full;
   let sampledCount = 0;
   for (const { key, role, storedIn } of sampleOf(turn, lists, kind, size, takesAllAwake)) {
     sampledCount++;
@@ -104,9 +105,10 @@ function* sampleOf(
   const { awake } = lists.names;
   const stride = Math.ceil(awake.count(kind) / size);
   let at = 0;
-  for (const name of awake.all(kind)) {
-    const role = at++ % stride === 0 ? "sample" : "upgraded";
-    const key = role === "sample" || takesAllAwake ? lists.keyOf(turn.state, name) : undefined;
+  for (const name of takesAllAwake ? awake.all(kind) : awake.everyNth(kind, stride)) {
+    const role = !takesAllAwake || at % stride === 0 ? "sample" : "upgraded";
+    at++;
+    const key = lists.keyOf(turn.state, name);
     if (key !== undefined) yield { key, role, storedIn: ({ rows }) => rows.get(name) };
   }
   if (!lists.sleepers.store.isAvailable) return;

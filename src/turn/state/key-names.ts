@@ -38,6 +38,10 @@ export class KeyNames implements TableIndex<string, object> {
     return this.#byKind.get(kind)!;
   }
 
+  everyNth(kind: KindDefinition, stride: number): string[] {
+    return this.#byKind.get(kind)!.everyNth(stride);
+  }
+
   /** The names that begin with `prefix` and sort behind `after`, in order. */
   withPrefix(kind: KindDefinition, prefix: string, after = ""): Iterable<string> {
     return this.#byKind.get(kind)!.withPrefix(prefix, after);

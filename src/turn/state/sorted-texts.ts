@@ -56,6 +56,15 @@ export class SortedTexts {
     return found;
   }
 
+  /** The texts whose positions are multiples of `stride`. */
+  everyNth(stride: number): string[] {
+    const found: string[] = [];
+    this.#tree.forEachPair((text, _, at) => {
+      if (at % stride === 0) found.push(text);
+    });
+    return found;
+  }
+
   /** The texts that begin with `prefix` and sort behind `after`, in order. The set must not change while they are read. */
   *withPrefix(prefix: string, after = ""): Iterable<string> {
     for (const [text] of this.#tree.entries(after < prefix ? prefix : `${after}\0`, [])) {
