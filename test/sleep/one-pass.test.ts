@@ -87,8 +87,8 @@ test("a key is decoded once and written once for its upgrade and three lists, an
   deploy(...upgraded("this.code *= -1; this.rank *= -1;"));
   const { sleepers } = node.kernel.executor;
   const [loads, writes] = [t.mock.method(sleepers, "load"), t.mock.method(sleepers, "rewrite")];
-  assert.deepEqual(call("first").rows, [-159]);
   node.pass(1_000);
+  assert.deepEqual(call("first").rows, [-159]);
   const billLoads = loads.mock.calls.filter(({ arguments: [{ name }] }) => name.includes("bills"));
   assert.deepEqual([billLoads.length, writes.mock.callCount(), node.kernel.state.keyed!.size], [60, 60, 0]);
 });

@@ -20,8 +20,8 @@ export const command: CommandSpec = {
   summary: "show a node's lists or the rows of one list, or rebuild lists",
   description: [
     "Without LIST, shows each list with its number of rows and its state. Rows are sorted by owner, group and `order`.",
-    "--rebuild computes the rows of every keyed service again, in the background. Use it after you change code that a list's",
-    "function calls. Readers of an owner's list wait until that owner's rows are rebuilt; readers of a global list wait for all rows.",
+    "--rebuild computes the rows of every keyed service again, in the background. Use it after you change a setting that a list's",
+    "function reads. Readers of an owner's list wait until that owner's rows are rebuilt; readers of a global list wait for all rows.",
     "All this also works when the node is not running: a rebuild then begins when the node starts.",
   ].join("\n"),
   arguments: [

@@ -38,7 +38,7 @@ export const command: CommandSpec = {
     "",
     "`changes` counts, by class, the objects that this turn would change, for instance in `upgraded`, and shows the first few values.",
     "`defaults` says what changes for this app if that option of `app` is added, changed or removed.",
-    "`lists` names the lists that would be rebuilt in the background after the start, and why,",
+    "`lists` names the lists that would be rebuilt or compared in the background after the start, and why,",
     `and the suspended calls that hold a rebuilt or removed list. If a unique list would have duplicates, the exit code is ${exitCode.appFailed}.`,
     "`who waits` says for each rebuilt list whose requests would wait, for how many keys, and how to avoid that.",
     "`classes` also counts objects that were removed from the state after the last snapshot.",
