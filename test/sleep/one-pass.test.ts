@@ -49,7 +49,7 @@ const bill = (id: number): string => nameOfPath(["firms", "a", "bills", `${id}`]
 
 function sleepingFirms(t: TestContext, sizes: Record<string, number> = { a: 60 }, ...always: Edit[]) {
   const usualSizes = { ...sampleSizes };
-  Object.assign(sampleSizes, { full: 4, routine: 2 });
+  Object.assign(sampleSizes, { full: 4, routine: 2, upgraded: 4 });
   limitBatches(3);
   t.after(() => {
     Object.assign(sampleSizes, usualSizes);

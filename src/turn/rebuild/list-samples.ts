@@ -20,6 +20,8 @@ export const sampleSizes = {
   full: 1_000,
   /** The same for a larger kind after a rehearsal, or if only a setting, such as a variable of the environment, can have changed its rows. */
   routine: 50,
+  /** The sleepers of a larger kind that are upgraded while all readers wait. */
+  upgraded: 200,
 } as const;
 
 export interface SampleOptions {
@@ -126,7 +128,8 @@ function* sampleOf(
 }
 
 /** The names of the sampled sleepers whose upgrade is due. */
-export function sampleDueKeys(state: NodeState, { sleepers }: StoredLists, kind: KindDefinition): string[] {
-  const due = sampleSleepers(sleepers, kind, sampleSizes.full).filter((sleeper) => awaitsUpgrade(state, sleeper));
+export function sampleDueKeys(state: NodeState, { sleepers, names }: StoredLists, kind: KindDefinition): string[] {
+  const size = names.count(kind) > sampleSizes.full ? sampleSizes.upgraded : sampleSizes.full;
+  const due = sampleSleepers(sleepers, kind, size).filter((sleeper) => awaitsUpgrade(state, sleeper));
   return due.map(({ name }) => name);
 }

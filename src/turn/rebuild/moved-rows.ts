@@ -16,6 +16,8 @@ export interface RebuiltRows {
  */
 export function groupsOfMove({ before, after }: RebuiltRows): string[] {
   if (areSameRows(before, after)) return [];
+  if (typeof before === "string" && typeof after === "string")
+    return after.startsWith(withoutValue(before)) ? [] : [groupOfRow(before), groupOfRow(after)];
   const lost = new Set(rowsIn(before).map(withoutValue));
   const gained: string[] = [];
   for (const position of rowsIn(after).map(withoutValue)) if (!lost.delete(position)) gained.push(position);

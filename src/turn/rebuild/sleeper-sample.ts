@@ -10,7 +10,8 @@ import { type Sleeper, sleeperKey, sleeperRange, sleeperTag } from "../sorted/sl
 import type { Sleepers } from "../sorted/sleepers.ts";
 
 /** Each piece costs two seeks in every file. */
-const keysPerPiece = 20;
+const pieceCount = 40;
+const minKeysPerPiece = 5;
 const maxImageBytes = 4 * 1024 * 1024;
 
 /** Damage only makes the sample smaller. */
@@ -18,6 +19,7 @@ export function sampleSleepers(sleepers: Sleepers, kind: KindDefinition, max: nu
   const spaces = spacesOf(kind).filter((space) => sleepers.count(sleeperTag.space(space)) > 0);
   const pieces = spaces.map((space) => sleeperRange(space));
   const found: Sleeper[] = [];
+  const keysPerPiece = Math.max(minKeysPerPiece, Math.ceil(max / pieceCount));
   let bytes = 0;
   // The loop also visits the pieces that it adds.
   for (const piece of pieces) {

@@ -124,19 +124,19 @@ export function replaceOnDisk(
   before: StoredRows | undefined,
   after: StoredRows | undefined,
 ): void {
-  const gone = new Set(rowsIn(before));
-  const added = rowsIn(after).filter((row) => !gone.delete(row));
-  const entries = new Map<string, Uint8Array>();
-  packRows(table.table, added, entries);
-  for (const row of gone) {
-    const key = rowKey(table.table, row);
-    const value = entries.get(key);
-    if (value === undefined) store.delete(key);
-    else store.replace(key, value);
-    entries.delete(key);
+  const prefix = rowPrefix(table.table);
+  const gone = new Map<string, string>();
+  for (const row of rowsIn(before)) gone.set(row.slice(0, valueStart(row)), row);
+  for (const row of rowsIn(after)) {
+    const position = row.slice(0, valueStart(row));
+    const former = gone.get(position);
+    gone.delete(position);
+    if (former === undefined) store.put(prefix + position, row.slice(position.length));
+    else if (former !== row) store.replace(prefix + position, row.slice(position.length));
   }
-  for (const [key, value] of entries) store.put(key, value);
-  if (added.length !== gone.size) touch(table).rowsOnDisk = (table.rowsOnDisk ?? 0) + added.length - gone.size;
+  for (const position of gone.keys()) store.delete(prefix + position);
+  const growth = rowsIn(after).length - rowsIn(before).length;
+  if (growth !== 0) touch(table).rowsOnDisk = (table.rowsOnDisk ?? 0) + growth;
 }
 
 export function moveToHeap(store: SortedStore, table: NumberedRows, name: string, rows: StoredRows): void {

@@ -1,8 +1,8 @@
 /** The stored rows of a node's lists: writes those of a key, and has the indexes from which they are read. */
 import { MaceKenError, messageOf, stackOf } from "../../base/error.ts";
-import { formatName } from "../../base/service-key.ts";
+import { formatName, pathSeparator } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { type DeclaredList, type Kinds, prefixBelow } from "../../service/kinds.ts";
+import type { DeclaredList, Kinds } from "../../service/kinds.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { mustWait } from "../running/needs.ts";
 import type { RowSource } from "../current/turn-keys.ts";
@@ -166,23 +166,21 @@ export function storedList({ lists }: NodeState, id: string): StoredList {
  */
 export function isAheadOf(
   cursor: PassCursor | undefined,
-  { kind, isGlobal }: DeclaredList,
-  key: Pick<ListedKey, "name" | "params">,
+  { isGlobal }: DeclaredList,
+  key: Pick<ListedKey, "name">,
 ): boolean {
   if (cursor === undefined || key.name <= cursor.after) return false;
-  return isGlobal || cursor.ahead.size === 0 || key.name > (cursor.ahead.get(prefixBelow(kind, key.params[0]!)) ?? "");
+  if (isGlobal || cursor.ahead.size === 0) return true;
+  const prefix = key.name.slice(0, key.name.lastIndexOf(pathSeparator) + pathSeparator.length);
+  return key.name > (cursor.ahead.get(prefix) ?? "");
 }
 
-export function awaitsRebuild(
-  list: DeclaredList,
-  stored: StoredList,
-  key: Pick<ListedKey, "name" | "params">,
-): boolean {
+export function awaitsRebuild(list: DeclaredList, stored: StoredList, key: Pick<ListedKey, "name">): boolean {
   return isAheadOf(stored.rebuild, list, key);
 }
 
 /** Whether the key's stored rows may come from earlier code, because a rebuild or a comparison has yet to reach it. */
-export function awaitsPass(list: DeclaredList, stored: StoredList, key: Pick<ListedKey, "name" | "params">): boolean {
+export function awaitsPass(list: DeclaredList, stored: StoredList, key: Pick<ListedKey, "name">): boolean {
   return isAheadOf(stored.rebuild, list, key) || isAheadOf(stored.comparison, list, key);
 }
 

@@ -155,7 +155,7 @@ export function serviceTagOf({ tags }: Tagged): ShapeTag {
 
 /** Undefined if the key has missed nothing. */
 export function eraOf({ sleep }: NodeState, sleeper: Tagged): Era | undefined {
-  return sleep?.eras?.get(serviceTagOf(sleeper).era);
+  return sleep?.eras?.get(Number.parseInt(sleeper.tags.find((tag) => tag.startsWith("S "))!.slice(2), 10));
 }
 
 /** Whether the key is due: an upgrade has to run code for it. */

@@ -29,7 +29,6 @@ import {
   sleeperTag,
   spaceOf,
   viewOfSleeper,
-  encodeSleeper,
 } from "./sleeper-format.ts";
 import { countHolder, keepShared } from "./shared-objects.ts";
 import { followShifts } from "./sleeping-timers.ts";
@@ -182,7 +181,7 @@ export class Sleepers {
       this.#addToCounts({ tags: after.tags.filter((tag) => !before.tags.includes(tag)) }, 1);
       this.#addToCounts({ tags: before.tags.filter((tag) => !after.tags.includes(tag)) }, -1);
     }
-    this.store.replace(sleeperKey(after.name), encodeSleeper(after, after.image));
+    this.store.replace(sleeperKey(after.name), viewOfSleeper(after, after.image));
   }
 
   /** Adds a key that has never been in the heap. */

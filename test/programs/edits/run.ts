@@ -17,7 +17,7 @@ import { sourceOf } from "./source.ts";
 
 export function runProgram(program: Program) {
   const usualSizes = { ...sampleSizes };
-  Object.assign(sampleSizes, { full: 4, routine: 2 });
+  Object.assign(sampleSizes, { full: 4, routine: 2, upgraded: 4 });
   limitBatches(program.batchSize);
   try {
     return new Run(program).play();
