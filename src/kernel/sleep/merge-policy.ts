@@ -24,11 +24,14 @@ const maxDeadAgeMs = 6 * 24 * 3_600_000;
 /** Neighbours in the state's list, the newest first. */
 type Run = readonly SortedFileInfo[];
 
-/** Returns neighbours in `files` that should be merged now, the newest first. `busy`: the files that must be left alone. */
-export function planMerge(files: Run, busy: ReadonlySet<number>, now: number): Run | undefined {
+/**
+ * Returns neighbours in `files` that should be merged now, the newest first. `busy`: the files that must be left alone. `isRewriting`: a
+ * rebuild is about to replace many more entries, so their space is reclaimed once at its end, and not again and again.
+ */
+export function planMerge(files: Run, busy: ReadonlySet<number>, now: number, isRewriting = false): Run | undefined {
   const runs = idleRuns(files, busy);
   const oldest = runs.at(-1)!.slice(-maxSources);
-  if (oldest.length > 0 && (mayBeHalfDead(oldest) || hasOverdueEntries(oldest, now))) return oldest;
+  if (oldest.length > 0 && ((!isRewriting && mayBeHalfDead(oldest)) || hasOverdueEntries(oldest, now))) return oldest;
   for (const run of runs) {
     const tier = fullTier(run);
     if (tier !== undefined) return tier.slice(-maxSources);
