@@ -97,6 +97,8 @@ export class RequestQueue {
     owner.length--;
     this.length--;
     this.#served = owner;
+    // An idle queue remembers an owner only because it is slow.
+    if (this.length === 0 && !owner.isSlow) this.#rotate();
     return request;
   }
 
