@@ -29,6 +29,7 @@ const tables: Readonly<Record<string, readonly RunName[]>> = {
   "## Transactions": ["tpcc"],
   "## A long run with one busy owner": ["tpcc-long"],
   "## Lists and erasing": ["lists", "lists-million", "lists-awake"],
+  "## Filters, sums and search": ["select"],
   "## Sleeping keys": ["sleep"],
   "## Pauses": ["pause"],
   "## A backlog": ["backlog"],

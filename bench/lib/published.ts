@@ -22,6 +22,7 @@ export const publishedRuns = {
   lists: { args: "lists" },
   "lists-million": { args: "lists --keys 1000000" },
   "lists-awake": { args: "lists --keys 1000000 --awake" },
+  select: { args: "select" },
   backlog: { args: "backlog" },
   export: { args: "export --keys 1000000" },
   import: { args: "import --rows 400000" },

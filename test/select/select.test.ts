@@ -4,11 +4,13 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ref, select } from "#maceken/index.js";
+import { app, list, type Messages, ref, select, Service } from "maceken";
+import { nameOfPath } from "#maceken/base/service-key.js";
 import { foldedWords } from "#maceken/turn/rows/words.js";
 import { ExactSum } from "#maceken/turn/scan/exact-sum.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { Random } from "../lib/random.ts";
+import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 import { byTag, type Entry, Note, note, noteName, type Owner, Shelf } from "./shelf.ts";
 
 const shelfOf = (texts: readonly Entry["text"][]): Shelf => new Shelf().fill(texts.map((text) => ({ text })));
@@ -113,6 +115,30 @@ test("a live query follows the rows that it has rejected, and not those behind i
   assert.equal(changes, 0);
   set(0);
   assert.equal(changes, 1);
+});
+
+class Sale extends Service {
+  static readonly persistentName = "SelectedSale";
+  static readonly messages: Messages<Sale> = { book: { creates: true }, total: { readOnly: true } };
+  static lists = { all: list((sale: Sale) => ({ row: sale.cents })) };
+  cents = 1;
+  constructor(_id: string) {
+    super();
+  }
+  book(): void {}
+  total(): number {
+    return select(Sale.lists.all()).sum((cents) => cents);
+  }
+}
+
+test("after a deployment that changes only `row`, a selection sees no old value", () => {
+  const shop = () => app({ version: 1, parts: false }).keyed("sales/:id", Sale);
+  const name = (id: number): string => nameOfPath(["sales", `${id}`]);
+  const node = new KernelOnFiles(shop(), { audit: "off", limits: { turnsPerStep: 1 } });
+  for (let id = 0; id < 500; id++) node.call(`${name(id)}.book`);
+  Sale.lists = { all: list((sale: Sale) => ({ row: 2 * sale.cents })) };
+  node.restart(shop(), { settles: false });
+  assert.equal(node.call(`${name(0)}.total`), 1_000);
 });
 
 test("bad input gets its error", () => {

@@ -218,6 +218,11 @@ export function positionOfRow(row: string, group: string): string {
   return row.slice(group.length, endOfSequence(row, group.length) - 1);
 }
 
+/** Whether the bounds enclose only the row whose position ends as `from` does. */
+export function isOnePosition({ from, below }: { readonly from: string; readonly below: string }): boolean {
+  return below === `${from}\x01`;
+}
+
 /** The group and the position of a row. The sorted files have only this part of it in their keys. */
 export function withoutValue(row: string): string {
   return row.slice(0, endOfSequence(row, endOfSequence(row, 0)));

@@ -9,6 +9,7 @@ import type { SortedStore } from "../sorted/sorted-store.ts";
 import type { NumberedRows } from "../state/key-tables.ts";
 import type { RowCounts } from "./row-counts.ts";
 import { countKey, isRowKey, rowInEntry, rowPrefix } from "./row-entries.ts";
+import { isOnePosition } from "./row-format.ts";
 import { terminator } from "./sortable.ts";
 
 /** Reads rows of one group for a turn. If a read would have to wait for the disk, the turn is undone and runs again. */
@@ -47,9 +48,9 @@ export class RowsOnDisk implements RowSource {
    * Answers for a range of one position, if the write buffer has it. The scan cache asks for such ranges after writes, and seeking them in
    * each file took a quarter of a search in `bench select`.
    */
-  #findInBuffer({ from, below }: KeyRange): string[] | undefined {
-    const key = from + terminator;
-    const value = below === `${from}\x01` ? this.#store.buffer?.get(key) : undefined;
+  #findInBuffer(keys: KeyRange): string[] | undefined {
+    const key = keys.from + terminator;
+    const value = isOnePosition(keys) ? this.#store.buffer?.get(key) : undefined;
     if (value === undefined) return undefined;
     return value === null ? [] : [rowInEntry(key, value)];
   }

@@ -1,6 +1,6 @@
 /** A *span* has all rows of one group between two bounds. Scans read their rows a span at a time, and the scan cache keeps spans. */
 import type { RowSource } from "../current/turn-keys.ts";
-import { positionOfRow } from "../rows/row-format.ts";
+import { isOnePosition, positionOfRow } from "../rows/row-format.ts";
 import { ScannedRow } from "./scanned-row.ts";
 
 /** Both bounds begin with the group. */
@@ -38,6 +38,8 @@ export function readSpan(sources: readonly RowSource[], range: ScanRange, limit:
       partitionPoint(rows, (row) => row < below),
     );
     rows = earlier.length === 0 ? read : earlier.concat(read).sort();
+    // The gap that a write leaves in the cache has room for one row, so the files need no search if the heap has it.
+    if (isOnePosition(range)) break;
   }
   return { from, below, rows: rows.map((row) => new ScannedRow(row, group)) };
 }

@@ -58,7 +58,6 @@ export class ScanCache {
 
   constructor(lists: StoredLists) {
     this.#lists = lists;
-    lists.sleepers.store.observer = this;
   }
 
   /** Call it when a turn is over, however it has ended. */

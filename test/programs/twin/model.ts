@@ -88,7 +88,7 @@ export class Model {
       key.version = this.version;
       key.watched = data.value;
       key.admitted = labelOf(data, this.version);
-      if (kindOf(path) !== "orgs") key.listed = { value: data.value, label: key.admitted };
+      if (kindOf(path) !== "orgs") key.listed = { value: data.value, topic: data.topic, label: key.admitted };
     }
   }
 
