@@ -13,7 +13,16 @@ import { documents, readDocument } from "../lib/markdown.ts";
 import { olderProgramsPage, withDefaultsTable } from "../../scripts/reference/defaults-table.ts";
 
 const pages = await referencePages();
-const notGenerated = ["builds.md", "checker.md", "http.md", "memory.md", "processes.md", "rebuilds.md", "tables.md"];
+const notGenerated = [
+  "builds.md",
+  "checker.md",
+  "http.md",
+  "memory.md",
+  "processes.md",
+  "rebuilds.md",
+  "select.md",
+  "tables.md",
+];
 
 test("the pages are those that `npm run reference` writes", () => {
   assert.deepEqual(readdirSync(join(repository, "docs/reference")).sort(), [...pages.keys(), ...notGenerated].sort());
