@@ -35,6 +35,8 @@ let output = "";
 // One program for all documents: what their modules import is the same.
 before(() => {
   linkedProject(project, packInto(project), [
+    "@aws-sdk/client-s3",
+    "@aws-sdk/s3-request-presigner",
     "@standard-schema/spec",
     "@types/node",
     "undici-types",
