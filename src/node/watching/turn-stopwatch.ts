@@ -19,7 +19,7 @@ const noteIntervalMs = 1_000;
 /** After this much time, the network and other inputs are handled before the next turn. */
 const stepMs = 10;
 /** A batch of a pass over keys ends after this time, so that a slow `upgraded` delays other inputs by little more than one key. */
-const maxBatchMs = 50;
+const maxBatchMs = 30;
 /** The label under which turns are counted whose message does not exist. */
 const unknown = "others";
 
