@@ -13,15 +13,21 @@ export class FollowerMemory {
   readonly #limits: HeapLimits;
   /** The memory in use after the last pruning. */
   #prunedBytes = 0;
+  #hasCollected = false;
 
   constructor(engine: EngineHeap, limits: HeapLimits) {
     this.#engine = engine;
     this.#limits = limits;
   }
 
-  /** Whether half of the heap is in use, garbage included. */
+  /** Whether half of the heap is in use. The first such answer follows a collection, so that the garbage of loading does not decide. */
   get isHalfFull(): boolean {
-    return this.#engine.usedBytes() > this.#limits.heapBytes / 2;
+    const halfBytes = this.#limits.heapBytes / 2;
+    if (!this.#hasCollected && this.#engine.usedBytes() > halfBytes) {
+      this.#hasCollected = true;
+      this.#engine.collectAll();
+    }
+    return this.#engine.usedBytes() > halfBytes;
   }
 
   /** Whether half of the memory that was free after the last pruning is used again, garbage included. */

@@ -44,11 +44,11 @@ const upgraded = (code: string): Edit[] => [
   ["/* members */", `upgraded() { ${code} }`],
 ];
 const newHelper: Edit = ["=> bill.code;", "=> (bill.code === 159 ? 1 : bill.code);"];
+const usualSizes = { ...sampleSizes };
 const oldDefaults: Edit = ['"0.7"', '"0.6"'];
 const bill = (id: number): string => nameOfPath(["firms", "a", "bills", `${id}`]);
 
 function sleepingFirms(t: TestContext, sizes: Record<string, number> = { a: 60 }, ...always: Edit[]) {
-  const usualSizes = { ...sampleSizes };
   Object.assign(sampleSizes, { full: 4, routine: 2, upgraded: 4 });
   limitBatches(3);
   t.after(() => {
@@ -143,6 +143,18 @@ test("nobody gets an old row if the upgrade of a sampled key changes one", (t) =
   const { deploy, call } = sleepingFirms(t);
   deploy(...upgraded("this.code *= -1;"));
   assert.deepEqual(call("first").rows, [-159]);
+});
+
+test("a confirmed suspicion outdates no more than was suspected, whether an awake key or a sleeper shows it", (t) => {
+  for (const isAwake of [false, true]) {
+    const { node, deploy, call } = sleepingFirms(t);
+    if (isAwake) call(`${bill(200)}.set`, 200);
+    deploy(...upgraded("this.code *= -1;"));
+    const rebuild = () => node.kernel.state.lists!.get("bills.inOrder")!.rebuild;
+    assert.equal(rebuild() !== undefined, isAwake);
+    node.settleUntil(() => rebuild() !== undefined);
+    assert.deepEqual([rebuild()!.outdated, rebuild()!.isForUpgrade], ["order", true]);
+  }
 });
 
 test("an upgrade that throws or stores a function costs only its key", (t) => {

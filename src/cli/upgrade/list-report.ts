@@ -51,7 +51,8 @@ function formatWait({ cause, includesWriters, keysOfOwner }: ListWait, keys: num
 
 function formatComparisonWait({ cause, keysOfOwner }: ComparisonWait): string {
   const keys = keysOfOwner === undefined ? "all its keys" : `their owner, which has up to ${formatKeys(keysOfOwner)}`;
-  if (cause === "groups") return `its readers wait for the rebuild of ${keys}, as soon as \`upgraded\` changes a row`;
+  if (cause === "groups")
+    return `its readers may have to wait for the rebuild of ${keys}, as soon as \`upgraded\` changes a row`;
   const who = cause === "writers" ? "only turns that may write" : "only turns that enter a group";
   return `${who} wait for the comparison of ${keys}`;
 }

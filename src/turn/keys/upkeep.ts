@@ -85,7 +85,8 @@ type BatchMethod = "erase" | "rebuild" | "compare" | "upgrade";
 /** Sends the message for the next batch, unless one is under way. That of a pass serves all owners, so it does not count as the running key's. */
 function schedule(turn: ActiveTurn, indexes: KeyIndexes, method: BatchMethod): void {
   indexes.work.addUncommitted();
-  if (isScheduled(indexes, method)) return;
+  // Only the later of the two messages for lists may overtake a held message, and that must be the urgent one.
+  if (isScheduled(indexes, method) || (method === "compare" && isScheduled(indexes, "rebuild"))) return;
   if (method === "erase") sendUpkeep(turn, method, []);
   else turn.entered.withKey(undefined, () => sendUpkeep(turn, method, []));
 }

@@ -13,16 +13,17 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import { isSharedTag } from "../sorted/shared-objects.ts";
 import type { Sleeper, StoredRows } from "../state/key-tables.ts";
-import type { ListPasses } from "./list-passes.ts";
-import { groupsOfMove, noteRebuilt, type RebuiltRows } from "./moved-rows.ts";
+import { type ListPasses, firstOf } from "./list-passes.ts";
+import { groupsOfMove, noteRebuilt, type RebuiltRows, sliceOfChange } from "./moved-rows.ts";
+import type { Slice } from "../../service/list.ts";
 
 export class Corrections {
   readonly #lists: StoredLists;
   readonly #passes: ListPasses;
   /** That of the moves which comparisons cause in the running turn. */
   #generation: number | undefined;
-  /** The compared lists in which `upgraded` has changed a row in the running turn. */
-  #upgraded: Set<DeclaredList> | undefined;
+  /** The compared lists in which `upgraded` has changed a row in the running turn, with the first slice that differs. */
+  #upgraded: Map<DeclaredList, Slice> | undefined;
 
   constructor(lists: StoredLists, passes: ListPasses) {
     this.#lists = lists;
@@ -36,10 +37,9 @@ export class Corrections {
     if (awaitsRebuild(list, stored, key)) return noteRebuiltRows(turn, list, key, rows);
     if (!isAheadOf(stored.comparison, list, key)) return;
     this.#noteMove(turn, list, key, groupsOfMove(rows));
-    if (this.#upgraded?.has(list) === true) return;
     if (stored.comparison!.holds === "writers" && this.hasUpgradeChanged(turn, list, sleeper, rows.after)) {
-      this.#upgraded ??= new Set();
-      this.#upgraded.add(list);
+      this.#upgraded ??= new Map();
+      this.#upgraded.set(list, firstOf([this.#upgraded.get(list), sliceOfChange(rows)])!);
     } else reportFirstCorrection(turn, list);
   }
 
@@ -73,8 +73,8 @@ export class Corrections {
   /** When the turn has written all its rows. Returns whether a rebuild may have begun, which the caller then schedules. */
   settle(turn: ActiveTurn): boolean {
     if (this.#upgraded === undefined) return false;
-    for (const list of this.#upgraded)
-      if (storedList(turn.state, list.id).comparison !== undefined) this.#passes.rebuildRest(turn, list);
+    for (const [list, slice] of this.#upgraded)
+      if (storedList(turn.state, list.id).comparison !== undefined) this.#passes.rebuildRest(turn, list, slice);
     return true;
   }
 

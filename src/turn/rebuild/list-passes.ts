@@ -13,6 +13,16 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import type { Comparison, PassCursor, StoredList } from "../state/key-tables.ts";
 import { WantedGroups } from "./wanted-groups.ts";
 
+/** Why the rows of a list may have changed, beyond what a rebuild expects. */
+export interface Doubt {
+  readonly reason: string;
+  readonly holds: Comparison["holds"];
+  /** Given if `upgraded` is the reason: the first slice that it might change. */
+  readonly suspected?: Slice;
+}
+
+export const upgradedChangesRows = "`upgraded` changes its rows";
+
 export class ListPasses {
   /** The prefixes of the owners for which readers wait, in the order of their next batches. The empty prefix stands for all keys. */
   readonly wantedOwners = new Map<KindDefinition, Set<string>>();
@@ -46,29 +56,34 @@ export class ListPasses {
     this.#announce(turn, list, "rebuilt from", reason);
   }
 
-  /** Replaces the list's comparison by a rebuild of the keys that it has yet to reach. */
-  rebuildRest(turn: ActiveTurn, list: DeclaredList): void {
+  /** Rebuilds the keys that the list's comparison has yet to reach. `changed`: the first slice that `upgraded` has changed so far. */
+  rebuildRest(turn: ActiveTurn, list: DeclaredList, changed: Slice): void {
     const stored = storedList(turn.state, list.id);
-    const { after, ahead, doneCount = 0 } = stored.comparison!;
+    const { after, ahead, doneCount = 0, suspected = "group" } = stored.comparison!;
+    const hasLeftOut = stored.hasFailed === true || stored.hasUncomparedKeys === true;
     // Part 0 needs all rows again, and an earlier rebuild may be further behind.
-    const continues = stored.rebuild === undefined && !isReplicated(turn.state, stored);
-    this.rebuild(turn, list, "`upgraded` changes its rows", "group", true);
-    if (continues && stored.rebuild !== undefined) Object.assign(stored.rebuild, { after, ahead, doneCount });
+    const continues = !hasLeftOut && stored.rebuild === undefined && !isReplicated(turn.state, stored);
+    this.rebuild(turn, list, upgradedChangesRows, firstOf([suspected, changed]), true);
+    const { rebuild } = stored;
+    if (!continues || rebuild === undefined) return;
+    Object.assign(rebuild, { after, doneCount, ahead: new Map([...rebuild.ahead, ...ahead]) });
   }
 
   /** Starts the comparison of a list, or starts it again, unless a rebuild that has yet to begin makes it needless. */
-  compare(turn: ActiveTurn, list: DeclaredList, reason: string, newHolds: Comparison["holds"]): void {
+  compare(turn: ActiveTurn, list: DeclaredList, { reason, holds: newHolds, suspected: newSlice }: Doubt): void {
     const stored = storedList(turn.state, list.id);
     const { rebuild, comparison: earlier } = stored;
     const holds = earlier?.holds === "writers" ? "writers" : (newHolds ?? earlier?.holds);
     if (stored.hasUncomparedKeys === true) delete touch(stored).hasUncomparedKeys;
     if (rebuild !== undefined && !hasBegun(rebuild) && (rebuild.outdated === undefined || holds === undefined)) return;
     const awaitsSample = newHolds === "writers" || earlier?.awaitsSample === true;
+    const suspected = firstOf([newSlice, earlier?.holds === "writers" ? (earlier.suspected ?? "group") : undefined]);
     touch(stored).comparison = {
       reason,
       after: "",
       ahead: new Map(),
       ...(holds !== undefined && { holds }),
+      ...(suspected !== undefined && suspected !== "group" && { suspected }),
       ...(awaitsSample && { awaitsSample }),
     };
     if (rebuild === undefined) this.#announce(turn, list, "compared with", reason);

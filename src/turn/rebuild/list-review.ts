@@ -11,7 +11,7 @@ import { adoptSource, planRequests, startWithEmptyCopies } from "../rows/global-
 import { newTable, tablesOf } from "../rows/row-entries.ts";
 import { storedList, type StoredLists } from "../rows/stored-lists.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
-import type { Comparison, StoredList } from "../state/key-tables.ts";
+import type { StoredList } from "../state/key-tables.ts";
 import {
   firstSliceNaming,
   firstSliceReading,
@@ -20,14 +20,8 @@ import {
   noKeyChanges,
 } from "./changed-fields.ts";
 import { compareFunction, type FunctionChange, hashOfFunction, stampToStore } from "./list-identity.ts";
-import { firstOf, type ListPasses, pendingSlice } from "./list-passes.ts";
+import { firstOf, type ListPasses, pendingSlice, type Doubt, upgradedChangesRows } from "./list-passes.ts";
 import { checkSample, findSharingFields } from "./list-samples.ts";
-
-/** Why the rows of a list may have changed, beyond what a rebuild expects. */
-interface Doubt {
-  readonly reason: string;
-  readonly holds: Comparison["holds"];
-}
 
 export class ListReview {
   readonly #lists: StoredLists;
@@ -147,19 +141,23 @@ export class ListReview {
         this.#passes.rebuild(turn, list, reason, slice, true);
     }
     const isInDoubt = kind.lists.some((list) => this.#edited.has(list) || this.#doubts.has(list));
-    const { changed, hasAllKeys } = checkSample(turn, this.#lists, kind, {
+    const { changed, changedAsleep, hasAllKeys } = checkSample(turn, this.#lists, kind, {
       edited: this.#edited,
       takesAllAwake: isNewVersion && usesKey,
       isRoutine: !isInDoubt && turn.ports.programHash !== undefined,
     });
-    for (const list of changed) this.#passes.rebuild(turn, list, "its function returns other rows than are stored");
+    for (const list of kind.lists.filter((each) => changed.has(each))) {
+      const suspected = changedAsleep.has(list) ? undefined : this.#doubts.get(list)?.suspected;
+      if (suspected === undefined) this.#passes.rebuild(turn, list, "its function returns other rows than are stored");
+      else this.#passes.rebuild(turn, list, upgradedChangesRows, firstOf([suspected, changed.get(list)]), true);
+    }
     const hasSleepers = this.#lists.names.count(kind) > this.#lists.names.awake.count(kind);
     for (const list of kind.lists) {
       const doubt = this.#doubts.get(list);
       if (doubt === undefined) continue;
       // The sample has seen the sleepers only as they were before their upgrade.
       const isSettled = hasAllKeys && !(doubt.holds === "writers" && hasSleepers);
-      if (!isSettled) this.#passes.compare(turn, list, doubt.reason, doubt.holds);
+      if (!isSettled) this.#passes.compare(turn, list, doubt);
     }
   }
 }
@@ -173,10 +171,10 @@ function findDoubt(
   const stored = storedList(turn.state, list.id);
   const { byUpgraded, mutated, isNewVersion } = changes;
   // An object that `upgraded` changes in place may also be in a field that the list reads.
-  const isSuspect = firstSliceReading(list, byUpgraded ?? []) !== undefined || mutated.length > 0;
+  const suspected = mutated.length > 0 ? "group" : firstSliceReading(list, byUpgraded ?? []);
   const isGuarded = stored.comparison?.holds === "writers" || pendingSlice(stored) === "group";
-  if (isSuspect && !turn.keys!.defaults.rebuildsOnSuspicion && (isNewVersion || !isGuarded))
-    return { reason: "`upgraded` may change its rows", holds: "writers" };
+  if (suspected !== undefined && !turn.keys!.defaults.rebuildsOnSuspicion && (isNewVersion || !isGuarded))
+    return { reason: "`upgraded` may change its rows", holds: "writers", suspected };
   const reason = findChangeOfCode(turn, list, change, changes);
   const holdsEntrants = list.definition.isUnique && isNewVersion && byUpgraded !== undefined;
   return reason === undefined ? undefined : { reason, holds: holdsEntrants ? "entrants" : undefined };

@@ -5,7 +5,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { DeclaredList, KindDefinition } from "../../service/kinds.ts";
-import { isExpected } from "./moved-rows.ts";
+import { isExpected, sliceOfChange } from "./moved-rows.ts";
 import { fieldsSharingObjects } from "./shared-objects.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { awaitsUpgrade } from "../sorted/code-tags.ts";
@@ -14,6 +14,8 @@ import { areSameRows, computeRows, type ListedKey } from "../rows/row-format.ts"
 import { awaitsRebuild, storedList, type StoredLists, isAheadOf } from "../rows/stored-lists.ts";
 import { sampleSleepers } from "./sleeper-sample.ts";
 import type { NodeState } from "../state/node-state.ts";
+import type { Slice } from "../../service/list.ts";
+import { firstOf } from "./list-passes.ts";
 
 export const sampleSizes = {
   /** The number of keys of each kind. Sleepers (keys on disk) get what the awake keys leave of it, and at least half. */
@@ -34,8 +36,10 @@ export interface SampleOptions {
 }
 
 export interface SampleResult {
-  /** The lists that have other rows than their function returns. */
-  readonly changed: readonly DeclaredList[];
+  /** The lists that have other rows than their function returns, with the first slice that differs. */
+  readonly changed: ReadonlyMap<DeclaredList, Slice>;
+  /** Those among them that differ for a sleeper, in which `upgraded` has not run. */
+  readonly changedAsleep: ReadonlySet<DeclaredList>;
   readonly hasAllKeys: boolean;
 }
 
@@ -53,7 +57,8 @@ export function checkSample(
   kind: KindDefinition,
   { edited, takesAllAwake, isRoutine }: SampleOptions,
 ): SampleResult {
-  const changed = new Set<DeclaredList>();
+  const changed = new Map<DeclaredList, Slice>();
+  const changedAsleep = new Set<DeclaredList>();
   const keyCount = lists.names.count(kind);
   const isTrusted = isRoutine || turn.ports.hasRehearsedLists?.() === true;
   const size = isTrusted && keyCount > sampleSizes.full ? sampleSizes.routine : sampleSizes.full;
@@ -68,19 +73,23 @@ export function checkSample(
       const rebuild = awaitsRebuild(list, stored, key) ? stored.rebuild : undefined;
       const isAllOutdated = rebuild !== undefined && rebuild.outdated === undefined;
       if (isAllOutdated && role !== "sample") continue;
+      let slice: Slice = "group";
       try {
         const before = storedIn(stored);
         const after = computeRows(turn, list, key);
         if (rebuild === undefined ? areSameRows(before, after) : isExpected(rebuild, { before, after })) continue;
+        slice = sliceOfChange({ before, after });
       } catch (error) {
         // The rebuild reports the key. A function that has been running before must not keep the node from starting.
         if (!(error instanceof MaceKenError) || (edited.has(list) && role === "sample")) throw error;
         if (role === "due") continue;
       }
-      if (!isAllOutdated) changed.add(list);
+      if (isAllOutdated) continue;
+      changed.set(list, firstOf([changed.get(list), slice])!);
+      if (!turn.state.keyed!.has(key.name)) changedAsleep.add(list);
     }
   }
-  return { changed: kind.lists.filter((list) => changed.has(list)), hasAllKeys: sampledCount === keyCount };
+  return { changed, changedAsleep, hasAllKeys: sampledCount === keyCount };
 }
 
 /** The other listed fields that `upgraded` may change in sleepers when it changes the objects in the fields `mutated`. */

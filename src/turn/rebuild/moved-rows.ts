@@ -4,6 +4,7 @@ import { nextGeneration, noteMove } from "../rows/generations.ts";
 import { areSameRows, groupOfRow, type ListedKey, rowsIn, withoutValue } from "../rows/row-format.ts";
 import type { Rebuild, StoredList, StoredRows } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
+import type { Slice } from "../../service/list.ts";
 
 export interface RebuiltRows {
   readonly before: StoredRows | undefined;
@@ -25,10 +26,15 @@ export function groupsOfMove({ before, after }: RebuiltRows): string[] {
 }
 
 /** Whether the rebuild expects to keep the groups, and no more has changed than it expects. A changed helper can do more. */
-export function isExpected({ outdated }: Rebuild, { before, after }: RebuiltRows): boolean {
+export function isExpected({ outdated }: Pick<Rebuild, "outdated">, { before, after }: RebuiltRows): boolean {
   if (outdated === undefined) return false;
   const keptOf = outdated === "row" ? withoutValue : groupOfRow;
   return areSameRows(rowsIn(before).map(keptOf).sort(), rowsIn(after).map(keptOf).sort());
+}
+
+/** The first slice in which the rows differ. */
+export function sliceOfChange(rows: RebuiltRows): Slice {
+  return (["row", "order"] as const).find((outdated) => isExpected({ outdated }, rows)) ?? "group";
 }
 
 /** Call it before a key gets its rebuilt rows. */

@@ -21,8 +21,9 @@ const foldedAscii = Uint8Array.from({ length: 128 }, (_, code) =>
 const asciiBytes = new Uint8Array(65_536);
 /** Matches each run of separators, unless it is a single space already. */
 const separators = /[^\p{L}\p{N}\p{M}\u00ad]{2,}|[^\p{L}\p{N}\p{M}\u00ad ]/gu;
-/** Accents, Arabic vowel signs, variation selectors and the soft hyphen. */
-const ignoredMarks = /[\u0300-\u036f]|[\u064b-\u065f]|[\ufe00-\ufe0f]|\u00ad/g;
+/** Accents, Hebrew and Arabic vowel signs, the tatweel, variation selectors and the soft hyphen. */
+const ignoredMarks =
+  /[\u0300-\u036f]|[\u0591-\u05bd]|\u05bf|\u05c1|\u05c2|\u05c7|\u0640|[\u064b-\u065f]|\u0670|[\ufe00-\ufe0f]|\u00ad/g;
 /** The letters that Unicode does not decompose, with what people type for them. */
 const plainSpellings: Readonly<Record<string, string>> = { ς: "σ", ø: "o", ł: "l", đ: "d", æ: "ae", œ: "oe" };
 const respelledLetters = new RegExp(`[${Object.keys(plainSpellings).join("")}]`, "g");
