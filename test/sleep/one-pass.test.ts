@@ -93,6 +93,31 @@ test("a key is decoded once and written once for its upgrade and three lists, an
   assert.deepEqual([billLoads.length, writes.mock.callCount(), node.kernel.state.keyed!.size], [60, 60, 0]);
 });
 
+test("a key with a timer, an encoded value and a frozen object is upgraded without waking", (t) => {
+  const { node, deploy, call } = sleepingFirms(
+    t,
+    { a: 9 },
+    [
+      "let codeOf",
+      "class Day { constructor(n) { this.n = n; } } persistent(Day, { encode: ({ n }) => [n], decode: ([n]) => new Day(n) }); let codeOf",
+    ],
+    [
+      "this.rank = code;",
+      "this.day = this.same = new Day(code); this.tags = Object.freeze([code]); this.turn.schedule(this.raise, 9_000);",
+    ],
+    [
+      "return this.spare; }",
+      "return [this.spare, this.day.n, this.day === this.same, this.day instanceof Day, Object.isFrozen(this.tags)]; } raise() { this.spare += 10; }",
+    ],
+  );
+  deploy(...upgraded("this.spare++;"));
+  node.pass(1_000);
+  assert.deepEqual([node.kernel.state.keyed!.size, node.kernel.state.sleep!.pass], [0, undefined]);
+  node.restart();
+  node.pass(10_000);
+  assert.deepEqual(call(`${bill(108)}.peek`), [11, 108, true, true, true]);
+});
+
 test("a comparison is paced and visible, holds up nobody, keeps the cache, and ends the cursors of what it moves", (t) => {
   const { node, deploy, call, states, lists } = sleepingFirms(t);
   deploy(newHelper);

@@ -35,6 +35,7 @@ export class CopyImageWriter extends ImageWriter {
   readonly #ofModules = new ModuleObjects();
   #members = new GroupMembers();
   #hasNewObjects = false;
+  #unwatched: CopyObjects | undefined;
   /** The new objects in the images of the running turn. No two images may have the same one. */
   #taken: Set<object> | undefined;
 
@@ -45,12 +46,15 @@ export class CopyImageWriter extends ImageWriter {
   /**
    * Undefined if the image would exceed `maxBytes`, or needs a shape that the log lacks. Also if the group has an object of the heap
    * or of a module, a constant, an encoded value, an error, or a value that cannot be stored.
+   *
+   * `unwatched`: the objects as they were loaded, if they have no marks yet. Their encoded values and frozen objects are kept as they are.
    */
-  write(roots: readonly object[], maxBytes: number): CopyImage | undefined {
+  write(roots: readonly object[], maxBytes: number, unwatched?: CopyObjects): CopyImage | undefined {
     const { writer, shapes: table } = this;
     const { objects, shapes } = this.#members;
     const shapeCount = table.size;
     this.#hasNewObjects = false;
+    this.#unwatched = unwatched;
     writer.reset();
     try {
       this.writeRoots(roots);
@@ -65,6 +69,7 @@ export class CopyImageWriter extends ImageWriter {
       return undefined;
     } finally {
       this.#members = new GroupMembers();
+      this.#unwatched = undefined;
       table.truncate(shapeCount);
       // One large value must not hold memory for ever.
       if (writer.length > maxBytes) this.writer = new Writer(4096);
@@ -95,8 +100,25 @@ export class CopyImageWriter extends ImageWriter {
     if (loaded !== undefined && stateOf(object) >= 0 && !loaded.isRetired) return this.#announce(object, loaded);
     const usual = usualShapeOf(this.shapes, object);
     if (usual === undefined && refAddress(object) !== undefined) return super.writeNew(object);
+    if (usual === undefined && this.#unwatched !== undefined && this.#writeImmutable(object, this.#unwatched)) return;
     if (loaded === undefined) this.#take(object);
     this.#announce(object, usual ?? this.#unusualShapeOf(object, loaded === undefined));
+  }
+
+  /** Returns false unless the object is an encoded value or a frozen plain object or array that came from the earlier image. */
+  #writeImmutable(object: object, { objects, shapes }: CopyObjects): boolean {
+    const content = this.heap.encoded.contentOf(object);
+    if (content === undefined && !Object.isFrozen(object)) return false;
+    const stored = content ?? object;
+    const shape = shapes[objects.indexOf(stored)];
+    if (shape === undefined || !shape.isCurrent || shape.isRetired || shape.constant !== undefined) return false;
+    // The instance of a class may have got new fields before it was frozen again.
+    if (content === undefined && (shape.record !== undefined || shapeOf(this.heap, object, true) !== shape))
+      return false;
+    const id = this.#members.idOf(stored);
+    if (id === undefined) this.#announce(stored, shape);
+    else this.writeId(id);
+    return true;
   }
 
   #take(object: object): void {

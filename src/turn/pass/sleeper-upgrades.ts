@@ -75,7 +75,7 @@ export class SleeperUpgrades {
     upgradeWoken(turn, this.#ports, sleeper, group);
     const hasStartedWork = turn.changeCount !== changeCount || turn.hasWork || hasAsyncWork();
     const maySleepOn = !hasStartedWork && key.state === "asleep" && key.fate === "kept";
-    const image = maySleepOn ? this.#indexes.visits.images.write(group.roots, maxRewrittenBytes) : undefined;
+    const image = maySleepOn ? this.#indexes.visits.images.write(group.roots, maxRewrittenBytes, group) : undefined;
     if (image === undefined || image.shapes.some(isOfWork)) {
       if (key.state === "asleep") adoptKey(turn, this.#ports, key);
       finishWaking(turn, this.#ports.sleepers, key);
