@@ -38,14 +38,17 @@ test("waiting readers and writers are asked to retry, and stored work goes on in
   await first.client("orders")("1").make();
   await first.stop();
 
-  const stalled = t.mock.method(ListPass.prototype, "step", (turn: any) => {
-    throw waitFor(turn, { kind: "disk" }, "the test has paused the rebuild");
+  const { step } = ListPass.prototype;
+  let stalled: ListPass | undefined;
+  t.mock.method(ListPass.prototype, "step", function (this: ListPass, turn: any) {
+    stalled ??= this;
+    if (this === stalled) throw waitFor(turn, { kind: "disk" }, "the test has paused the rebuild of this process");
+    step.call(this, turn);
   });
   const regrouped = programVersion(program("b"));
   const desk = (await start(regrouped)).client("desk");
   await desk.later();
   const waiting = Promise.allSettled([desk.read(), desk.read(), desk.write(), desk.write()]);
-  stalled.mock.restore();
   const next = (await start(regrouped)).client("desk");
   for (const { reason } of (await waiting) as PromiseRejectedResult[])
     assert.deepEqual([reason?.code, reason?.certainlyDidNotRun], ["MK_HELD_BACK", true]);
