@@ -1,5 +1,5 @@
 /** The expenses of one tenant, in three orders. main.ts deploys edits of this text. */
-import { app, direct, list, type Messages, Service } from "maceken";
+import { app, direct, type Group, list, type Messages, Service } from "maceken";
 
 const statusOf = (expense: Expense): string => expense.status;
 const summaryOf = ({ id, amount, vendor }: Expense) => ({ id, amount, vendor });
@@ -58,12 +58,13 @@ export class Org extends Service {
   }
 
   table(status: string): object[] {
-    const groups = Object.values(Expense.lists).map((rows) => rows(status));
+    const groups = Object.values(Expense.lists).map((rows): Group<never, object> => rows(status));
     return groups.map((group) => ({ count: group.count(), ...group.page({ limit: 20 }) }));
   }
 
   page(name: keyof typeof Expense.lists, status: string, after: string): object {
-    return Expense.lists[name](status).page({ limit: 1_000, after });
+    const group: Group<never, object> = Expense.lists[name](status);
+    return group.page({ limit: 1_000, after });
   }
 }
 

@@ -215,10 +215,10 @@ const kernel: readonly Mutant[] = [
   },
   {
     name: "timer-not-restored",
-    file: "kernel/waiting/turn-queue.js",
+    file: "kernel/kernel-core.js",
     invariant: "K9",
-    find: "this.timersMoved();",
-    replace: "",
+    find: "this.queue.timersMoved();",
+    replace: ";",
     why: "timers do not outlive the process",
   },
   {
@@ -233,8 +233,8 @@ const kernel: readonly Mutant[] = [
     name: "joined-request-forgotten",
     file: "kernel/requests/client-requests.js",
     invariant: "K10",
-    find: "return [answer.request, ...waiters];",
-    replace: "return [answer.request];",
+    find: "return waiters;",
+    replace: "return [];",
     why: "who asked with the same key meanwhile is never answered",
   },
   {
