@@ -11,6 +11,7 @@ import { span } from "#maceken/base/span.js";
 import { TurnDescriber, type TurnDescription } from "#maceken/observe/log/describe-turn.js";
 import { GraphPaths } from "#maceken/observe/state/graph-paths.js";
 import type { AppDefinition } from "#maceken/service/app.js";
+import { firstDefaults } from "#maceken/service/defaults.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { appOf, Counter } from "../lib/services.ts";
 import { programVersion } from "../lib/program-version.ts";
@@ -34,6 +35,7 @@ const programOf = (bodies: readonly string[]): string => `
 
 function wordsOf(a: TestNode, first = 1): TurnDescription[] {
   const app = {
+    defaults: firstDefaults,
     version: 1,
     removed: [],
     missingMethods: "refuse",
