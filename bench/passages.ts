@@ -31,6 +31,7 @@ const tables: Readonly<Record<string, readonly RunName[]>> = {
   "## Lists and erasing": ["lists", "lists-million", "lists-awake"],
   "## Filters, sums and search": ["select"],
   "## Sleeping keys": ["sleep"],
+  "## Changing a list": ["rebuild"],
   "## Pauses": ["pause"],
   "## A backlog": ["backlog"],
   "## Export and SQL": ["export"],

@@ -58,8 +58,8 @@ import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
 const maxWaiting = 5;
 /** With fewer objects in memory, the first turn is too short to report. */
 const minObjectsForPause = 20_000;
-/** It is measured with `npm run bench -- rebuild --memory 1GB`. */
-const passMsPerAwakeKey = 0.05;
+/** A rough figure for small keys with three lists. Awake keys have no trial of their own that could be timed. */
+const passMsPerAwakeKey = 0.1;
 
 export interface UpgradeTrial {
   readonly node: string;
