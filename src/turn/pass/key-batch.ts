@@ -199,13 +199,13 @@ export class KeyBatch {
     return computed;
   }
 
-  /** A rebuild takes out the rows of a sleeper that cannot be read or upgraded. A comparison has no reason to distrust them. */
+  /** A sleeper that cannot be read or upgraded loses the rows that are outdated, or that `upgraded` might have changed. It keeps the others. */
   #leaveOut(key: FoundKey, rowsByList: RowsByList, why: MaceKenError): void {
     const turn = this.#turn;
     for (const list of this.#dueLists(key)) {
       const stored = storedList(turn.state, list.id);
       const rows = rowsByList.get(list);
-      if (!awaitsRebuild(list, stored, key)) {
+      if (!awaitsRebuild(list, stored, key) && stored.comparison?.holds !== "writers") {
         this.leftOut.addUncompared(list, why);
         continue;
       }
