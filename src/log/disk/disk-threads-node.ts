@@ -119,7 +119,9 @@ export class DiskThreads {
       thread.worker.unref();
       this.#idle.push(thread);
     }
-    if (call !== undefined) finish(call, report);
+    // A port delivers up to 1,000 messages without returning to the event loop. If `done` ran here, began the next sync and then ran turns
+    // until that had ended, sockets and timers would starve.
+    if (call !== undefined) setImmediate(() => finish(call, report));
   }
 
   #ended(thread: DiskThread): void {
