@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { after, before, describe, test } from "node:test";
 import { Spool } from "#maceken/cli/operate/spool.js";
 import { startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
@@ -59,6 +59,8 @@ async function metric(name: string): Promise<number> {
 
 const untilAwake = (count: number) => until("the keys sleep", () => kernel().state.keyed!.size === count);
 
+// Hooks outside a suite would keep the node running beside the tests of other files.
+describe("a node whose keys sleep", () => {
 before(async () => {
   node = await start(1);
   await post("/gate/fill", 1, 5, "bolt");
@@ -220,8 +222,9 @@ test("the progress of an upgrade is shown, with the keys that could not wake", a
 });
 
 test("damage fails the commands that need the key, and is reported", async () => {
-  // The upgrade has woken the key, and a key that is awake at the stop would not need the files.
+  // A key that is awake at the stop, or in the write buffer, would not need the files.
   await until("the key sleeps again", async () => "asleep" in (await ask({ command: "inspect", path: "orders/2" })));
+  await until("the write buffer is flushed", () => coreOf(nodeInternals(node).kernel).executor.sorted.bufferUse === 0);
   await node.stop();
   for (const name of readdirSync(data).filter((each) => each.startsWith("sorted-")))
     writeFileSync(join(data, name), Buffer.alloc(statSync(join(data, name)).size));
@@ -232,6 +235,7 @@ test("damage fails the commands that need the key, and is reported", async () =>
   assert.ok((await metric('sorted_failures_total{work="read"}')) >= 2);
   const { attention } = await ask({ command: "overview" });
   assert.ok(attention.some(({ what }: { what: string }) => what === "Sorted files could not be read"));
+});
 });
 
 test("a spool sorts more values than it keeps in memory", () => {
