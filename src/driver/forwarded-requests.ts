@@ -37,6 +37,7 @@ import {
   writePing,
   writeRateFrame,
   writeRequest,
+  writeTurnTime,
 } from "./parts/forwarded-frames.ts";
 import { ForwardedWatches } from "./parts/forwarded-watches.ts";
 import type { PartPorts, Scheduled, Scheduler } from "./ports.ts";
@@ -310,6 +311,7 @@ export class ForwardedRequests {
     const { output } = line;
     if (line.phase === "ready" && output.length === 0) line.answers = [];
     line.answers.push([number, outcome]);
+    writeTurnTime(output, number, line.link.watches.takeTurnMs(number));
     const at = beginFrame(output, forwardedKinds.answer, number);
     writeOutcome(output, outcome);
     endFrame(output, at);
@@ -470,6 +472,8 @@ export class ForwardedRequests {
           () => this.#settle(link, number, readOutcome(reader)),
           (error) => this.#settle(link, number, { ok: false, error: unreadable("the answer", error) }),
         );
+      case forwardedKinds.took:
+        return noteTurnTime(link.waiting.get(number)?.asked, reader.uint());
       case forwardedKinds.changed:
         link.watches.heardChange(number);
         return this.#ports.changed();
@@ -643,6 +647,10 @@ export class ForwardedRequests {
 }
 
 const isForwarded = (frame: Uint8Array): boolean => frame[0] === forwardedFrame;
+
+function noteTurnTime(asked: Asked | undefined, turnMs: number): void {
+  if (typeof asked === "object" && asked.mustRead instanceof LiveRead) asked.mustRead.turnMs = turnMs;
+}
 
 function mayRepeat({ key, session, mustRead }: OutsideRequest): boolean {
   return key !== undefined || session !== undefined || Boolean(mustRead);

@@ -64,6 +64,8 @@ export const forwardedKinds = {
   throttled: 12,
   /** A `RateMessage`. The number is its duration, and its kind and its effect follow. Versions up to 0.6.0 ignore it. */
   rate: 13,
+  /** The turn of this live query has taken the milliseconds that follow. It precedes the answer. Versions up to 0.6.0 ignore it. */
+  took: 14,
 } as const;
 
 const flag = {
@@ -224,4 +226,12 @@ export function readOutcome(reader: Reader): Outcome<unknown> {
   const outcome = outcomeFrom(reader.u8(), readMessageValue(reader));
   if (outcome.error instanceof MaceKenError) Object.assign(outcome.error, { remedy: reader.string() });
   return outcome;
+}
+
+/** The part that has asked throttles a live query by this time. A time of 0 needs no frame. */
+export function writeTurnTime(output: Writer, number: number, turnMs: number): void {
+  if (turnMs === 0) return;
+  const at = beginFrame(output, forwardedKinds.took, number);
+  output.uint(turnMs);
+  endFrame(output, at);
 }

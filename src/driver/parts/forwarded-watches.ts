@@ -13,6 +13,8 @@ export class ForwardedWatches {
   readonly #asked = new Map<number, LiveRead>();
   /** The queries that this part has run for the other, on the present connection. */
   readonly #served = new Map<number, LiveRead>();
+  /** The served queries that have no answer yet. They may have changed already. */
+  readonly #unanswered = new Map<number, LiveRead>();
   /** The served queries whose change the other part has not been told. */
   readonly #changed = new Set<number>();
   readonly #send: (kind: number, number: number) => void;
@@ -45,10 +47,18 @@ export class ForwardedWatches {
   /** Unless `watchesEach`, the other part runs all its queries again after any change. */
   serve(number: number, read: LiveRead, watchesEach: boolean): void {
     this.#served.set(number, read);
+    this.#unanswered.set(number, read);
     read.onChange = () => {
       this.#served.delete(number);
       this.#changed.add(watchesEach ? number : allQueries);
     };
+  }
+
+  /** Call it when a request is answered. Returns the whole milliseconds of its turn, or 0 if it is no live query. */
+  takeTurnMs(number: number): number {
+    const read = this.#unanswered.get(number);
+    this.#unanswered.delete(number);
+    return Math.floor(read?.turnMs ?? 0);
   }
 
   heardUnwatch(number: number): void {
@@ -67,6 +77,7 @@ export class ForwardedWatches {
   stopServing(): void {
     for (const read of this.#served.values()) read.cancel();
     this.#served.clear();
+    this.#unanswered.clear();
     this.#changed.clear();
   }
 }

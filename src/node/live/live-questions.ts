@@ -328,13 +328,14 @@ export class LiveQuestions {
     this.#chargeRun(question, run, read.turnMs ?? callMs);
   }
 
-  /** Charges the time of a run, unless that has been done. */
+  /** Charges the time of a run, as far as that has not been done. */
   #chargeRun(question: Question, run: QuestionRun, tookMs: number): void {
-    if (run.tookMs > 0) return;
+    const addedMs = tookMs - run.tookMs;
+    if (addedMs <= 0) return;
     run.tookMs = tookMs;
-    run.work.charge(tookMs);
+    run.work.charge(addedMs);
     // Mark the message as slow now, before another query of it starts in the quick queue.
-    if (tookMs > slowMs) this.#markSlow(question, tookMs, run.work);
+    if (tookMs > slowMs) this.#markSlow(question, addedMs, run.work);
   }
 
   /** An outcome is processed in a later job of the quick queue, so that answers to writes go first, unless too much waits in the heap already. */

@@ -13,7 +13,7 @@ export class LiveRead {
   onChange: (() => void) | undefined;
   /** Set by whoever watches the run: ends the subscription. */
   release: (() => void) | undefined;
-  /** How long its turn has taken, or 0 before that. Undefined unless a kernel of this process has queued it and measures its turns. */
+  /** How long its turn has taken, or 0 before that. Undefined unless a kernel of this process measures it, or another part has reported it. */
   turnMs: number | undefined;
 
   constructor(onChange?: () => void) {
