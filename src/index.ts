@@ -31,7 +31,7 @@ export {
 export { effect, type EffectOptions } from "./service/effect.ts";
 export { cron, duration, milliseconds, size } from "./service/settings.ts";
 export type { Size } from "./service/size.ts";
-export type { OptionsParameter, OrEarlier, OrErased } from "./service/foreign-options.ts";
+export type { AndErased, OptionsParameter, OrEarlier, OrErased } from "./service/foreign-options.ts";
 export type { Widened } from "./service/widened.ts";
 export type { AskedMessage, EarlierHttpOptions, HttpOptions, OpenApiOptions } from "./service/http-options.ts";
 export type { MetricCounts } from "./service/metric-options.ts";

@@ -14,7 +14,7 @@ import { methodProxy } from "./clients/method-proxy.ts";
 import { KeptNode } from "./kept-node.ts";
 import type { GivenNodeOptions, LaterNodeOption } from "./running/node-options.ts";
 import { appOf } from "./start-once.ts";
-import type { OptionsParameter, OrErased } from "../service/foreign-options.ts";
+import type { AndErased, OptionsParameter, OrErased } from "../service/foreign-options.ts";
 import { screenNodeOptions } from "./running/option-types.ts";
 
 /**
@@ -49,7 +49,7 @@ const nodes = new Map<string, KeptNode<unknown>>();
  * await node.stop();
  */
 export function sharedNode<S, Read = never, Use extends unknown = null>(
-  options: OptionsParameter<GivenNodeOptions<S, Read>, LaterNodeOption, Use>,
+  options: OptionsParameter<GivenNodeOptions<S, Read>, LaterNodeOption, Use> & AndErased<GivenNodeOptions<any>, Use>,
 ): OrErased<SharedNode<S>, SharedNode<any>, Use>;
 export function sharedNode<S>(ofProgram: GivenNodeOptions<S>): SharedNode<S> {
   const options = screenNodeOptions(ofProgram);

@@ -9,7 +9,7 @@ import { isInDevelopment } from "./running/edited-apps.ts";
 import { isUnboundServer } from "./running/hosting.ts";
 import type { GivenNodeOptions, LaterNodeOption } from "./running/node-options.ts";
 import { appOf, startOnce } from "./start-once.ts";
-import type { OptionsParameter, OrErased } from "../service/foreign-options.ts";
+import type { AndErased, OptionsParameter, OrErased } from "../service/foreign-options.ts";
 import { screenNodeOptions } from "./running/option-types.ts";
 
 /**
@@ -27,7 +27,7 @@ import { screenNodeOptions } from "./running/option-types.ts";
  * });
  */
 export function startNode<S, Read = never, Use extends unknown = null>(
-  options: OptionsParameter<GivenNodeOptions<S, Read>, LaterNodeOption, Use>,
+  options: OptionsParameter<GivenNodeOptions<S, Read>, LaterNodeOption, Use> & AndErased<GivenNodeOptions<any>, Use>,
 ): Promise<OrErased<MaceNode<S>, MaceNode<any>, Use>>;
 export async function startNode<S>(given: GivenNodeOptions<S>): Promise<MaceNode<S>> {
   try {

@@ -24,7 +24,7 @@ import {
   type PostgresClient,
   type PostgresPool,
 } from "./pool.ts";
-import type { OptionsParameter } from "../service/foreign-options.ts";
+import type { AndErased, OptionsParameter, OrErased } from "../service/foreign-options.ts";
 
 /**
  * `result` is null only until the program's SQL has run, within the same transaction, so nobody else sees a row without
@@ -86,15 +86,15 @@ export function transaction<
   Read = never,
   Use extends unknown = null,
 >(
-  pool: PostgresPool<C>,
-  work: F,
+  pool: PostgresPool<C> & AndErased<PostgresPool<any>, Use>,
+  work: F & AndErased<(...args: any[]) => any, Use>,
   options?: OptionsParameter<
     EffectOptions<any[], Widened<DurationLike, Read>>,
     "rate" | "markStarts",
     Use,
     Omit<EffectOptions<any[], DurationLike>, "perKey" | "rate" | "markStarts"> & object
   >,
-): TransactionEffect<F>;
+): OrErased<TransactionEffect<F>, (args: any, context: EffectContext) => unknown, NoInfer<Use>>;
 export function transaction<C extends PostgresClient, F extends (client: C, ...args: never[]) => unknown, Read = never>(
   pool: PostgresPool<C>,
   work: F,

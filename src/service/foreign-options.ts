@@ -47,6 +47,12 @@ export type OptionsParameter<Options, Later extends string, Use, Earlier = never
  */
 export type OrErased<Result, Erased, Use> = Result | UnlessNever<Exclude<Use, unknown>, Erased>;
 
+/**
+ * The counterpart of `OrErased` for a parameter, whose type is intersected with it. It is `unknown` in every call, and so changes nothing.
+ * @group Supporting types
+ */
+export type AndErased<Erased, Use> = Use extends unknown ? (unknown extends Use ? Erased : unknown) : never;
+
 /** This accepts a `T` even while `Use` is unresolved, so a wrapper can give its parameter a default. */
 type UnlessNever<Use, T> = Use extends unknown ? T : never;
 

@@ -74,6 +74,14 @@ export const replacements: [typeof app, typeof startNode, typeof client, Turn<{}
 export const plainStart: typeof startNode = async (...args: Parameters<typeof startNode>) => startNode(...args);
 export const plainShared: typeof sharedNode = (given: Parameters<typeof sharedNode>[0]) => sharedNode(given);
 export const shopStart: typeof startNode = () => startNode(settings);
+export const tillStart: typeof startNode = (given: NodeOptions<{ till: Till }>) => startNode(given);
+export const tillShared: typeof sharedNode = (given: NodeOptions<{ till: Till }>) => sharedNode(given);
+export const plainTransaction: typeof transaction = (...args: Parameters<typeof transaction>) => transaction(...args);
+export const textTransaction: typeof transaction = (
+  pool: PostgresPool<PostgresClient>,
+  work: (client: PostgresClient, text: string) => Promise<string>,
+) => transaction(pool, work);
+export const fakeTransaction: typeof transaction = () => async () => "booked";
 export const loggedClient: typeof client = logged(client);
 export const tillClient: typeof client = (url: string) => client<Till>(url);
 export const shopPage: typeof browserClient = (url: string) => browserClient<typeof shop>(url);
