@@ -1,14 +1,28 @@
-// Says why this copy of the package has no dist/, and how to get one. The message has no error code, because the table of
-// codes and `maceken explain` are among the missing files.
+// The command of a copy of the package that has no dist/. A clone builds it, and any other copy says how to get one. The message has
+// no error code, because the table of codes and `maceken explain` are among the missing files.
+import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const buildScript = join(root, "scripts/prepare.mjs");
-const tarballRemedy = "Or run `npm ci` and `npm pack` in a clone of MaceKen, and install that tarball.";
+const setUpScript = join(root, "scripts/set-up.mjs");
+const isInstalled = basename(dirname(root)) === "node_modules";
+const tarballRemedy = "Or run `npm pack` in a clone of MaceKen, and install that tarball.";
 
-export function notBuiltMessage() {
+export async function runUnbuilt() {
+  if (isInstalled || !existsSync(setUpScript)) {
+    console.error(notBuiltMessage());
+    process.exitCode = 1;
+    return;
+  }
+  const { status } = spawnSync(process.execPath, [setUpScript], { stdio: ["ignore", process.stderr, "inherit"] });
+  if (status === 0) await import("../dist/bundle/maceken.js");
+  else process.exitCode = status ?? 1;
+}
+
+function notBuiltMessage() {
   return [`maceken is not built: ${root} has no dist/bundle/maceken.js.`, ...causeAndRemedy()].join("\n");
 }
 
@@ -20,7 +34,7 @@ function causeAndRemedy() {
       "Remove the package, and install it again without --ignore-scripts or the setting of that name.",
       tarballRemedy,
     ];
-  if (basename(dirname(root)) !== "node_modules") return ["Run `npm ci` in that folder."];
+  if (!isInstalled) return ["Run `npm ci` in that folder."];
   const path = relative(process.cwd(), buildScript).replaceAll("\\", "/");
   return [
     "It was installed from git by a package manager that did not build it. To build it, run:",

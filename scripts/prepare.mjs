@@ -46,7 +46,7 @@ function run(command, cwd) {
   if (status === 0) return;
   console.error(`maceken was not built, because this command failed: ${command}`);
   console.error("The build needs Node.js, npm and access to a registry. Fix the error above, and try again.");
-  console.error("Or run `npm ci` and `npm pack` in a clone of MaceKen, and install that tarball.");
+  console.error("Or run `npm pack` in a clone of MaceKen, and install that tarball.");
   process.exit(1);
 }
 

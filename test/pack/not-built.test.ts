@@ -24,7 +24,7 @@ function run(file: string): SpawnSyncReturns<string> {
 }
 
 const copies: readonly (readonly [what: string, folder: string, files: readonly string[], remedy: RegExp])[] = [
-  ["a clone", "clone", withSources, /^Run `npm ci` in that folder\.$/m],
+  ["an incomplete clone", "clone", withSources, /^Run `npm ci` in that folder\.$/m],
   ["a packed copy", "packed/node_modules/maceken", command, /again without --ignore-scripts/],
   [
     "a repository in node_modules",
@@ -48,6 +48,18 @@ for (const [what, folder, files, remedy] of copies)
     assert.match(stderr, /^maceken is not built: /);
     assert.match(stderr, remedy);
   });
+
+test("in a clone, the command builds the package and then runs, with only its own output", () => {
+  copy("fresh", withSources);
+  writeFiles(root, {
+    "fresh/built/bundle/maceken.js": 'console.log("runs");',
+    "fresh/scripts/set-up.mjs": `import { renameSync } from "node:fs";
+      console.log("builds");
+      renameSync("fresh/built", "fresh/dist");`,
+  });
+  const { status, stdout, stderr } = run("fresh/bin/maceken.js");
+  assert.deepEqual([status, stdout, stderr], [0, "runs\n", "builds\n"]);
+});
 
 test("a built copy that lacks another module reports that module", () => {
   copy("damaged", command);
