@@ -60,7 +60,7 @@ export async function against({ commit, cases, rounds, directory, progress }: Ag
 }
 
 /** The cells of a table, with its headings first. */
-export function comparisonOf({ against, figures }: AgainstResults): string[][] {
+function comparisonOf({ against, figures }: AgainstResults): string[][] {
   return [
     ["figure", against.slice(0, 10), "this tree", "unit", "times worse", "in each round", ""],
     ...figures.map((each) => [

@@ -2,7 +2,6 @@
  * The passages with measured figures in pages that are otherwise written by hand. A passage stands between two comments, and
  * `npm run bench -- page` writes it from the committed results. So a new measurement cannot leave an old figure behind.
  */
-import { type AgainstResults, comparisonOf } from "./against.ts";
 import type { Figure } from "./lib/figure.ts";
 import { peerTable, transactionRate } from "./lib/peer-table.ts";
 import { publishedRuns, type RunName } from "./lib/published.ts";
@@ -27,8 +26,7 @@ const overview = "bench/published/README.md";
 /** The sections of the overview that have a table, and the runs whose figures it has. */
 const tables: Readonly<Record<string, readonly RunName[]>> = {
   "## Transactions": ["tpcc"],
-  "## A long run with one busy owner": ["tpcc-long"],
-  "## Lists and erasing": ["lists", "lists-million", "lists-awake"],
+  "## Lists and erasing": ["lists", "lists-million"],
   "## Filters, sums and search": ["select"],
   "## Sleeping keys": ["sleep"],
   "## Changing a list": ["rebuild"],
@@ -47,10 +45,10 @@ export function passagesOf(committed: Committed): Passage[] {
     { path: "README.md", heading: "## How fast", text: headline(committed) },
     { path: "docs/guide/when-to-use.md", heading: "## Speed", text: workflows },
     { path: "docs/guide/sleep.md", heading: "## A budget for awake keys", text: restartAgainstSpeed() },
+    { path: "docs/guide/select.md", heading: "## Keep it fast", text: scanTimes() },
     { path: "docs/benchmarks/README.md", heading: "# How fast it is", text: peerTable(committed) },
     { path: overview, heading: "# Measurements and targets", text: summary(committed) },
     ...Object.entries(tables).map(([heading, runs]) => ({ path: overview, heading, text: tableOf(runs) })),
-    { path: overview, heading: "## Against the last release", text: againstLastRelease() },
   ];
 }
 
@@ -74,9 +72,9 @@ function restartAgainstSpeed(): string {
   return markdown(cellsOf(readings.filter(({ what }) => shown.includes(what))));
 }
 
-function againstLastRelease(): string {
-  const results = readResult("against") as AgainstResults;
-  return `${markdown(comparisonOf(results))}\n\n${captionOf(["against"], results)}`;
+function scanTimes(): string {
+  const { readings } = readResult("select") as SavedReadings;
+  return markdown(cellsOf(readings.filter(({ what, unit }) => unit === "ms" && /awake|asleep/.test(what))));
 }
 
 function captionOf(names: readonly RunName[], { at, machine }: Pick<SavedReadings, "at" | "machine">): string {

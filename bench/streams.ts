@@ -96,7 +96,12 @@ async function measureIdlePages(): Promise<void> {
       note: `${round(crowdedMs)} to ${round(aloneMs)} ms`,
       target: share === 0.5 ? { max: 2 } : undefined,
     };
-    readings.add(`from a change to its page, beside them to alone, ${name}`, crowdedMs / aloneMs, "times", options);
+    readings.add(
+      `latency of a live page with the idle pages, relative to none, ${name}`,
+      crowdedMs / aloneMs,
+      "times",
+      options,
+    );
   }
   readings.add("processor time that the idle pages add", extraMs / (performance.now() - beginMs), "cores");
   readings.add("heap of an idle page", heapBytes / idle / 1024, "KiB");

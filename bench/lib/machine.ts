@@ -1,6 +1,7 @@
 /** The machine and the disk of a run: figures without them say nothing. */
 import { statfsSync } from "node:fs";
 import { availableParallelism, cpus, loadavg, release, totalmem, type } from "node:os";
+import { setTimeout as delay } from "node:timers/promises";
 
 export interface Machine {
   readonly processor: string;
@@ -46,4 +47,12 @@ function fileSystemOf(directory: string): string {
 /** A sync of a file system in memory costs nothing and means nothing. */
 export function syncsMean(machine: Machine): boolean {
   return !inMemory.has(machine.fileSystem);
+}
+
+/** How many cores all programs keep busy during the next milliseconds. Unlike the load, this does not remember a run that has just ended. */
+export async function busyCores(durationMs: number): Promise<number> {
+  const busyMs = (): number => cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0);
+  const beforeMs = busyMs();
+  await delay(durationMs);
+  return (busyMs() - beforeMs) / durationMs;
 }
