@@ -157,7 +157,7 @@ export interface AppOptions {
   /** A positive integer. Raise it whenever the meaning of the stored state changes. A node does not start with a lower version than its data have. */
   readonly version: number;
   /**
-   * `"0.7"` gives the app the behaviour that this version of MaceKen recommends. Write it in every new app. Owners then take turns, a key
+   * `"0.7"` gives the app the behaviour that this version of MaceKen recommends. Write it in every new app. Owners are then served round robin, a key
    * needs its owner, effects have a timeout and outlast an outage, and unknown options are refused. An explicit option always wins.
    * docs/guide/older-programs.md has the whole list, and `maceken upgrade --dry-run` shows what the setting changes for an app with data.
    *
@@ -182,7 +182,7 @@ export interface AppOptions {
    */
   readonly failure?: FailureRule | undefined;
   /**
-   * Lets *owners* take turns with their messages and timers, so that a tenant with a million of them does not delay the others. An owner is the
+   * Serves the messages and timers of *owners* round robin, so that a tenant with a million of them does not delay the others. An owner is the
    * top of a key's path, such as `orgs/acme`, or a named service. One owner's messages and timers keep their order, and so do the messages
    * to one service. With false, all messages of a node to itself have one order, as have all timers. Default: true, and false without `defaults`.
    */

@@ -23,7 +23,7 @@ export const defaultsTable = {
   fair: {
     since: "0.6",
     before: [false, "all timers have one order, and so have all messages of the node to itself"],
-    after: [true, "owners take turns with their timers and messages"],
+    after: [true, "timers and messages go round robin among owners"],
     keep: "`fair: false` in `app`",
   },
   needsOwner: {
@@ -127,7 +127,7 @@ export const defaultsTable = {
   fairRequests: {
     since: "0.7",
     before: [false, "requests from outside run in the order of arrival"],
-    after: [true, "owners take turns with requests from outside, and those to one owner keep their order"],
+    after: [true, "requests from outside go round robin among owners, and those to one owner keep their order"],
     keep: "await the first request before you send the next, or `fair: false` in `app`",
   },
   rebuildsOnSuspicion: {

@@ -44,7 +44,7 @@ export interface EffectOptions<
   /** The limit for one try: then `signal` is aborted, and the try has failed. In an async generator, it is the limit for each value. Infinity for no limit. Default: 5 min, and none in an app without `defaults`. */
   readonly timeoutMs?: Time | undefined;
   /**
-   * How many of this effect run at once. Default 16. Calls that have to wait take turns by owner, which is the top of the caller's path.
+   * How many of this effect run at once. Default 16. Calls that have to wait start round robin by owner, which is the top of the caller's path.
    *
    * An effect may call the node that requested it, even if the answer needs the same effect again: while it waits, another one takes its place.
    * So does an effect that waits at `yield` for a loop whose body needs the same effect.
@@ -78,7 +78,7 @@ export interface EffectOptions<
   readonly markStarts?: boolean | undefined;
   /**
    * A queue for each key, such as a customer: at most `concurrency` calls with the same key run at once, their tries start at most at `rate`,
-   * and the keys take turns within the effect's own limits. `key` gets the effect's arguments. Each process counts for itself. Default: a
+   * and the keys are served round robin within the effect's own limits. `key` gets the effect's arguments. Each process counts for itself. Default: a
    * queue for each owner, without a limit.
    * @example
    * effect(async (_, org: string, file: string) => `${org} has ${file}`, {

@@ -78,7 +78,7 @@ function freshClone(name: string): string {
 }
 
 test("in a fresh clone, `npm test` installs, builds and tests, and says so", async () => {
-  assert.match(blockWith("kill -9").at(-1)!, /^npm test /);
+  assert.match(blockWith("npm test").at(-1)!, /^npm test /);
   // Under this variable, Node's runner would take itself for a test file.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   const { stdout, stderr } = await run("npm", ["test", "--", "base/queue"], { cwd: freshClone("tested"), env });
@@ -88,10 +88,17 @@ test("in a fresh clone, `npm test` installs, builds and tests, and says so", asy
 
 test("in a fresh clone: two nodes that survive kill -9", async () => {
   const folder = freshClone("clone");
-  const [start, order, kill] = blockWith("kill -9");
-  assert.equal(start, "npm run dev");
-  assert.match(kill!, /^kill -9 \$\(cat data\/stock\/maceken\.owner\) /);
+  const [start] = blockWith("npm test");
+  const [order, kill, again] = blockWith("kill -9");
+  assert.match(start!, /^npm run dev /);
+  assert.equal(kill, "kill -9 $(cat data/stock/maceken.owner)");
+  assert.equal(again, order!.replace("# 1", "# 2"));
   await tryOut(folder, start!, [order!]);
+});
+
+test("in a fresh clone, the checker finds the race", async () => {
+  const [check] = blockWith("check-then-act");
+  await assert.rejects(type(freshClone("checked"), check!), { stdout: /nothing is oversold/ });
 });
 
 test("from an empty folder, with the tarball: a project that survives kill -9, and whose test passes", async () => {
