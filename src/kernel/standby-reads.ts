@@ -46,7 +46,7 @@ export class StandbyReads {
     const failedReads = executor.sorted.failures.counts.read;
     const { method, args, via, caller, accepts } = request;
     const sender = caller === undefined ? { kind: via } : { kind: via, user: caller.user };
-    const origin = { kind: "external", request: 0, key: null } as const;
+    const origin = { kind: "external", request: 0, key: null, hasSession: request.session !== undefined } as const;
     const message = { service, method, args, origin, sender };
     const result = this.#run({ kind: "request", request: message, accepts, mustRead: request.mustRead || true }, now);
     if (request.mustRead instanceof LiveRead) this.#changes.subscribeToContent(request.mustRead, service);

@@ -96,7 +96,7 @@ export interface HttpOptions<U> {
   /**
    * Serves a description of all messages at `/openapi.json`. Default false.
    *
-   * The document has `POST /SERVICE/METHOD` for each message without `from: "peers"`, with `Idempotency-Key` and the errors; for keyed services,
+   * The document has `POST /SERVICE/METHOD` for each message that `from` opens to HTTP, with `Idempotency-Key` and the errors; for keyed services,
    * `/orgs/{org}/METHOD` or `/{key}/METHOD`. A message with `readOnly` also has `GET`, for one answer or a stream of events, whose `args` is a JSON text. Without the
    * schemas `args` and `answer`, any array and any answer are allowed. A Date is described as its text, and undefined as null.
    *

@@ -27,6 +27,8 @@ export interface Addressed {
   readonly service: string;
   readonly method: string;
   readonly sender: Sender;
+  /** `hasSession` stands in for the key on a standby, which keeps no answers. */
+  readonly origin?: { readonly kind: string; readonly key?: string | null; readonly hasSession?: boolean };
 }
 
 /** The entry of the message that somebody asks for. Throws MaceKenError if there is none for this sender. */
@@ -41,19 +43,38 @@ export function requireEntry(request: Addressed, type: ServiceClass): MessageEnt
   const entry = entryOf(type, request.method);
   if (entry === undefined)
     throw new MaceKenError("MK_METHOD_UNKNOWN", `${formatName(request.service)} has no message ${request.method}`);
-  requireAllowedOrigin(entry, request);
+  const refusal = originRefusal(entry, request);
+  if (refusal !== undefined) throw refusal;
   return entry;
 }
 
-function requireAllowedOrigin(entry: MessageEntry, request: Addressed): void {
+/** Returns MK_ORIGIN_REFUSED if the entry's `from` does not admit the sender. */
+export function originRefusal(entry: MessageEntry, request: Addressed): MaceKenError | undefined {
   const from = entry.from ?? "any";
-  if (from === "any") return;
-  const isPeer = request.sender.kind === "node" || request.sender.kind === "self";
-  if ((from === "peers") !== isPeer)
-    throw new MaceKenError(
-      "MK_ORIGIN_REFUSED",
-      `${formatRequest(request)} does not accept callers of the kind "${request.sender.kind}"`,
-    );
+  if (from === "any") return undefined;
+  const { kind } = request.sender;
+  const isPeer = kind === "node" || kind === "self";
+  const isAdmitted = from === "program" ? isFromProgram(request) : (from === "peers") === isPeer;
+  if (isAdmitted) return undefined;
+  const rule =
+    from === "program" ? "accepts only the node's own program" : `does not accept callers of the kind "${kind}"`;
+  return new MaceKenError("MK_ORIGIN_REFUSED", `${formatRequest(request)} ${rule}`);
+}
+
+/** The `sessionKey` of a client over HTTP, whose ID is printable. */
+const remoteSessionKey = /^s [!-~]/;
+/** The sessions of `system.client` and of simulated clients begin with this character, so that they count as the program. */
+export const programSessionPrefix = "\x01";
+
+/**
+ * A sender of the kind "client" is either the program or a session over HTTP. The session tells them apart, because every
+ * release stores it with a waiting request, and forwards it to other parts and to a process that takes over.
+ */
+function isFromProgram({ sender, origin }: Addressed): boolean {
+  if (sender.kind !== "client" || origin === undefined) return false;
+  // An operator retries a dead letter, which was admitted when it arrived.
+  if (origin.kind === "local") return true;
+  return origin.kind === "external" && origin.hasSession !== true && !remoteSessionKey.test(origin.key ?? "");
 }
 
 /** `ann@example.org.add`, for people. */
@@ -77,7 +98,7 @@ const entryTypes: OptionTypes<MessageEntry> = {
   answer: null,
   guard: null,
   otherwise: oneOf("drop", "reject", "defer"),
-  from: oneOf("peers", "http", "any"),
+  from: oneOf("peers", "http", "program", "any"),
   failure: oneOf("answer", "hold"),
   readOnly: aBoolean,
   creates: aBoolean,

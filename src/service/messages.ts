@@ -123,8 +123,11 @@ interface Entry<T, A extends readonly unknown[], F> {
   guard?(service: T): boolean;
   /** What happens when the guard does not hold: default "reject". Deferred messages are kept, durable and in order, and tried again when the state changes. */
   readonly otherwise?: "drop" | "reject" | "defer" | undefined;
-  /** Who may call: "peers" are other nodes and the services of this one, "http" is HTTP and clients; any of them is the default. */
-  readonly from?: "peers" | "http" | "any" | undefined;
+  /**
+   * Who may call: "peers" are other nodes and the services of this one, "http" is HTTP and clients; any of them is the default. "program"
+   * admits only `node.client` and `system.client`, so no request over HTTP reaches the message.
+   */
+  readonly from?: "peers" | "http" | "program" | "any" | undefined;
   /**
    * What happens when the handler fails at every try, with anything but a Rejection. "answer" (the default): the caller gets an error. "hold": the
    * call stays where it was, as a dead letter, and its caller waits until an operator has retried it with repaired code, or dropped it.
@@ -210,7 +213,7 @@ export interface MessageEntry {
   readonly answer?: StandardSchemaV1;
   guard?(service: object): boolean;
   readonly otherwise?: "drop" | "reject" | "defer";
-  readonly from?: "peers" | "http" | "any";
+  readonly from?: "peers" | "http" | "program" | "any";
   readonly failure?: FailureRule;
   readonly readOnly?: boolean;
   readonly creates?: boolean;

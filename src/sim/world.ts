@@ -32,6 +32,7 @@ import { OwnWork } from "./judges/own-work.ts";
 import { PropertyWatch } from "./judges/property-watch.ts";
 import { referenceDifference } from "./judges/reference-run.ts";
 import type { ReplicatedLogs } from "./machines/replicated-logs.ts";
+import { programSessionPrefix } from "../service/message-table.ts";
 import { SimulatedClient } from "./judges/simulated-client.ts";
 import { SimulatedMachine } from "./machines/simulated-machine.ts";
 import { SimulatedNetwork } from "./machines/simulated-network.ts";
@@ -178,7 +179,7 @@ export class World {
     );
     const calls = options.calls ?? definition.clients;
     let at = 0;
-    for (const [name, list] of calls) this.clients.push(this.#makeClient(name, `c${++at}`, list));
+    for (const [name, list] of calls) this.clients.push(this.#makeClient(name, `${programSessionPrefix}${++at}`, list));
     this.#view = new LiveView(definition, this.machines, this.clients);
     this.#properties = new PropertyWatch(definition.properties, this.#view, {
       violated: (property, what) => {

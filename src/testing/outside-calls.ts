@@ -11,6 +11,7 @@ import { bytesOf, copyOfOutcome, valuesOf } from "../sim/world/message-copies.ts
 import type { SimulatedMachine } from "../sim/machines/simulated-machine.ts";
 import type { SimulatedProcess } from "../sim/machines/simulated-process.ts";
 import type { Timeline } from "../sim/time/timeline.ts";
+import { programSessionPrefix } from "../service/message-table.ts";
 
 interface OutsideCall {
   readonly request: SubmittedRequest;
@@ -37,7 +38,7 @@ export class OutsideCalls {
   constructor(machine: SimulatedMachine, timeline: Timeline) {
     this.#machine = machine;
     this.#timeline = timeline;
-    this.#numbers = new CallNumbers(`test-${machine.name}`);
+    this.#numbers = new CallNumbers(`${programSessionPrefix}test${machine.name}`);
   }
 
   /** `isRepeated`: the call is retried after a crash, as a client does. A single HTTP request without a key is sent only once. */

@@ -3,7 +3,8 @@ import { type Address, nodeOfAddress } from "../base/address.ts";
 import { Rejection } from "../base/rejection.ts";
 import { splitHandler, upkeepService } from "../base/service-key.ts";
 import type { AppDefinition } from "../service/app.ts";
-import { entryOf } from "../service/message-table.ts";
+import type { MaceKenError } from "../base/error.ts";
+import { type Addressed, entryOf, originRefusal } from "../service/message-table.ts";
 import type { ServiceClass } from "../service/messages.ts";
 import { classOfService } from "../service/service-class.ts";
 import type { Sender } from "../service/turn-context.ts";
@@ -68,6 +69,13 @@ export class InputFacts {
   onlyReads(service: string, method: string): boolean {
     const type = this.#typeOf(service);
     return type !== undefined && entryOf(type, method)?.readOnly === true;
+  }
+
+  /** Returns MK_ORIGIN_REFUSED if the message is known to be reserved for the program, and somebody else has sent it. */
+  refusalOfReserved(request: Addressed): MaceKenError | undefined {
+    const type = this.#typeOf(request.service);
+    const entry = type && entryOf(type, request.method);
+    return entry?.from === "program" ? originRefusal(entry, request) : undefined;
   }
 
   #typeOf(name: string): ServiceClass | undefined {

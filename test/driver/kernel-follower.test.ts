@@ -41,6 +41,7 @@ class Shop extends Service {
     names: { readOnly: true },
     found: { readOnly: true },
     spoil: { readOnly: true },
+    size: { readOnly: true, from: "program" },
   };
   items = new Map<string, Item>();
   index = volatile(() => new Set(this.items.keys()));
@@ -56,6 +57,9 @@ class Shop extends Service {
   }
   keep(most: number): void {
     for (const name of this.items.keys()) if (this.items.size > most) this.items.delete(name);
+  }
+  size(): number {
+    return this.items.size;
   }
   names(): string[] {
     return Array.from(this.items.values(), ({ name, tags, since }) => `${name} ${tags.size} ${since.getTime()}`);
@@ -116,6 +120,10 @@ test("reads see each turn, with volatile fields, and change nothing", async () =
   follower.prepare();
   assert.deepEqual(ask("names"), { ok: true, value: ["apples 2 2", "pears 1 1"] });
   assert.deepEqual(ask("found", "pears"), { ok: true, value: true });
+  const reserved = { service: "shop", method: "size", args: [], via: "client" } as const;
+  assert.equal(reads.answer(reserved, Date.now())?.value, 2);
+  const overHttp = reads.answer({ ...reserved, session: { id: "a", number: 1, acknowledged: 0 } }, Date.now());
+  assert.equal(overHttp?.error?.code, "MK_ORIGIN_REFUSED");
   const spoilt = ask("spoil", "apples");
   assert.equal(spoilt?.ok === false && (spoilt.error as { code?: string }).code, "MK_READ_ONLY");
   assert.equal(ask("put", "plums"), undefined, "that is for the node alone");

@@ -8,6 +8,7 @@ import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { none } from "../../base/short-list.ts";
 import type { AppDefinition } from "../../service/app.ts";
+import type { Addressed } from "../../service/message-table.ts";
 import type { Need } from "../../turn/contract/turn-result.ts";
 import { IdempotencyLookup } from "../../turn/sorted/idempotency-entries.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
@@ -39,7 +40,11 @@ export interface RequestLimits {
 
 export interface RequestPorts extends UnreadableKeysPorts {
   readonly state: NodeState;
-  readonly executor: { readonly state: NodeState; readonly sorted: SortedStore };
+  readonly executor: {
+    readonly state: NodeState;
+    readonly sorted: SortedStore;
+    readonly facts: { refusalOfReserved(request: Addressed): MaceKenError | undefined };
+  };
   readonly limits: RequestLimits;
   readonly options: { readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling"> & RequestApp };
   readonly idempotencyMemory: IdempotencyMemory;
@@ -168,6 +173,11 @@ export class ClientRequests {
       if (known === undefined && this.#isOfOtherUser(lookup, request, key, state)) return refuseOtherUser();
     } catch (error) {
       return lookup.need === undefined ? this.#afterFailedRead(error) : { kind: "wait", need: lookup.need };
+    }
+    // The turn checks `from`, but a kept answer needs no turn, and a dead letter does not remember its session.
+    if (known !== undefined || session !== undefined) {
+      const error = this.#ports.executor.facts.refusalOfReserved(message);
+      if (error !== undefined) return { kind: "answer", outcome: { ok: false, error } };
     }
     if (known === undefined) return this.#refuseHeavyOwner(request) ?? this.#admitNew(request, input, state);
     if (!isRepetition(known.fingerprint, fingerprint, service))

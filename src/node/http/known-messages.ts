@@ -81,6 +81,6 @@ export function sampleUnnamedType({ keys, options: { app } }: KernelView): Servi
 export function httpMessagesOf(type: ServiceClass): [method: string, entry: MessageEntry][] {
   return Object.keys(type.messages ?? {}).flatMap((method): [string, MessageEntry][] => {
     const entry = entryOf(type, method);
-    return entry === undefined || entry.from === "peers" ? [] : [[method, entry]];
+    return entry === undefined || entry.from === "peers" || entry.from === "program" ? [] : [[method, entry]];
   });
 }

@@ -10,7 +10,7 @@
 import { MaceKenError, messageOf, stackOf } from "../../base/error.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
-import type { TapListener, Consumed, TappedTurn } from "../machines/kernel-tap.ts";
+import { type Consumed, formatClientId, type TapListener, type TappedTurn } from "../machines/kernel-tap.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import type { Timeline } from "../time/timeline.ts";
 import { OrderWatch } from "./order-watch.ts";
@@ -215,7 +215,7 @@ function formatConsumedInput(input: TurnInput, consumed: Consumed, state: NodeSt
       if (consumed.isSetAside) return `a message from ${consumed.from} is set aside`;
       return formatReceived(stored, consumed.payload, consumed.from);
     case "call":
-      return `${formatInvocation(stored, input.kind === "request" ? input.request.args : [])}, call ${consumed.number} of ${consumed.client}`;
+      return `${formatInvocation(stored, input.kind === "request" ? input.request.args : [])}, call ${consumed.number} of ${formatClientId(consumed.client)}`;
     case "timer":
       return `${handler} by its timer`;
     case "local":

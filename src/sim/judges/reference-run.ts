@@ -23,7 +23,7 @@ import { messageInput, type TurnInput } from "../../turn/contract/turn-input.ts"
 import { graphDifference } from "./graph-difference.ts";
 import type { Member } from "../world/members.ts";
 import { valuesOf } from "../world/message-copies.ts";
-import type { Consumed } from "../machines/kernel-tap.ts";
+import { type Consumed, formatClientId } from "../machines/kernel-tap.ts";
 import type { RecordedTurn } from "./turn-history.ts";
 import { runTrapped } from "../time/turn-traps.ts";
 import type { EncodedCall } from "./simulated-client.ts";
@@ -295,7 +295,10 @@ class ReferenceNode {
     const key = sessionKey(client, number);
     const keptUntil = (this.#begun.get(key) ?? -Infinity) + defaultLimits.idempotencyKeepMs;
     if (now < keptUntil || number <= (state.sessions.get(client)?.acknowledged ?? acknowledged))
-      throw new MaceKenError("MK_KEY_REUSED", `call ${number} of ${client} ran, and would not have without failures`);
+      throw new MaceKenError(
+        "MK_KEY_REUSED",
+        `call ${number} of ${formatClientId(client)} ran, and would not have without failures`,
+      );
     const { method } = call;
     const args = valuesOf(call.args);
     return {
