@@ -79,7 +79,7 @@ async function buildCode(compiler) {
   const version = compilerVersion();
   writeFileSync(join(dist, "compiler-version"), version);
   const compilerWithBase = withFiles(createHash("sha256").update(version), join(root, "src/base")).digest("hex");
-  const isLibrary = (name) => name.startsWith("library/");
+  const isLibrary = (name) => name.startsWith("library/") || name.startsWith("better-auth/store/");
   // The library is rewritten in place, so another version of our compiler must start from tsc's output again.
   await compiler.emitChanged({
     extraInput: (name) => (isLibrary(name) ? compilerWithBase : ""),

@@ -4,6 +4,7 @@ import Module from "node:module";
 
 const entries = {
   maceken: "../dist/index.js",
+  "maceken/better-auth": "../dist/better-auth/better-auth.js",
   "maceken/browser": "../dist/browser/browser.js",
   "maceken/check": "../dist/check/check.js",
   "maceken/postgres": "../dist/postgres/postgres.js",

@@ -117,7 +117,14 @@ export const tiers = [
     name: "ci",
     about: "the other short tests, the kept releases, PostgreSQL and the crash points",
     short: [""],
-    long: ["compatibility/", "database/", "kernel-checking/", "postgres/"],
+    long: [
+      "better-auth/package.",
+      "better-auth/suites.",
+      "compatibility/",
+      "database/",
+      "kernel-checking/",
+      "postgres/",
+    ],
   },
   {
     name: "long",

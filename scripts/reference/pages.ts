@@ -168,6 +168,7 @@ const order = [
   "/services",
   "/browser",
   "/react",
+  "/better-auth",
   "/postgres",
   "/register",
   "/runtime",

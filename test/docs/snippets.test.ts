@@ -40,6 +40,7 @@ before(() => {
     "@standard-schema/spec",
     "@types/node",
     "undici-types",
+    "better-auth",
     "zod",
     "pg",
     "@types/pg",

@@ -178,6 +178,7 @@ const order = [
   "maceken/postgres",
   "maceken/browser",
   "maceken/react",
+  "maceken/better-auth",
 ];
 
 function importsFor(body: string, entries: readonly Entry[]): string {

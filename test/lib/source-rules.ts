@@ -49,6 +49,7 @@ export const allowed: Readonly<Record<string, readonly string[]>> = {
   check: [...kernelAndBelow, "log", "transport", "compile", "observe", "sim"],
   testing: [...nodeAndBelow, "node", "sim"],
   library: [],
+  "better-auth": [],
   postgres: ["base", "codec", "service", "node", "library"],
   browser: ["codec", "service"],
   dashboard: ["base", "observe", "node"],
@@ -65,9 +66,11 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "@opentelemetry/api": ["node"],
   "@standard-schema/spec": ["service", "turn", "node", "check"],
   asn1js: ["transport"],
+  // An optional peer dependency, which only `maceken/better-auth` loads.
+  "better-auth": ["better-auth"],
   croner: ["service", "turn"],
   // The public interface, by its name: the library is a program like any other.
-  maceken: ["library"],
+  maceken: ["library", "better-auth"],
   "magic-string": ["compile"],
   papaparse: ["cli"],
   pg: ["database"],

@@ -1,0 +1,12 @@
+/**
+ * `maceken/better-auth`: stores the users, sessions and organisations of Better Auth in the node. It needs the package
+ * `better-auth`, and throws MK_PACKAGE_MISSING when it is loaded beside a version that does not fit.
+ */
+import { requireSupportedVersion } from "./version-check.ts";
+
+export { type LoginsClient, macekenAdapter, type MaceKenAdapter } from "./adapter.ts";
+export type { LoginChange, LoginRecord } from "./steps/steps.ts";
+export { LoginRow } from "./store/login-row.ts";
+export { Logins } from "./store/logins.ts";
+
+requireSupportedVersion();

@@ -1,0 +1,127 @@
+/** Turns Better Auth's queries into steps, one for each page. Sorting by other fields than `createdAt` happens here, outside of turns. */
+import type { CustomAdapter } from "better-auth/adapters";
+import { isRejection } from "maceken";
+import type { AdapterHelpers } from "./schema.ts";
+import { compareFields } from "./steps/matching.ts";
+import { expiryField } from "./steps/steps.ts";
+import type { LoginRecord, LoginResult, LoginSchema, LoginStep, StepCursor, StepRunner } from "./steps/steps.ts";
+
+type ListQuery = Parameters<CustomAdapter["findMany"]>[0];
+
+export function adapterQueries(run: StepRunner, schema: LoginSchema, helpers: AdapterHelpers): CustomAdapter {
+  const queries = new Queries(run, schema, helpers);
+  return {
+    create: async ({ model, data }) =>
+      (await queries.first<typeof data>({ action: "create", model, where: [], set: data }))!,
+    findOne: ({ model, where }) => queries.first({ action: "find", model, where }),
+    findMany: (query) => queries.list(query),
+    count: ({ model, where = [] }) => queries.count({ action: "count", model, where }),
+    update: ({ model, where, update }) =>
+      queries.changeOne({ action: "update", model, where, set: update as LoginStep["set"] }),
+    updateMany: ({ model, where, update }) => queries.count({ action: "update", model, where, set: update }),
+    incrementOne: ({ model, where, increment, set }) =>
+      queries.changeOne({ action: "update", model, where, increment, set }),
+    consumeOne: ({ model, where }) => queries.changeOne({ action: "remove", model, where }),
+    // Like Better Auth's SQL adapters, this deletes every match.
+    async delete({ model, where }) {
+      if (where.length > 0) await queries.count({ action: "remove", model, where });
+    },
+    deleteMany: ({ model, where }) => queries.count({ action: "remove", model, where }),
+  };
+}
+
+class Queries {
+  readonly #run: StepRunner;
+  readonly #schema: LoginSchema;
+  readonly #helpers: AdapterHelpers;
+
+  constructor(run: StepRunner, schema: LoginSchema, helpers: AdapterHelpers) {
+    this.#run = run;
+    this.#schema = schema;
+    this.#helpers = helpers;
+  }
+
+  async first<T>(step: LoginStep): Promise<T | null> {
+    for await (const { records } of this.#pages({ ...step, limit: 1 })) if (records.length > 0) return records[0] as T;
+    return null;
+  }
+
+  /** Without a condition, it changes nothing rather than an arbitrary record. */
+  async changeOne<T>(step: LoginStep): Promise<T | null> {
+    return step.where.length === 0 ? null : this.first(step);
+  }
+
+  async count(step: LoginStep): Promise<number> {
+    let sum = 0;
+    for await (const { count } of this.#pages(step)) sum += count;
+    return sum;
+  }
+
+  async list<T>(query: ListQuery): Promise<T[]> {
+    const { model, modelKey = model, select = [] } = query;
+    // These numbers often come from the query string of a request.
+    const offset = wholeNumber(query.offset);
+    const records = await this.#top(query, offset + wholeNumber(query.limit));
+    const page = records.slice(offset);
+    if (select.length === 0) return page as T[];
+    const names = select.map((field) => this.#helpers.getFieldName({ model: modelKey, field }));
+    return page.map((record) => Object.fromEntries(names.map((name) => [name, record[name]])) as T);
+  }
+
+  /** Returns the first `count` matches in the query's order, and holds at most one page more in memory. */
+  async #top({ model, modelKey = model, where = [], sortBy }: ListQuery, count: number): Promise<LoginRecord[]> {
+    if (count === 0) return [];
+    const step: LoginStep = { action: "find", model, where, direction: sortBy?.direction };
+    const field = sortBy && this.#helpers.getFieldName({ model: modelKey, field: sortBy.field });
+    const records: LoginRecord[] = [];
+    if (field === undefined || this.#isIndexOrder(step, modelKey, field)) {
+      for await (const page of this.#pages({ ...step, limit: count })) records.push(...page.records);
+      return records;
+    }
+    const sign = step.direction === "desc" ? -1 : 1;
+    for await (const page of this.#pages(step)) {
+      records.push(...page.records);
+      records.sort((first, second) => sign * compareFields(first[field], second[field]));
+      records.splice(count);
+    }
+    return records;
+  }
+
+  /** The index of values is sorted by `createdAt`, but the store does not use it for a condition on IDs or on expiry. */
+  #isIndexOrder(step: LoginStep, table: string, field: string): boolean {
+    if (field !== "createdAt" || this.#helpers.schema[table]?.fields[field]?.type !== "date")
+      return false;
+    return this.#expiryBound(step) === undefined && step.where.every((clause) => clause.field !== "id");
+  }
+
+  async *#pages(step: LoginStep): AsyncGenerator<LoginResult> {
+    const expiresBefore = this.#expiryBound(step);
+    let { limit } = step;
+    let after: StepCursor | undefined;
+    do {
+      const page = await this.#run(this.#schema, { ...step, limit, after, expiresBefore }).catch(markDuplicate);
+      yield page;
+      if (limit !== undefined) limit -= page.count;
+      after = page.next;
+    } while (after !== undefined);
+  }
+
+  /** Better Auth deletes the expired tokens whenever it looks one up, which must not scan the others. */
+  #expiryBound({ model, where }: LoginStep): number | undefined {
+    const expiry = expiryField(this.#schema, model);
+    const bound = where.find(
+      ({ field, operator, connector }) => field === expiry && operator === "lt" && connector !== "OR",
+    );
+    return bound?.value instanceof Date ? bound.value.getTime() || 0 : undefined;
+  }
+}
+
+/** Better Auth recognises a duplicate only by the codes of the databases that it knows, so the error also gets that of PostgreSQL. */
+function markDuplicate(error: unknown): never {
+  if (isRejection(error, "MK_NOT_UNIQUE")) Object.assign(error, { errno: 23505 });
+  throw error;
+}
+
+function wholeNumber(value: unknown): number {
+  return Math.max(0, Math.floor(Number(value)) || 0);
+}

@@ -1,0 +1,54 @@
+/** Derives the store's constraints from the tables of Better Auth and its plugins, under the names that the program has given them. */
+import type { AdapterFactoryCustomizeAdapterCreator } from "better-auth/adapters";
+import type { ForeignKey, LoginSchema, ModelNames } from "./steps/steps.ts";
+
+export type AdapterHelpers = Parameters<AdapterFactoryCustomizeAdapterCreator>[0];
+
+export function loginSchemaOf(helpers: AdapterHelpers): LoginSchema {
+  const tables = Object.keys(helpers.schema);
+  return {
+    unique: tables.flatMap((table) => uniqueFieldsOf(helpers, table)),
+    foreignKeys: tables.flatMap((table) => foreignKeysOf(helpers, table)),
+    expiring: ["session", "verification"].flatMap((table) => namesOf(helpers, table, ["expiresAt"]) ?? []),
+    users: namesOf(helpers, "user", ["email"]),
+    invitations: namesOf(helpers, "invitation", ["email", "status"]),
+    tokens: namesOf(helpers, "verification", ["identifier", "value"]),
+  };
+}
+
+function uniqueFieldsOf({ schema, getModelName, getFieldName }: AdapterHelpers, table: string): LoginSchema["unique"] {
+  const { fields, indexes = [] } = schema[table]!;
+  const single = Object.keys(fields).filter((field) => field !== "id" && fields[field]!.unique);
+  const combinations = [
+    ...single.map((field) => [field]),
+    ...indexes.filter(({ unique }) => unique).map((index) => index.fields),
+  ];
+  return combinations.map((names) => ({
+    model: getModelName(table),
+    fields: names.map((field) => getFieldName({ model: table, field })),
+  }));
+}
+
+function foreignKeysOf({ schema, getModelName, getFieldName }: AdapterHelpers, table: string): ForeignKey[] {
+  return Object.entries(schema[table]!.fields).flatMap(([field, { references }]) => {
+    if (references === undefined) return [];
+    return {
+      model: getModelName(table),
+      field: getFieldName({ model: table, field }),
+      parent: getModelName(references.model),
+      parentField: getFieldName(references),
+      onDelete: references.onDelete ?? "cascade",
+    };
+  });
+}
+
+/** Returns undefined if this configuration has no such table. */
+function namesOf<Field extends string>(
+  { schema, getModelName, getFieldName }: AdapterHelpers,
+  table: string,
+  fields: readonly Field[],
+): ModelNames<Field> | undefined {
+  if (fields.some((field) => schema[table]?.fields[field] === undefined)) return undefined;
+  const names = fields.map((field) => [field, getFieldName({ model: table, field })]);
+  return { model: getModelName(table), ...Object.fromEntries(names) };
+}
