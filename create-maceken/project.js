@@ -19,6 +19,7 @@ import { fileURLToPath } from "node:url";
 const otherApps = ["agent", "product"];
 /** Each has a folder in with/. Those of web frameworks add to the shop in with/shared. */
 export const frameworks = ["next", "express", "hono", ...otherApps];
+const tarballSource = /^file:(.*\.t(?:gz|ar|ar\.gz))$/;
 
 /**
  * Makes a project in the folder `given`, and returns the exit code. `program` is the path with which this process was started. `framework` is one of
@@ -31,8 +32,10 @@ export function makeProject(given, program, framework) {
     return 1;
   }
   const here = fileURLToPath(new URL(".", import.meta.url));
-  const source = sourceFor(folder, here, program);
+  const origin = sourceFor(folder, here, program);
   copyFiles(here, folder, framework);
+  const copy = copyTarball(origin, folder);
+  const source = copy ?? origin;
   const manifest = readManifest(folder);
   const { dependencies, devDependencies } = readManifest(join(here, "template"));
   manifest.dependencies = { ...dependencies, ...manifest.dependencies };
@@ -46,7 +49,7 @@ export function makeProject(given, program, framework) {
   // npm would only link a folder. Next.js cannot leave a linked package out of its bundles, and a linked
   // `maceken/react` would load a second React.
   const usesReact = "react" in manifest.dependencies;
-  if (usesReact && source?.startsWith("file:") && !/\.t(?:gz|ar|ar\.gz)$/.test(source))
+  if (usesReact && source?.startsWith("file:") && !tarballSource.test(source))
     writeFileSync(join(folder, ".npmrc"), "install-links=true\n");
   writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
 
@@ -60,8 +63,25 @@ export function makeProject(given, program, framework) {
   const steps = [`${manager} install`, `${manager} run dev`];
   const path = relative(process.cwd(), folder);
   if (path !== "") steps.unshift(`cd ${/^[\w./-]+$/.test(path) ? path : `"${path}"`}`);
+  if (copy === undefined && /^(?:git\+)?file:/.test(source ?? ""))
+    console.log(
+      `MaceKen comes from ${source}, which other machines lack. Before you deploy, make a tarball with "npm pack", ` +
+        "copy it into the project, and install it from there.\n",
+    );
   console.log(`A new project is in ${folder}. Start it:\n\n${steps.map((step) => `  ${step}\n`).join("")}`);
   return 0;
+}
+
+/**
+ * Copies the package into the project, so that the project installs on any machine, and returns the dependency on the copy. Returns undefined if
+ * `source` is not an existing tarball.
+ */
+function copyTarball(source, folder) {
+  const path = tarballSource.exec(source ?? "")?.[1];
+  if (path === undefined || !existsSync(resolve(folder, path))) return undefined;
+  const copy = `vendor/${basename(path)}`;
+  copyTree(resolve(folder, path), join(folder, copy));
+  return `file:${copy}`;
 }
 
 function copyFiles(here, folder, framework) {

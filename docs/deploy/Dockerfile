@@ -1,5 +1,5 @@
-# List node_modules in .dockerignore. If you have MaceKen as a tarball, copy
-# it into the folder and run `npm install ./maceken-*.tgz` there.
+# List node_modules in .dockerignore. If you have MaceKen as a tarball,
+# install it from a copy inside the folder, as `maceken new` does.
 #
 #   docker build -t bank .
 #   docker run -d --name bank --init --restart always -v bank:/data \

@@ -65,6 +65,16 @@ test("so it does if the package is in a store that all projects share", async ()
   assert.equal(dependencies.maceken, "file:../maceken.tgz");
 });
 
+test("a tarball is copied into the project, so that the project's folder is all that a server needs", async () => {
+  for (const [at, given] of ["file:../a b.tgz", "../a b.tgz", `file:${root}/a b.tgz`].entries()) {
+    const project = join(root, `with tarball ${at}`);
+    writeFiles(project, { "package.json": JSON.stringify({ dependencies: { maceken: given } }), "../a b.tgz": given });
+    const { dependencies } = await made(join(project, "node_modules/maceken"), "", join(project, "shop"));
+    assert.equal(dependencies.maceken, "file:vendor/a b.tgz");
+    assert.equal(readFileSync(join(project, "shop/vendor/a b.tgz"), "utf8"), given);
+  }
+});
+
 test("a clone is a source itself, and without a note it is the registry", async () => {
   const clone = join(root, "clone");
   assert.equal((await made(clone, "", join(root, "one"))).dependencies.maceken, "file:../clone");

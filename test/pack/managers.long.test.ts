@@ -84,7 +84,8 @@ describe("from the tarball", () => {
       assert.match(await project.succeed("run", "shop"), new RegExp(`^ +${manager.command} run dev$`, "m"));
       const shop = join(project.folder, "shop");
       assert.ok(existsSync(join(shop, "orders.ts")));
-      assert.equal(resolve(shop, readManifest(shop).dependencies["maceken"]!.replace(/^file:/, "")), tarball);
+      const copy = resolve(shop, readManifest(shop).dependencies["maceken"]!.replace(/^file:/, ""));
+      assert.ok(copy.startsWith(join(shop, "vendor")) && existsSync(copy), copy);
       await assertWorks(project);
     });
 });
