@@ -53,7 +53,8 @@ export function startSystem<const A extends Apps>(
  * await system.advance("1 d");
  */
 export function startSystem<A extends Apps = Apps>(
-  world: WorldDefinition,
+  // TypeScript reports only why the last overload fails. This one admits apps too, so that the error names the faulty option.
+  world: WorldDefinition | (Apps extends A ? never : A),
   options?: SystemOptions<A>,
 ): Promise<System<A>>;
 export async function startSystem(given: object, options?: object): Promise<object> {

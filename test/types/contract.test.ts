@@ -48,10 +48,14 @@ before(() => {
     "kind-mistakes.ts": kindClients.replaceAll("@ts-expect-error", "refused:"),
     "wrong.ts":
       'import { Service, type Messages } from "maceken";\nexport class Open extends Service { static readonly messages: Messages<Open> = {}; open() {} }\n',
+    "wrong-fake.ts": `import { app, effect } from "maceken";
+      import { startSystem } from "maceken/testing";
+      const shop = app({ version: 1 }).outside({ pay: effect(async () => "receipt") });
+      await startSystem({ shop }, { effects: { shop: { pay: () => 1 } } });`,
     "signal.ts":
       'import type { EffectContext } from "maceken";\nexport const read = async ({ signal }: EffectContext) => fetch("http://localhost", { signal });\n',
   });
-  ({ output: bare } = typeCheck(project, ["uses.ts", "unmarked.ts", "kind-mistakes.ts", "wrong.ts"]));
+  ({ output: bare } = typeCheck(project, ["uses.ts", "unmarked.ts", "kind-mistakes.ts", "wrong.ts", "wrong-fake.ts"]));
   ({ output: withNode } = typeCheck(
     project,
     [
@@ -149,6 +153,10 @@ test("each wrong use of a client of kinds gets a message that says what is wrong
     const message = messages.find((each) => each.startsWith(`kind-mistakes.ts(${index + 2},`));
     assert.ok(message?.includes(expected), `${expected}\n${message}`);
   }
+});
+
+test("the message about a fake effect with a wrong result names that result", () => {
+  assert.match(errorsIn(bare, "wrong-fake.ts").join(), /Type 'number' is not assignable to type 'string/);
 });
 
 test("the check can fail", () => {
