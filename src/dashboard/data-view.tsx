@@ -68,7 +68,8 @@ export function WithTables({
 }) {
   const entry = (field: "kind" | "list", name: string, count: number) => (
     <a key={name} href={linkToData({ [field]: name })} aria-current={name === current ? "true" : undefined}>
-      <span>{name || "keys"}</span> <span class="soft">{count.toLocaleString("en")}</span>
+      <span>{(name || "keys").split(/(?=\.)/).map((piece) => [<wbr key={piece} />, piece])}</span>{" "}
+      <span class="soft">{count.toLocaleString("en")}</span>
     </a>
   );
   const { lists = [] } = overview;

@@ -109,6 +109,8 @@ function Page() {
         : answer.refuses === null
           ? undefined
           : "refuses requests";
+  const rebuilds = answer.lists?.filter(({ rebuilding }) => rebuilding !== undefined).length ?? 0;
+  const state = rebuilds > 0 ? `rebuilds ${counted(rebuilds, "list")}` : "ready";
   const views: Readonly<Record<string, () => ComponentChildren>> = {
     overview: () => <OverviewView samples={samples.current} isOld={silence !== undefined} />,
     data: () =>
@@ -137,7 +139,7 @@ function Page() {
     <>
       <header>
         <h1>{shown(answer.name)}</h1>
-        <p class={trouble === undefined ? "pill" : "pill bad"}>{trouble ?? "ready"}</p>
+        <p class={trouble === undefined ? "pill" : "pill bad"}>{trouble ?? state}</p>
         <Button onClick={() => setPaused(!arePaused)}>{arePaused ? "Resume updates" : "Pause updates"}</Button>
         <nav aria-label="Views">
           {titles.map(([name, text, countOf]) => {
