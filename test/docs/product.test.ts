@@ -1,15 +1,15 @@
 /**
  * Goal: the page "Build a product" stays short, ships in the package, and shows code that works. Method: its blocks are the files of a new
- * project, whose types are checked and whose tests run. product.long.test.ts uses that project in a browser, and deploys it.
+ * project, whose types are checked and whose tests run. The tests in test/template/ use its real server, also in a browser.
  */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
-import { productProject, userEnvironment } from "./product-project.ts";
+import { addPayments, edit, productProject, userEnvironment } from "./product-project.ts";
 
 const root = temporaryDirectory("product");
 after(() => removeDirectory(root));
@@ -33,47 +33,59 @@ test("AGENTS.md leads to the page in the installed package", () => {
   assert.equal(read(/Read `(.+?)`/.exec(read("AGENTS.md"))![1]!), page);
 });
 
-/** The page adds the kind `Repair`, which the template does not have. `Desk` follows its advice on overloads and IDs. */
-const repairTest = `
-import { direct, Service, type Messages } from "maceken";
-import { z } from "zod";
-import { Repair } from "./repair.ts";
+/** The page adds the kind `Invoice`, which the template does not have. */
+const invoiceTest = `
+import { Rejection } from "maceken";
+import { Invoice } from "./invoice.ts";
 
-const note = z.object({ text: z.string().default("none"), cents: z.coerce.number() });
-
-class Desk extends Service {
-  static readonly messages: Messages<Desk> = { open: true, add: { args: [note] } };
-  constructor(_org: string, _id: string) { super(); }
-  open(id: string) { direct(Repair, "acme", id).open("drill", email); }
-  add(given: z.input<typeof note>): string;
-  add({ text, cents }: z.output<typeof note>) { return [text, cents + 1, crypto.randomUUID().length].join(); }
-}
-
-test("an item has one open repair, until it is finished or late", async () => {
-  const extended = product.keyed("orgs/:org/repairs/:id", Repair).keyed("orgs/:org/desks/:id", Desk);
-  await using system = await startSystem({ a: extended }, { effects: { a: { sendMail() {} } } });
-  await system.client("a/signups")("acme").register(email, "");
-  const desk = system.client("a/desks")("acme", "1");
-  assert.equal(await desk.add({ cents: "4" }), "none,5,36");
-  await desk.open("1");
-  await assert.rejects(desk.open("2"), { code: "MK_NOT_UNIQUE" });
-  system.crash("a");
-  await system.advance("15 d");
-  await assert.rejects(system.client("a/repairs")("acme", "1").finish(5), /over/);
-  await desk.open("2");
-  await system.client("a/repairs")("acme", "2").finish(700);
-  assert.equal(system.read("a/repairs")("acme", "2")?.cents, 700);
-  await desk.open("3");
+test("an invoice is paid once, after its approval", async () => {
+  const pay = mock.fn((to: string) => {
+    if (to === "closed") throw new Rejection("Declined.", { code: "DECLINED" });
+  });
+  await using system = await startSystem({ a: product.keyed("orgs/:org/invoices/:id", Invoice) }, { effects: { a: { pay } } });
+  await system.client("a/orgs")("acme").create();
+  for (const [to, state] of [["smith", "paid"], ["closed", "declined"]] as const) {
+    const invoice = system.client("a/invoices")("acme", to);
+    await invoice.enter(to, 700);
+    await assert.rejects(invoice.enter(to, 700), /exists/);
+    system.crash("a");
+    await system.advance("15 d");
+    assert.equal(system.read("a/invoices")("acme", to)?.state, "open");
+    await Promise.all([invoice.approve(), assert.rejects(invoice.approve(), /approved/)]);
+    await system.advance("1 min");
+    assert.equal(system.read("a/invoices")("acme", to)?.state, state);
+  }
+  assert.equal(pay.mock.callCount(), 2);
 });
 `;
 
 test("its code is that of a new project, which compiles and passes its tests", () => {
-  assert.equal(modules(page).size, 7);
-  for (const [name, { text }] of modules(page)) {
-    if (text.includes("class Repair")) writeFiles(project, { "repair.ts": text });
-    else assert.equal(text, `// ${name}\n${read(name)}`, `${name} differs from the template: npm run reference`);
-  }
-  writeFiles(project, { "app.test.ts": read("app.test.ts") + repairTest });
+  const files = [...modules(page)].filter(([name]) => !name.startsWith("block-"));
+  assert.deepEqual([files.length, modules(page).size], [5, 7]);
+  for (const [name, { text }] of files)
+    assert.equal(text, `// ${name}\n${read(name)}`, `${name} differs from the template: npm run reference`);
+  addPayments(project);
+  writeFiles(project, { "app.test.ts": read("app.test.ts") + invoiceTest });
   run("node_modules/typescript/bin/tsc");
   assert.match(run("run-tests.js"), /pass 3\n/);
+});
+
+test("`npm run check` passes, and finds a race behind an await", () => {
+  const check = (): SpawnSyncReturns<string> =>
+    spawnSync("npm", ["run", "check"], { cwd: project, env: userEnvironment, encoding: "utf8" });
+  const untouched = check();
+  assert.equal(untouched.status, 0, untouched.stdout + untouched.stderr);
+  edit(project, "item.ts", "lend(userId", "async lend(userId");
+  edit(
+    project,
+    "item.ts",
+    "this.borrower = userId;",
+    'await ref(Contact, userId).mail("Enjoy it."); this.borrower = userId;',
+  );
+  edit(project, "org.ts", "{ direct,", "{ direct, ref,");
+  edit(project, "org.ts", "borrow(ids", "async borrow(ids");
+  edit(project, "org.ts", "direct(Item, this.org, id).lend", "await ref(Item, this.org, id).lend");
+  const { status, stdout, stderr } = check();
+  assert.equal(status, 10, stdout + stderr);
+  assert.match(stdout, /violated: a member who has borrowed the drill has it/);
 });

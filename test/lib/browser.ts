@@ -176,6 +176,11 @@ export class Browser {
     await this.#ask("Emulation.setDeviceMetricsOverride", { ...size, deviceScaleFactor: 1, mobile: false });
   }
 
+  /** For a test's own server with a self-signed certificate. */
+  async acceptAnyCertificate(): Promise<void> {
+    await this.#ask("Security.setIgnoreCertificateErrors", { ignore: true });
+  }
+
   async prefersDark(isDark: boolean): Promise<void> {
     await this.#ask("Emulation.setEmulatedMedia", {
       features: [{ name: "prefers-color-scheme", value: isDark ? "dark" : "light" }],

@@ -33,12 +33,17 @@ export async function startNginx(folder: string, port: number): Promise<ReverseP
     .replace("127.0.0.1:8080", `127.0.0.1:${port}`)
     .replace("listen 443 ssl", `listen 127.0.0.1:${own}`)
     .replaceAll(/ssl_\w+ .*;/g, "");
+  return startNginxWith(folder, http, own!);
+}
+
+/** `http`: the content of the block `http`, which listens on `port`. */
+export function startNginxWith(folder: string, http: string, port: number): Promise<ReverseProxy> {
   const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
   const user = process.getuid?.() === 0 ? "user root;" : "";
   const main = `${user} daemon off; worker_processes 1; pid pid; error_log stderr; events {} http { access_log off; ${temporary.join(" ")}`;
   const file = join(folder, "nginx.conf");
   writeFileSync(file, `${main}\n${http}\n}\n`);
-  return start(programs.nginx, ["-p", folder, "-c", file, "-e", "stderr"], own!);
+  return start(programs.nginx, ["-p", folder, "-c", file, "-e", "stderr"], port);
 }
 
 export async function startHaproxy(folder: string, port: number): Promise<ReverseProxy> {

@@ -2,10 +2,6 @@ import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { startSystem } from "maceken/testing";
 import product from "./app.ts";
-import type { User } from "./member.ts";
-
-const email = "ann@example.com";
-const user: User = { id: `acme/${email}`, org: "acme", email, role: "admin" };
 
 test("loans are atomic, and reminders survive a crash", async () => {
   const sendMail = mock.fn(async (_to: string, _text: string) => {});
@@ -13,8 +9,10 @@ test("loans are atomic, and reminders survive a crash", async () => {
     { product },
     { effects: { product: { sendMail } } },
   );
-  await system.client("product/signups")("acme").register(email, "");
+  const user = { id: "ann", role: "admin" } as const;
   const acme = system.client("product/orgs", { user })("acme");
+  await system.client("product/contacts")("ann").set("ann@example.com");
+  await acme.create();
   const drill = await acme.add("Drill");
   const saw = await acme.add("Saw");
   await acme.borrow([drill]);

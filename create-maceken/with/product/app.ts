@@ -1,22 +1,26 @@
 import { app } from "maceken";
+import { LoginRow } from "maceken/better-auth";
+import { Accounts, Contact, Guesses, Mailer } from "./accounts.ts";
 import { effects } from "./effects.ts";
 import { Item } from "./item.ts";
-import { Member, Signup, type Role } from "./member.ts";
 import { Org } from "./org.ts";
+import type { User } from "./user.ts";
 
 export default app({ version: 1, defaults: "0.7", failure: "hold" })
-  .keyed("signups/:org", Signup)
   .keyed("orgs/:org", Org)
-  .keyed("orgs/:org/members/:email", Member)
   .keyed("orgs/:org/items/:id", Item)
+  // The login needs the rest.
+  .keyed("logins/:realm", Accounts)
+  .keyed("logins/:realm/loginRows/:id", LoginRow)
+  .keyed("contacts/:user", Contact)
+  .keyed("guesses/:account", Guesses)
+  .service("mailer", () => new Mailer())
   .outside(effects);
 
 // Browsers may send only these messages.
-export const rights: Record<string, Role[]> = {
+export const rights: Record<string, User["role"][]> = {
   "orgs.add": ["admin"],
   "orgs.borrow": ["admin", "member"],
   "orgs.items": ["admin", "member"],
-  "orgs.close": ["admin"],
   "items.giveBack": ["admin", "member"],
-  "members.remove": ["admin"],
 };

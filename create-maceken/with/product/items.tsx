@@ -1,21 +1,24 @@
 import { useLive } from "maceken/react";
 import { useState } from "react";
-import { api, Form } from "./client.tsx";
+import { api, Form, Problem } from "./client.tsx";
 
-export function Items({ org, status }: {
+export function Items({ org, status, nameOf }: {
   org: string;
   status: "free" | "lent";
+  nameOf(userId: string): string;
 }) {
-  const [after, setAfter] = useState<string>();
-  const { value, error } = useLive(api.orgs(org).items.live(status, after));
-  if (!value) return <p>{error?.message ?? "Loading…"}</p>;
-  const { rows, next, total } = value;
+  const [[search, after], show] = useState<[string, string?]>([""]);
+  const query = api.orgs(org).items.live(status, search, after);
+  const { value, error } = useLive(query, { keepPrevious: true });
   return (
     <section>
-      <h2>{total} {status}</h2>
-      {rows.map(({ id, name, borrower }) => (
+      <h2>{value?.total} {status}</h2>
+      <input type="search" placeholder="Search" maxLength={100}
+        onChange={(event) => show([event.target.value])} />
+      <Problem error={error} />
+      {value?.rows.map(({ id, name, borrower }) => (
         <article key={id}>
-          <b>{name}</b> {borrower}
+          <b>{name}</b> {borrower && nameOf(borrower)}
           <Form
             label={borrower ? "Return" : "Borrow"}
             send={() => borrower
@@ -24,8 +27,9 @@ export function Items({ org, status }: {
           />
         </article>
       ))}
-      {after && <button onClick={() => setAfter(undefined)}>First</button>}
-      {next && <button onClick={() => setAfter(next)}>Next</button>}
+      {after && <button onClick={() => show([search])}>First</button>}
+      {value?.next &&
+        <button onClick={() => show([search, value.next])}>Next</button>}
     </section>
   );
 }

@@ -3,35 +3,50 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { after, mock, test } from "node:test";
 
 const data = mkdtempSync(join(tmpdir(), "product-"));
-Object.assign(process.env, { DATA: data, HOST: "127.0.0.1", PORT: "0", ADMIN_PORT: "" });
+const origin = "https://localhost";
+Object.assign(process.env, { DATA: data, HOST: "127.0.0.1", PORT: "0", ADMIN_PORT: "", MAIL_URL: "" });
+Object.assign(process.env, { SITE_URL: origin, LOGIN_SECRET: crypto.randomUUID() });
 const { node } = await import("./server.ts");
 after(async () => {
   await node.stop();
   rmSync(data, { recursive: true });
 });
 
+const url = `http://127.0.0.1:${node.address.http!.port}`;
+
 async function post(path: string, body: unknown, cookie = "") {
-  const request = { method: "POST", headers: { "content-type": "application/json", cookie }, body: JSON.stringify(body) };
-  const response = await fetch(`http://127.0.0.1:${node.address.http!.port}${path}`, request);
+  const headers = { "content-type": "application/json", origin, cookie };
+  const response = await fetch(url + path, { method: "POST", headers, body: JSON.stringify(body) });
   return { status: response.status, body: await response.json(), cookie: response.headers.get("set-cookie")?.split(";")[0] };
 }
 
-test("a login reaches only its own organisation, with the rights of its role", async () => {
-  const account = { org: "acme", email: "ann@example.com", password: "correct horse" };
-  const ann = await post("/auth/signup", account);
-  const stranger = await post("/auth/signup", { ...account, org: "other" });
-  const invitation = await post("/auth/invite", { email: "ben@example.com" }, ann.cookie);
-  const ben = await post("/auth/join", { ...invitation.body, password: "battery staple" });
-  assert.equal((await post("/auth/login", { ...account, password: "wrong horse" })).status, 409);
+/** Signs up, opens the printed link, and returns the cookie of a login. */
+async function newUser(name: string) {
+  const account = { name, email: `${name}@example.com`, password: "correct horse battery" };
+  const mail = new Promise<string>((resolve) => mock.method(console, "log", resolve, { times: 1 }));
+  assert.equal((await post("/auth/sign-up/email", account)).status, 200);
+  await fetch(url + (await mail).split(origin)[1], { redirect: "manual" });
+  return (await post("/auth/sign-in/email", account)).cookie;
+}
 
-  const path = "/api/orgs/acme/members/ben%40example.com";
-  assert.equal((await post(`${path}/remove`, [])).status, 401);
-  assert.equal((await post(`${path}/remove`, [], stranger.cookie)).status, 403);
-  assert.equal((await post(`${path}/remove`, [], ben.cookie)).status, 403);
-  assert.equal((await post(`${path}/attempt`, [], ann.cookie)).status, 403);
-  assert.equal((await post(`${path}/remove`, [], ann.cookie)).status, 200);
-  assert.equal((await post("/auth/me", {}, ben.cookie)).body, null);
+test("a login reaches only its own organisations, with the rights of its role", async () => {
+  const ann = await newUser("ann");
+  const ben = await newUser("ben");
+  const organizationId = (await post("/auth/organization/create", { name: "Acme", slug: "acme" }, ann)).body.id;
+  // Replace this with a message of your product that only admins may send.
+  const tryAs = async (cookie?: string) => (await post(`/api/orgs/${organizationId}/add`, ["Drill"], cookie)).status;
+  assert.deepEqual([await tryAs(), await tryAs(ben), await tryAs(ann)], [401, 403, 200]);
+
+  const invitation = await post("/auth/organization/invite-member", { organizationId, email: "ben@example.com", role: "member" }, ann);
+  const { member } = (await post("/auth/organization/accept-invitation", { invitationId: invitation.body.id }, ben)).body;
+  assert.equal(await tryAs(ben), 403);
+  await post("/auth/organization/update-member-role", { organizationId, memberId: member.id, role: "admin" }, ann);
+  assert.equal(await tryAs(ben), 200);
+
+  // The two admins leave at the same moment, but one has to stay.
+  await Promise.all([ann, ben].map((cookie) => post("/auth/organization/leave", { organizationId }, cookie)));
+  assert.deepEqual([await tryAs(ann), await tryAs(ben)].sort(), [200, 403]);
 });

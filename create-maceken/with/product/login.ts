@@ -1,94 +1,148 @@
-// The half of the login that runs outside of turns: it sees the passwords and cookies, and checks each request.
-import { MaceKenError, Rejection, type App, type AskedMessage, type MaceNode } from "maceken";
-import { z } from "zod";
+// Configures Better Auth, which serves /auth, and checks each request to /api.
+import { setTimeout as delay } from "node:timers/promises";
+import { APIError, createAuthMiddleware, getSessionFromCtx, isAPIError } from "better-auth/api";
+import { makeSignature } from "better-auth/crypto";
+import { betterAuth } from "better-auth/minimal";
+import { toNodeHandler } from "better-auth/node";
+import { organization } from "better-auth/plugins/organization";
+import { memberAc, ownerAc } from "better-auth/plugins/organization/access";
+import type { App, AskedMessage, MaceNode } from "maceken";
+import { macekenAdapter } from "maceken/better-auth";
 import { rights, type default as product } from "./app.ts";
-import { roles, weekMs, type User } from "./member.ts";
-import { hashPassword, hashToken, isPassword, newToken } from "./secrets.ts";
+import manifest from "./package.json" with { type: "json" };
+import { roles, type Role, type User } from "./user.ts";
 
 export type ProductNode = typeof product extends App<infer Services, any, any, any> ? MaceNode<Services> : never;
-type Answer = { body: unknown; cookie?: string };
+type Member = { organizationId: string; userId: string; role: Role };
 
-const account = z.object({
-  org: z.string().toLowerCase().regex(/^[a-z0-9-]{1,40}$/, "Use up to 40 letters, digits and hyphens for the organisation."),
-  email: z.email().max(200).toLowerCase(),
-});
-const credentials = account.extend({ password: z.string().min(8, "A password has at least 8 characters.").max(200) });
-const session = account.extend({ token: z.string() });
-const invitation = z.object({ email: account.shape.email, role: z.enum(roles).optional() });
+// Each of these routes is one transaction with its checks, so two admins cannot remove each other.
+const atomicRoutes = /\/(organization\/(create|delete|accept-invitation|update-member-role|remove-member|leave)|delete-user)\b/;
+// These take half a second, so that their speed does not tell who has an account.
+const slowRoutes = /\/(sign-up|request-password-reset)\b/;
 
-/** Runs before each message from a browser. `key` is the first parameter of the message's path. */
-export async function authenticate(node: ProductNode, request: Request, { key, kind, service, message }: AskedMessage) {
-  const user = await userOf(node, request.headers.get("cookie") ?? "");
-  // With the service "-", a page only asks who is logged in.
-  if (user === undefined || service === "-") return user;
-  const refuse = (message: string) => Response.json({ code: "FORBIDDEN", message }, { status: 403 });
-  if (key !== user.org) return refuse("This is not your organisation.");
-  const right = `${kind}.${message}`;
-  return rights[right]?.includes(user.role) ? user : refuse(`The role ${user.role} lacks the right ${right}.`);
-}
+const cookieName = manifest.name.replace(/\W/g, "-");
+const wrongLogin = "The address or password is wrong. If you have just signed up, open the link in our mail first.";
+const isName = (name: unknown) => name === undefined || (typeof name === "string" && /^(?=.*\S).{1,100}$/.test(name));
+const refusal = (message: string) => new APIError("BAD_REQUEST", { message });
+const membersWith = (fields: Partial<Member>) =>
+  ({ model: "member", where: Object.entries(fields).map(([field, value]) => ({ field, value })) });
 
-/** Each is served as `POST /auth/NAME`, with a JSON object as its body. */
-export const routes: Record<string, (node: ProductNode, body: unknown, cookies: string) => Promise<Answer>> = {
-  async signup(node, body) {
-    const { org, email, password } = credentials.parse(body);
-    const hash = await hashPassword(password);
-    await node.client("signups")(org).register(email, hash);
-    return startSession(node, org, email, hash);
-  },
-  async login(node, body) {
-    const { org, email, password } = credentials.parse(body);
-    const hash = (await node.client("members")(org, email).attempt().catch(ignoreMissing)) ?? "";
-    if (!(await isPassword(password, hash))) throw new Rejection("The organisation, address or password is wrong.");
-    return startSession(node, org, email, hash);
-  },
-  /** Inviting a member again lets them choose a new password, and can change their role. */
-  async invite(node, body, cookies) {
-    const user = await userOf(node, cookies);
-    if (user?.role !== "admin") throw new Rejection("Only an admin may invite.");
-    const { email, role } = invitation.parse(body);
-    const code = newToken();
-    await node.client("members")(user.org, email).invite(hashToken(code), email === user.email ? user.role : role);
-    return { body: { org: user.org, email, code } };
-  },
-  async join(node, body) {
-    const { org, email, password, code } = credentials.extend({ code: z.string() }).parse(body);
-    const hash = await hashPassword(password);
-    const hasJoined = await node.client("members")(org, email).join(hashToken(code), hash).catch(ignoreMissing);
-    if (!hasJoined) throw new Rejection("This invitation is not valid.");
-    return startSession(node, org, email, hash);
-  },
-  async logout(node, _body, cookies) {
-    const found = sessionIn(cookies);
-    if (found) await node.client("members")(found.org, found.email).logOut(hashToken(found.token)).catch(ignoreMissing);
-    return { body: null, cookie: cookieOf("", 0) };
-  },
-  me: async (node, _body, cookies) => ({ body: (await userOf(node, cookies)) ?? null }),
-};
+export async function createLogin(node: () => ProductNode, siteUrl: string, secret: string) {
+  const database = macekenAdapter((options) => node().client("logins", options)("main"));
+  const mail = (to: { email: string }, text: string) => node().client("mailer").send(to.email, text);
+  // The key is a hash, so that the address is not stored.
+  const count = async (email: string, step: "take" | "refund" | "clear") =>
+    node().client("guesses")(await makeSignature(`guesses ${email.toLowerCase()}`, secret))[step]();
+  const guessedAccounts = new WeakMap<object, string>();
+  const secure = siteUrl.startsWith("https:");
 
-export async function userOf(node: ProductNode, cookies: string): Promise<User | undefined> {
-  const found = sessionIn(cookies);
-  if (found === undefined) return undefined;
-  const { org, email, token } = found;
-  const role = await node.client("members")(org, email).roleOf(hashToken(token)).catch(ignoreMissing);
-  return role && { id: `${org}/${email}`, org, email, role };
-}
+  const auth = betterAuth({
+    database,
+    secret,
+    appName: manifest.name,
+    baseURL: siteUrl,
+    basePath: "/auth",
+    telemetry: { enabled: false },
+    onAPIError: { errorURL: "/" },
+    rateLimit: { enabled: true, customRules: { "/sign-in/*": { max: 10, window: 30 } } },
+    verification: { storeIdentifier: "hashed" },
+    advanced: {
+      // No other site can set a cookie whose name begins with "__Host-". `useSecureCookies` would add a weaker prefix.
+      cookiePrefix: secure ? `__Host-${cookieName}` : cookieName,
+      useSecureCookies: false,
+      defaultCookieAttributes: { secure },
+    },
+    emailAndPassword: {
+      enabled: true,
+      minPasswordLength: 15,
+      requireEmailVerification: true,
+      revokeSessionsOnPasswordReset: true,
+      sendResetPassword: ({ user, url }) => mail(user, `Choose a new password within an hour: ${url}`),
+      onPasswordReset: async ({ user }) => { await count(user.email, "clear"); },
+      onExistingUserSignUp: ({ user }) => mail(user, `You already have an account. Log in, or reset your password: ${siteUrl}/`),
+    },
+    emailVerification: {
+      sendOnSignIn: true,
+      sendVerificationEmail: ({ user, url }) => mail(user, `Only if you have signed up yourself, confirm your address: ${url}`),
+    },
+    databaseHooks: { user: { create: { async before(user, call) {
+      // Invitations trust the address, so an OAuth provider must have confirmed it.
+      if (!user.emailVerified && call?.path !== "/sign-up/email") return false;
+      // A sign-up with a taken address is answered with `image: null`, and a new one must look the same.
+      return { data: { ...user, image: user.image ?? null } };
+    } } } },
+    user: { deleteUser: { enabled: true, beforeDelete: refuseLastAdmin } },
+    plugins: [
+      organization({
+        creatorRole: "admin",
+        roles: Object.fromEntries(roles.map((role) => [role, role === "admin" ? ownerAc : memberAc])),
+        cancelPendingInvitationsOnReInvite: true,
+        sendInvitationEmail: (to) =>
+          mail(to, `${to.inviter.user.email} invites you to ${to.organization.name}. Log in or sign up with this address: ${siteUrl}/`),
+        organizationHooks: {
+          async beforeAcceptInvitation({ invitation: { organizationId, inviterId }, user }) {
+            if (await roleOf(user.id, organizationId)) throw refusal("You are already a member.");
+            if ((await roleOf(inviterId, organizationId)) !== "admin") throw refusal("This invitation is no longer valid.");
+          },
+        },
+      }),
+    ],
+    hooks: {
+      before: createAuthMiddleware(async (call) => {
+        const { email, password, currentPassword, role, name } = call.body ?? {};
+        if (role !== undefined && !roles.includes(role)) throw refusal("There is no such role.");
+        if (![name, call.body?.data?.name].every(isName)) throw refusal("A name has 1 to 100 characters.");
+        if (!password && !currentPassword) return;
+        const account = call.path === "/sign-in/email" ? email : (await getSessionFromCtx(call))?.user.email;
+        if (typeof account !== "string") return;
+        if (!(await count(account, "take"))) throw new APIError("TOO_MANY_REQUESTS", { message: "Too many attempts." });
+        guessedAccounts.set(call.context, account);
+      }),
+      after: createAuthMiddleware(async ({ context, headers, path }) => {
+        const account = guessedAccounts.get(context);
+        if (account === undefined) return;
+        if (!isAPIError(context.returned)) return count(account, "refund");
+        console.warn(`A login from ${headers?.get("x-forwarded-for")} has failed at ${path}.`);
+        // Otherwise, somebody who signs up with an address and then logs in would learn whether it was free.
+        if (path === "/sign-in/email" && [401, 403].includes(context.returned.statusCode))
+          return Response.json({ code: "INVALID_EMAIL_OR_PASSWORD", message: wrongLogin }, { status: 401 });
+      }),
+    },
+  });
+  const { adapter } = await auth.$context;
 
-async function startSession(node: ProductNode, org: string, email: string, passwordHash: string): Promise<Answer> {
-  const token = newToken();
-  await node.client("members")(org, email).logIn(hashToken(token), passwordHash);
-  return { body: null, cookie: cookieOf(String(new URLSearchParams({ org, email, token })), weekMs / 1000) };
-}
+  async function roleOf(userId: string, organizationId: string): Promise<Role | undefined> {
+    return (await adapter.findOne<Member>(membersWith({ userId, organizationId })))?.role;
+  }
 
-function cookieOf(value: string, seconds: number): string {
-  const secure = process.env["NODE_ENV"] === "development" ? "" : "; Secure";
-  return `session=${value}; Path=/; Max-Age=${seconds}; HttpOnly; SameSite=Lax${secure}`;
-}
+  async function refuseLastAdmin({ id }: { id: string }): Promise<void> {
+    const own = await adapter.findMany<Member>({ ...membersWith({ userId: id, role: "admin" }), limit: Infinity });
+    for (const { organizationId } of own)
+      if ((await adapter.count(membersWith({ organizationId, role: "admin" }))) === 1)
+        throw refusal("You are the only admin of an organisation. Name another admin, or delete it first.");
+  }
 
-function sessionIn(cookies: string) {
-  const value = /(?:^|; *)session=([^;]*)/.exec(cookies)?.[1];
-  return session.safeParse(Object.fromEntries(new URLSearchParams(value))).data;
-}
+  async function answer(request: Request): Promise<Response> {
+    const { pathname } = new URL(request.url);
+    if (atomicRoutes.test(pathname)) return database.atomically(() => auth.handler(request.clone()));
+    const [response] = await Promise.all([auth.handler(request), slowRoutes.test(pathname) && delay(500)]);
+    return response;
+  }
 
-function ignoreMissing(error: unknown): undefined {
-  if (!(error instanceof MaceKenError && ["MK_NO_SUCH_KEY", "MK_ERASED"].includes(error.code))) throw error;
+  /** Runs before each message from a browser. */
+  async function authenticate({ headers }: Request, { params, kind, service, message }: AskedMessage): Promise<User | Response | undefined> {
+    const org = params?.["org"];
+    const user = await database.remember(JSON.stringify([org, headers.get("cookie")]), async () => {
+      const id = (await auth.api.getSession({ headers, query: { disableRefresh: true } }))?.user.id;
+      return id === undefined ? undefined : { id, role: org === undefined ? ("user" as const) : await roleOf(id, org) };
+    });
+    if (user === undefined) return undefined;
+    const { id, role } = user;
+    const right = `${kind ?? service}.${message}`;
+    // With the service "-", a page only asks who is logged in.
+    if (role && (service === "-" || rights[right]?.includes(role))) return { id, role };
+    return Response.json({ code: "FORBIDDEN", message: "You may not do this.", details: { right, role } }, { status: 403 });
+  }
+
+  return { auth, serve: toNodeHandler(answer), authenticate };
 }

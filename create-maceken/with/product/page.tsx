@@ -1,77 +1,67 @@
-// The page: `Home` for a user who has logged in, and `Login` for everybody else.
-import { loginChanged } from "maceken/browser";
-import { useState } from "react";
+// The page. `Home` is your product, and `load` decides what the visitor sees.
+import type { ReactNode } from "react";
 import { createRoot } from "react-dom/client";
-import { api, auth, Form } from "./client.tsx";
+import { Account, changeLogin, Login, NewPassword } from "./account.tsx";
+import { api, auth, Form, Problem } from "./client.tsx";
 import { Items } from "./items.tsx";
-import type { User } from "./member.ts";
+import { Members, Organisations, type Invitation, type Organisation } from "./members.tsx";
 
-function Home({ org, email, role }: User) {
+function Home({ org, isAdmin }: { org: Organisation; isAdmin: boolean }) {
+  const nameOf = (id: string) => org.members.find(({ userId }) => userId === id)?.user.name ?? "somebody else";
   return (
     <>
-      <header><h1>{org}</h1> {email} <Form label="Log out" send={() => changeLogin("logout")} /></header>
-      {role === "admin" && (
-        <Form label="Add" send={({ name }) => api.orgs(org).add(name!)}>
+      {isAdmin && (
+        <Form label="Add" send={({ name }) => api.orgs(org.id).add(name!)}>
           <label>New item <input name="name" required maxLength={100} /></label>
         </Form>
       )}
-      <Items org={org} status="free" />
-      <Items org={org} status="lent" />
-      {role === "admin" && <Members org={org} />}
+      <Items org={org.id} status="free" nameOf={nameOf} />
+      <Items org={org.id} status="lent" nameOf={nameOf} />
     </>
   );
 }
 
-function Members({ org }: { org: string }) {
-  const [note, setNote] = useState("");
-  async function invite(fields: object) {
-    const invitation = new URLSearchParams(await auth("invite", fields));
-    setNote(`Send them this link: ${location.origin}/#${invitation}`);
-  }
-  async function remove({ email }: Record<string, string>) {
-    await api.members(org, email!.toLowerCase()).remove();
-    setNote(`${email} was removed.`);
-  }
+async function load(): Promise<ReactNode> {
+  const query = new URLSearchParams(location.search);
+  if (query.has("token")) return <NewPassword token={query.get("token")!} />;
+  // This also renews the session, so a login lasts until a week after the last visit.
+  const session = await auth<{ user: { id: string; email: string } } | null>("get-session");
+  if (!session) return <Login query={query} />;
+  const { user } = session;
+  const [orgs, invitations] = await Promise.all([
+    auth<{ id: string; name: string }[]>("organization/list"),
+    auth<Invitation[]>("organization/list-user-invitations"),
+  ]);
+  // The URL names the organisation, so each tab can show another one.
+  const chosen = orgs.find(({ id }) => `#${id}` === location.hash) ?? orgs[0];
+  const org = chosen && (await auth<Organisation>(`organization/get-full-organization?organizationId=${chosen.id}`));
+  const isAdmin = org?.members.find(({ userId }) => userId === user.id)?.role === "admin";
   return (
-    <section>
-      <h2>Members</h2>
-      <Form label="Invite" send={invite}><label>Email to invite <input name="email" type="email" required /></label></Form>
-      <Form label="Remove" send={remove}><label>Email to remove <input name="email" type="email" required /></label></Form>
-      <output>{note}</output>
-    </section>
+    <div key={`${user.id} ${org?.id}`}>
+      <header><h1>{org?.name ?? "Welcome"}</h1> {user.email} <Form label="Log out" send={() => changeLogin("sign-out", {})} /></header>
+      <Organisations orgs={orgs} invitations={invitations} />
+      {org && <Home org={org} isAdmin={isAdmin} />}
+      {org && <Members org={org} userId={user.id} isAdmin={isAdmin} />}
+      <Account />
+    </div>
   );
-}
-
-function Login({ route, label, given = {} }: { route: string; label: string; given?: Record<string, string> }) {
-  const autoComplete = route === "login" ? "current-password" : "new-password";
-  return (
-    <section>
-      <h2>{label}</h2>
-      <Form label={label} send={(fields) => changeLogin(route, { ...given, ...fields })}>
-        <label>Organisation <input name="org" defaultValue={given["org"]} required /></label>
-        <label>Email <input name="email" type="email" autoComplete="username" defaultValue={given["email"]} required /></label>
-        <label>Password <input name="password" type="password" autoComplete={autoComplete} required /></label>
-      </Form>
-    </section>
-  );
-}
-
-async function changeLogin(route: string, fields?: object) {
-  await auth(route, fields);
-  root.render(null);
-  loginChanged(api);
-  history.replaceState(null, "", "/");
-  await show();
-}
-
-async function show() {
-  const invitation = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
-  if (invitation["code"]) return root.render(<Login route="join" label="Join" given={invitation} />);
-  const user: User | null = await auth("me");
-  if (user) root.render(<Home {...user} />);
-  else root.render(<><h1>Equipment</h1><Login route="login" label="Log in" /><Login route="signup" label="Sign up" /></>);
 }
 
 const root = createRoot(document.querySelector("main")!);
-addEventListener("hashchange", show);
+let page: ReactNode;
+let latest: Promise<ReactNode>;
+
+/** After a failure, the last page stays, with whatever the user has typed. */
+async function show() {
+  const loading = load();
+  latest = loading;
+  const [result] = await Promise.allSettled([loading]);
+  if (latest !== loading) return;
+  if (result.status === "fulfilled") page = result.value;
+  const retry = result.status === "rejected" && <Form label="Try again" send={show}><Problem error={result.reason} /></Form>;
+  root.render(<>{retry}{page}</>);
+}
+
+for (const event of ["refresh", "hashchange", "focus"]) addEventListener(event, show);
+setInterval(show, 3_600_000);
 void show();

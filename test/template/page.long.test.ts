@@ -1,0 +1,283 @@
+/**
+ * Goal: every flow of the product template works in a browser, and its page explains each failure. Method: a new project with the edits of
+ * docs/recipes/product-login.md runs in Chromium: under `npm run dev`, and behind the nginx of its README, with TLS. The tests of a suite build
+ * on each other. MACEKEN_PICTURES=FOLDER saves pictures.
+ */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { edit, followSection, productProject } from "../docs/product-project.ts";
+import { Browser, findBrowser } from "../lib/browser.ts";
+import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { freePorts } from "../lib/free-ports.ts";
+import { codeBlocks } from "../lib/markdown.ts";
+import { isInstalled, type ReverseProxy, startNginxWith } from "../lib/reverse-proxies.ts";
+import { until } from "../lib/until.ts";
+import { startProvider, totp } from "./login-mocks.ts";
+import { password, serverCommand, Site, Visitor } from "./site.ts";
+
+const chromium = findBrowser();
+const [ann, ben, cy, unconfirmed] = [
+  "ann+1@example.com",
+  "ben@example.com",
+  "cy@example.com",
+  "unconfirmed@example.com",
+];
+
+/** It refuses each path that exists below the folder `refusing` of `root`. */
+function startProxy(root: string, site: Site, port: number): Promise<ReverseProxy> {
+  const certificate = "req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -keyout site.key -out site.pem";
+  execFileSync("openssl", certificate.split(" "), { cwd: root, stdio: "ignore" });
+  const http = codeBlocks(readFileSync(join(site.project, "README.md"), "utf8"))[0]!
+    .text.replace("443", `127.0.0.1:${port}`)
+    .replaceAll("/etc/ssl", root)
+    .replace("http://127.0.0.1:3000", site.localUrl)
+    .replace("location", () => `if (-f ${root}/refusing$uri) { return 503; } location`);
+  return startNginxWith(root, http, port);
+}
+
+for (const mode of ["dev", "nginx"]) {
+  const skip = chromium === undefined ? "no browser" : mode === "nginx" && !isInstalled("nginx") && "no nginx";
+  describe(mode, { skip }, () => {
+    let root: string;
+    let site: Site;
+    let browser: Browser;
+    let proxy: ReverseProxy | undefined;
+    let provider: ReturnType<typeof startProvider>;
+    let text = "";
+    let pictures = 0;
+
+    async function start(): Promise<void> {
+      if (mode === "nginx") return site.start();
+      site.server = site.run(["dev.js", "--restart", ...serverCommand], {
+        SITE_URL: undefined,
+        LOGIN_SECRET: undefined,
+      });
+      await site.server.until(/Open http/);
+    }
+    /** Undefined while the browser changes pages. */
+    const evaluate = <T>(expression: string): Promise<T | undefined> =>
+      browser.evaluate<T>(expression).catch(() => undefined);
+    const report = (): string => [text, ...browser.errors.slice(-3), site.server.stderr].join("\n");
+
+    async function shows(pattern: RegExp, picture?: string): Promise<RegExpExecArray> {
+      const has = async (): Promise<boolean> => {
+        text = (await evaluate<string>("document.body.innerText")) ?? "";
+        return pattern.test(text);
+      };
+      await until(String(pattern), has, report);
+      const folder = process.env["MACEKEN_PICTURES"];
+      if (folder !== undefined && picture !== undefined) {
+        pictures++;
+        writeFileSync(
+          join(folder, `${mode}-${String(pictures).padStart(2, "0")}-${picture}.png`),
+          await browser.picture(),
+        );
+      }
+      return pattern.exec(text)!;
+    }
+
+    /** Fills in the form of a button, and presses it. `typed` answers a prompt. */
+    async function press(label: string, fields: object = {}, typed = ""): Promise<void> {
+      const act = `{
+        const button = [...document.querySelectorAll("a, button:enabled")].find((each) => each.textContent === "${label}");
+        for (const [name, value] of Object.entries(${JSON.stringify(fields)})) button.form.elements[name].value = value;
+        Object.assign(window, { confirm: () => true, prompt: () => "${typed}" });
+        button.closest("details")?.setAttribute("open", "");
+        button.scrollIntoView({ block: "center" });
+        button.click();
+        true;
+      }`;
+      await until(`the button ${label}`, () => evaluate(act), report);
+    }
+
+    const open = async (to: string, words: string, action: () => Promise<void>): Promise<void> =>
+      browser.visit(await site.mailedLink(to, words, action));
+
+    async function signUp(name: string, email: string): Promise<void> {
+      await open(email, "confirm", async () => {
+        await press("Sign up", { name, email, password });
+        await shows(/We have sent you a mail/, "sign-up");
+      });
+      await shows(/address is confirmed/);
+      await press("Log in", { email, password });
+    }
+
+    async function switchTo(email: string, given = password, code?: string): Promise<void> {
+      await press("Log out");
+      await press("Log in", { email, password: given }, code);
+      await shows(/Log out/);
+    }
+
+    before(async () => {
+      root = temporaryDirectory("product-page");
+      const [port, proxyPort, providerPort] = (await freePorts(3)) as [number, number, number];
+      site = new Site(
+        productProject(root),
+        port,
+        mode === "dev" ? `http://localhost:${port}` : `https://localhost:${proxyPort}`,
+      );
+      provider = startProvider(providerPort, [cy, unconfirmed]);
+      const discovery = `http://127.0.0.1:${providerPort}/.well-known/openid-configuration`;
+      Object.assign(site.env, { SSO_URL: discovery, SSO_ID: "lending", SSO_SECRET: "secret" });
+      await start();
+      if (mode === "nginx") proxy = await startProxy(root, site, proxyPort);
+      browser = await Browser.start(chromium!, { width: 860, height: 900 });
+      await browser.acceptAnyCertificate();
+    });
+    after(async () => {
+      provider.close();
+      await Promise.all([browser?.close(), proxy?.[Symbol.asyncDispose](), site.stop()]);
+      removeDirectory(root);
+    });
+
+    test("a user signs up, founds an organisation, lends and searches", async () => {
+      await browser.visit(site.url);
+      await browser.evaluate('document.cookie = "session=other"; document.cookie = "better-auth.session_token=other"');
+      await signUp("Ann", ann);
+      await shows(/Welcome/, "welcome");
+      await press("Create", { name: "Acme" });
+      for (const name of ["Drill", "<b>Saw</b>", "Maßband"]) await press("Add", { name });
+      await shows(/3 free\s+<b>Saw/);
+      await press("Borrow");
+      await shows(/1 lent[^]*Ann/);
+      await browser.evaluate(`
+        const section = document.querySelector("section");
+        new MutationObserver(() => (window.wasEmpty ||= !section.querySelector("article"))).observe(section, { childList: true });
+        section.querySelector("input").focus()`);
+      for (const key of "mass") await browser.press(key);
+      await shows(/1 free\s+Maßband/);
+      assert.equal(await browser.evaluate("window.wasEmpty"), false);
+      assert.deepEqual(browser.errors, []);
+      // Only a busy machine may cause a warning.
+      assert.equal(site.server.stderr.replace(/.*slow.*\n(?: .*\n)*/gi, ""), "");
+      await press("Add", { name: " " });
+      await press("Make member");
+      await shows(/\nEnter 1 to 100 characters\.\n[^]*Make somebody else an admin/, "search-and-refusals");
+    });
+
+    test("a guest follows an invitation, becomes an admin, and has two organisations", async () => {
+      await open(ben, "invites you to Acme", async () => {
+        await press("Invite", { email: ben });
+        await shows(/invited/);
+        await press("Log out");
+        await shows(/Sign up/);
+      });
+      await browser.resize({ width: 390, height: 900 });
+      await signUp("Ben", ben);
+      await shows(/invited to Acme/, "phone-invitation");
+      await press("Join");
+      await press("Return");
+      await shows(/You have not borrowed this/, "phone-member");
+      assert.doesNotMatch(text, /New item|Invite/);
+      await browser.resize({ width: 860, height: 900 });
+      await switchTo(ann);
+      await press("Make admin");
+      await shows(/ben@example.com\s+admin/, "roles");
+      await switchTo(ben);
+      await press("Create", { name: "Workshop" });
+      await shows(/^Workshop[^]*0 free/);
+      await press("Acme");
+      await shows(/^Acme[^]*New item[^]*2 free/);
+    });
+
+    test("a user resets and changes their password", async () => {
+      await press("Log out");
+      await press("Log in", { email: ben, password: "wrong" });
+      await shows(/password is wrong/);
+      const link = await site.mailedLink(ben, "new password", () => press("Mail me a link", { email: ben }));
+      await shows(/on its way/, "forgotten");
+      await browser.visit(link);
+      await shows(/Choose a password/, "reset");
+      await press("Save", { newPassword: `new ${password}` });
+      await shows(/password is changed/);
+      await browser.visit(link);
+      await shows(/link has expired/);
+      await press("Log in", { email: ben, password: `new ${password}` });
+      await press("Change password", { currentPassword: `new ${password}`, newPassword: password });
+      await press("Delete account", { password });
+      await shows(/other logins have ended[^]*only admin/, "account");
+    });
+
+    test("the page outlives a restart with another order of its list, and the end of its login", async () => {
+      const elsewhere = new Visitor(site, "ben");
+      await elsewhere.logIn();
+      await press("Acme");
+      const org = await browser.evaluate<string>("location.hash.slice(1)");
+      for (let i = 10; i < 29; i++) await elsewhere.ok(`/api/orgs/${org}/add`, [`Ladder ${i}`]);
+      await press("Next");
+      await shows(/21 free\s+Maßband/);
+      await site.stop();
+      await press("Borrow");
+      await start();
+      await shows(/20 free[^]*2 lent/);
+      await site.stop();
+      edit(site.project, "item.ts", "name.toLowerCase()", "[name.length, name]");
+      for (const heading of ["OAuth", "A second factor"])
+        followSection(site.project, "docs/recipes/product-login.md", heading);
+      await site.succeed(["node_modules/typescript/bin/tsc"]);
+      await start();
+      await shows(/The list has changed/, "cursor");
+      await press("First");
+      await shows(/20 free\s+Drill/);
+      await elsewhere.ok("/auth/revoke-other-sessions", {});
+      await press("Borrow");
+      await shows(/Log in[^]*Sign up/);
+    });
+
+    test("a user adds a second factor, and logs in with its codes", async () => {
+      await browser.visit(site.url);
+      await press("Log in", { email: ann, password });
+      await press("Add a second factor", { password });
+      const [, key, backupCode] = await shows(/Key: (\w+)[^]*codes: (\S+)/);
+      await press("Confirm", { code: totp(key!) });
+      await shows(/factor is on/, "second-factor");
+      await press("Log out");
+      await press("Log in", { email: ann, password }, totp(key!, 10));
+      await shows(/Invalid code/, "wrong-code");
+      assert.equal(await browser.evaluate('fetch("/auth/get-session").then((answer) => answer.json())'), null);
+      await press("Log in", { email: ann, password }, totp(key!, 1));
+      await switchTo(ann, password, backupCode);
+    });
+
+    test("an admin removes a member, and deletes the organisation and their account", async () => {
+      await press("Remove");
+      await shows(/^(?![^]*ben@)/);
+      await press("Delete organisation");
+      await shows(/Welcome/);
+      await press("Delete account", { password });
+      await shows(/Sign up/);
+    });
+
+    test("guessing locks an account", async () => {
+      const guesser = new Visitor(site, "ben");
+      for (let i = 0; i < 10; i++) await guesser.logIn("wrong");
+      await press("Log in", { email: ben, password });
+      await shows(/Too many attempts/, "locked");
+    });
+
+    test("a provider logs in the users whose address it has confirmed", async () => {
+      await press("Use single sign-on");
+      await press(unconfirmed);
+      await shows(/That has not worked/, "oauth-refused");
+      await press("Use single sign-on");
+      await press(cy);
+      await press("Create", { name: "Studio" });
+      await shows(/^Studio\s+cy@[^]*0 free/, "oauth");
+    });
+
+    if (mode === "nginx")
+      test("when the proxy refuses a request, the page offers another try", async () => {
+        for (const route of ["get-session", "organization/list"]) {
+          writeFiles(root, { [`refusing/auth/${route}`]: "" });
+          await browser.visit(site.url);
+          await shows(/Something has gone wrong/, "proxy-refuses");
+          rmSync(join(root, "refusing/auth", route));
+          await press("Try again");
+          await shows(/^Studio/);
+        }
+      });
+  });
+}
