@@ -106,6 +106,9 @@ export const errorCodes = {
   MK_UPGRADE_FAILED: code(
     "Fix the code and start again, or start the previous version: the data are unchanged. `maceken upgrade --dry-run` tries an upgrade without starting the node.",
   ),
+  MK_UPGRADE_REPEATED: code(
+    "Make each step of `upgraded` safe to repeat, and start with the `--repeat-upgrade` that the error names. The data are unchanged.",
+  ),
   MK_START_FAILED: code("Fix the code and start again: the data are unchanged."),
   MK_HEAP_TOO_SMALL: code(
     "Start the node with the --max-old-space-size that the message names: the data are unchanged. To lower the heap, run the node once in the larger heap with --awake-memory.",

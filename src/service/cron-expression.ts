@@ -2,7 +2,7 @@
  * Reads cron expressions, for `cron()` and for `this.turn.every` alike. croner decides what an expression means; usual
  * spellings that it refuses are rewritten into ones that it takes. turn/state/timetable.ts finds the times.
  */
-import { Cron } from "croner";
+import { Cron, CronPattern } from "croner";
 import { messageOf } from "../base/error.ts";
 
 /** croner also takes expressions with seconds, in front. */
@@ -62,6 +62,23 @@ export function checkedCron(text: string): { readonly expression: string } | { r
   } catch (error) {
     return { problem: cronProblem(text, error) };
   }
+}
+
+/** The shortest first. */
+export const calendarUnits = ["minute", "hour", "day", "week", "month", "year"] as const;
+
+export type CalendarUnit = (typeof calendarUnits)[number];
+
+/** The unit of the calendar after which a valid expression repeats. */
+export function cycleOf(text: string): CalendarUnit {
+  const { month, day, dayOfWeek, hour, minute } = new CronPattern(text, undefined, { mode: cronMode });
+  // These are `MON#2` and `5L`.
+  const namesWeekOfMonth = !text.includes("@") && /[#L]/i.test(fieldsIn(text).at(-1)!);
+  if (!month.every(Boolean)) return "year";
+  if (!day.every(Boolean) || namesWeekOfMonth) return "month";
+  if (!dayOfWeek.every(Boolean)) return "week";
+  if (!hour.every(Boolean)) return "day";
+  return minute.every(Boolean) ? "minute" : "hour";
 }
 
 /** Why croner has refused the expression with this error. */

@@ -130,6 +130,18 @@ export const defaultsTable = {
     after: [true, "requests from outside go round robin among owners, and those to one owner keep their order"],
     keep: "await the first request before you send the next, or `fair: false` in `app`",
   },
+  refusesRepeatedUpgrade: {
+    since: "0.7",
+    before: [false, "after a take-back, the next upgrade runs `upgraded` again, with a warning"],
+    after: [true, "after a take-back, a start that would run `upgraded` again is refused"],
+    keep: "`--repeat-upgrade`, for each take-back",
+  },
+  movesSchedules: {
+    since: "0.7",
+    before: [false, "a named timer with an edited schedule starts from now, and may double or lose a firing"],
+    after: [true, "a named timer with an edited schedule continues after its last firing"],
+    keep: "cancel the timer before you set it again",
+  },
   rebuildsOnSuspicion: {
     since: "0.7",
     before: [true, "the readers of a list wait for its rebuild if `upgraded` might change its rows"],

@@ -37,6 +37,7 @@ export type CronExpression =
 /**
  * When a periodic timer fires: every so often, or at the times of a cron expression. `timeZone` is one of Intl's, default "UTC", never the machine's.
  * With a `name`, `every` may be called again, as in `restarted()`: the same schedule leaves the timer as it is, and another one replaces it.
+ * With `defaults: "0.7"`, the new timer continues after the last firing of the old one, so that a monthly timer fires once in each month.
  * `0 18 L * *` is 18:00 on the last day of each month. A sixth field, in front, is the second.
  *
  * When the clocks change, a schedule that names every hour, such as `30 * * * *`, keeps its rhythm: it fires in both passes of a repeated hour, and

@@ -166,6 +166,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "parked-inputs",
     "pass-progress",
     "payload",
+    "repeated-upgrade",
     "request-keys",
     "returned-work",
     "rotation",

@@ -148,7 +148,7 @@ test("metrics count sleeping keys and their rows, and one that lists keys gets o
 });
 
 test("each likely mistake is named once, and the turn goes on", async (t) => {
-  const { node, warnings } = await start(t, desk());
+  const { node, warnings } = await start(t, desk(), { slowTurnMs: 0 });
   for (const id of ["1", "2"])
     for (const message of ["tag", "remind", "bill", "remove"] as const)
       await node.client("tickets")("acme", id)[message]();

@@ -5,6 +5,7 @@ import { nameOfPath } from "#maceken/base/service-key.js";
 import type { CrashNote } from "#maceken/kernel/contract/crash-note.js";
 import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
 import type { TurnWatch } from "#maceken/turn/contract/turn-ports.js";
+import { parseConsent } from "#maceken/turn/start/repeated-upgrade.js";
 import { programVersion } from "../lib/program-version.ts";
 import { KernelOnFiles, type KernelSetting } from "./kernel-on-files.ts";
 
@@ -18,6 +19,7 @@ export interface Version {
   /** What follows `app(…)`. */
   readonly declares?: string;
   readonly takesBack?: boolean;
+  readonly repeatUpgrade?: string | undefined;
   /** Changes the compiled code. */
   readonly compiled?: (code: string) => string;
 }
@@ -68,7 +70,12 @@ export class VersionedNode {
   sleeps: boolean;
   /** The name of a key whose waking ends the process. */
   poisonKey: string | undefined;
-  readonly #setting: KernelSetting & { takesBack: boolean; crashNote?: CrashNote; readonly watch: TurnWatch };
+  readonly #setting: KernelSetting & {
+    takesBack: boolean;
+    repeatConsentAt?: number | undefined;
+    crashNote?: CrashNote;
+    readonly watch: TurnWatch;
+  };
   readonly #crashNotes = new SimulatedCrashNote();
   #running: string | Version;
   #wakingsToKill = Infinity;
@@ -103,6 +110,7 @@ export class VersionedNode {
     this.node.notes.length = 0;
     this.#setting.crashNote = this.#crashNotes.open();
     this.#setting.takesBack = typeof next !== "string" && next.takesBack === true;
+    this.#setting.repeatConsentAt = typeof next === "string" ? undefined : parseConsent(next.repeatUpgrade);
     try {
       this.node.restart(appOf(next));
       this.#running = next;

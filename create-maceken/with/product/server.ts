@@ -37,6 +37,7 @@ export const node: ProductNode = await startNode({
   admin: ADMIN_PORT ? `127.0.0.1:${ADMIN_PORT}` : undefined,
   takeOver: process.platform !== "win32" && !isDevelopment,
   takeBackFrom: TAKE_BACK_FROM ? Number(TAKE_BACK_FROM) : undefined,
+  repeatUpgrade: process.env["REPEAT_UPGRADE"],
 });
 
 server.on("request", (request, response) => {

@@ -7,5 +7,6 @@ if (existsSync(".env")) process.loadEnvFile();
 const [variable, usual, file] = process.argv.slice(2);
 const command = ["upgrade", "--dry-run", "--strict", process.env[variable] || usual, file];
 if (process.env.TAKE_BACK_FROM) command.push("--take-back-from", process.env.TAKE_BACK_FROM);
+if (process.env.REPEAT_UPGRADE) command.push("--repeat-upgrade", process.env.REPEAT_UPGRADE);
 const maceken = "node_modules/maceken/dist/bundle/maceken.js";
 process.exit(spawnSync(process.execPath, [maceken, ...command], { stdio: "inherit" }).status ?? 1);

@@ -54,6 +54,7 @@ const byCode: Partial<Record<ErrorCode, number>> = {
   MK_PARTS_DIFFER: exitCode.appFailed,
   MK_VERSION_LOWER: exitCode.appFailed,
   MK_UPGRADE_FAILED: exitCode.appFailed,
+  MK_UPGRADE_REPEATED: exitCode.appFailed,
   MK_FIELD_HIDES_MEMBER: exitCode.appFailed,
   MK_START_FAILED: exitCode.appFailed,
   MK_HEAP_TOO_SMALL: exitCode.appFailed,

@@ -202,6 +202,7 @@ const dataDoNotFit: ReadonlySet<string> = new Set([
   "MK_PARTS_DIFFER",
   "MK_SERVICE_REMOVED",
   "MK_UPGRADE_FAILED",
+  "MK_UPGRADE_REPEATED",
   "MK_VERSION_LOWER",
 ]);
 

@@ -64,7 +64,10 @@ async function tryOnCopy({ file, options, directory }: TrialOrder): Promise<numb
   await loadRetired(app);
   const hasData = directory !== undefined && existsSync(directory) && readManifest(new NodeDisk(), directory)?.born;
   const trial = hasData
-    ? tryUpgrade(directory, app, { takesBack: options.takeBackFrom ?? options.takeBack === true })
+    ? tryUpgrade(directory, app, {
+        takesBack: options.takeBackFrom ?? options.takeBack === true,
+        repeatUpgrade: options.repeatUpgrade,
+      })
     : undefined;
   if (trial?.error) throw trial.error;
   await sendToParent({ say: "tried", version: app.version, fromVersion: trial?.fromVersion });

@@ -183,6 +183,11 @@ export const command: CommandSpec = {
       value: "VERSION",
       help: "like --take-back, but undo only this version of the app; harmless if it stays in the command",
     },
+    "repeat-upgrade": {
+      type: "string",
+      value: "TIME",
+      help: "let upgraded() run again after a take-back; the refusal names the value, which covers no later one",
+    },
     "standby-reads": {
       type: "boolean",
       help: "with --log: answer readOnly messages while this process is a standby; not with --parts",
@@ -337,6 +342,7 @@ function optionsOf(input: CommandInput): RunOptions {
     takeOver: flags["take-over"] === true,
     takeBack: flags["take-back"] === true || numbers["take-back-from"] !== undefined,
     takeBackFrom: numbers["take-back-from"],
+    repeatUpgrade: values["repeat-upgrade"],
     standbyReads: flags["standby-reads"] === true,
     drainFrames: flags["drain-calls"] === true,
     insecurePlaintext: flags["insecure-plaintext"] === true,

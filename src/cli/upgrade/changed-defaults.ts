@@ -59,6 +59,8 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   // An app with such an option does not get as far as this report.
   refusesUnknownOptions: () => false,
   assertionsEndNode: () => true,
+  refusesRepeatedUpgrade: () => true,
+  movesSchedules: () => true,
   rebuildsOnSuspicion: (app) => app.kinds.lists.size > 0,
   renewsVolatiles: (app) => app.hasSleepingKeys,
   passesHeldMessages: hasFairOwners,

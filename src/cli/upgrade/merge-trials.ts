@@ -17,6 +17,7 @@ export function mergeTrialFindings(findings: readonly [UpgradeTrial, ...Partial<
     fromVersion: minOf,
     toVersion: firstValue,
     upgradedBefore: firstValue,
+    repeatedVersion: firstValue,
     error: firstValue,
     pauseMs: (pauses) => Math.max(...pauses),
     defaults: (all) =>

@@ -53,6 +53,7 @@ import { LastOutline } from "../../turn/state/code-outline.ts";
 import { type ChangedDefaults, changedDefaults } from "./changed-defaults.ts";
 import { hashOfProgram } from "../../node/process/program-hash.ts";
 import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
+import { parseConsent } from "../../turn/start/repeated-upgrade.ts";
 
 /** How many entries are listed for each kind of waiting work. */
 const maxWaiting = 5;
@@ -115,6 +116,8 @@ export interface UpgradeTrial {
   readonly changedBefore?: readonly ServiceChanges[] | undefined;
   /** The version that was rolled back, if `upgraded` would now run a second time on what it has changed before. */
   readonly upgradedBefore?: number;
+  /** The same, but only if both that upgrade and this one have steps, whether or not they change a value. */
+  readonly repeatedVersion?: number | undefined;
   /** The work that waits at present. What becomes of suspended calls is in `suspended`, and what is lost in `deadLetters`. */
   readonly waiting: PendingReport;
   /** Harm that is likely. The node starts all the same, and `--strict` fails. */
@@ -130,6 +133,8 @@ export interface UpgradeTrial {
 export interface TrialOptions {
   /** The app may be older than the data. A number allows that only for the data of this version. */
   readonly takesBack: boolean | number;
+  /** As in `startNode`. */
+  readonly repeatUpgrade?: string | undefined;
   readonly part?: NodePart | undefined;
   /**
    * With this function, all sleeping keys are tried, which takes time in proportion to their number. Without it only a sample is, and a
@@ -172,6 +177,7 @@ function tryWith(
     durable: true,
     programHash: hashOfProgram(app),
     takesBack,
+    repeatConsentAt: parseConsent(options.repeatUpgrade),
     sorted,
   });
   const loader = new KernelLoader(kernel);
@@ -226,7 +232,7 @@ function tryWith(
     if (!(thrown instanceof MaceKenError)) throw thrown;
     error = thrown;
   }
-  const facts = loader.findings.upgrade;
+  const { upgrade: facts, repeatedVersion } = loader.findings;
   assert(facts !== undefined, "a loader that has begun to finish knows what would change");
   const before = facts.services;
   const isRollback = facts.fromVersion > app.version;
@@ -273,6 +279,7 @@ function tryWith(
     changedObjects: firstTurn && changesByClass(firstTurn),
     ...(isRollback && { changedBefore: turnBefore && changesByService(turnBefore) }),
     ...(takenBack !== undefined && facts.fromVersion < app.version && { upgradedBefore: takenBack }),
+    ...(repeatedVersion !== undefined && { repeatedVersion }),
     waiting: waiting!,
     peers: Array.from(kernel.view.channels.all(), ({ peer }) => peer).filter(
       (peer) => indexOfPart(part, peer) === undefined,

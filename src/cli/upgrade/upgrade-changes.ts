@@ -38,7 +38,8 @@ export class UpgradeTurn implements LogWatch {
   #before: number | undefined;
 
   image(object: object): void {
-    if (object instanceof NodeState) this.#before = object.version;
+    // A patch has two images of an object that has gained a field.
+    if (object instanceof NodeState) this.#before ??= object.version;
   }
 
   entry(): void {}

@@ -57,6 +57,7 @@ export const command: CommandSpec = {
     "dry-run": { type: "boolean", help: "required: this command never changes the data" },
     "take-back": { type: "boolean", help: "try an older version of the app on data of a newer one" },
     "take-back-from": { type: "number", value: "VERSION", help: "the same, but only on data of this version" },
+    "repeat-upgrade": { type: "string", value: "TIME", help: "let upgraded() run again after a take-back, as in run" },
     strict: { type: "boolean", help: `exit code ${exitCode.appFailed} also if there are warnings` },
     json: { type: "boolean", help: "print JSON" },
   },
@@ -81,7 +82,7 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
       progress.show((performance.now() - beganMs) / 1000, index === undefined ? text : `part ${index}: ${text}`);
     };
     const takesBack = input.numbers["take-back-from"] ?? input.flags["take-back"] === true;
-    const options = { takesBack, part, onProgress };
+    const options = { takesBack, repeatUpgrade: input.values["repeat-upgrade"], part, onProgress };
     const own = await readBesideNode(path, (disk) => tryUpgrade(path, app, options, disk)).finally(() =>
       progress.clear(),
     );
@@ -201,13 +202,15 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
 }
 
 /** This warning is printed last, where nobody overlooks it. */
-function secondRunWarning({ upgradedBefore, fromVersion, changed, error }: UpgradeTrial): string[] {
-  if (upgradedBefore === undefined || error !== null || changed?.length === 0) return [];
+function secondRunWarning(trial: UpgradeTrial): string[] {
+  const { repeatedVersion, fromVersion, changed, error } = trial;
+  const upgradedBefore = repeatedVersion ?? (changed?.length === 0 ? undefined : trial.upgradedBefore);
+  if (upgradedBefore === undefined || error !== null) return [];
   return [
     "",
     `WARNING: upgraded(${fromVersion}) RUNS A SECOND TIME. These data had version ${upgradedBefore} and were taken back, which undid none of its changes.`,
     ...(changed ?? []).flatMap(changeRows).map((row) => `  ${row}`),
-    "If a value is converted or added twice here, make `upgraded` skip what it has done before.",
+    "If a value is converted or added twice here, or a timer, effect or message is started again, make `upgraded` skip what it has done before.",
   ];
 }
 

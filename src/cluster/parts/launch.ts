@@ -35,6 +35,7 @@ export type RunOptions = Pick<
   | "takeOver"
   | "takeBack"
   | "takeBackFrom"
+  | "repeatUpgrade"
   | "standbyReads"
   | "drainFrames"
   | "insecurePlaintext"

@@ -1,4 +1,7 @@
-/** Finds the fields that the method `upgraded` of a class reads and may change, so that a start rebuilds only the lists that read those. */
+/**
+ * Finds the fields that the method `upgraded` of a class reads and may change, so that a start rebuilds only the lists that read those. It
+ * also finds the versions for which the method does anything at all.
+ */
 import { bare, called, isFunction, keyName, type Node } from "../text/ast.ts";
 import { importsOf, isCallOf, type MacekenImports } from "../text/maceken-imports.ts";
 import type { UpgradedAccess } from "../writes/barrier-contract.ts";
@@ -27,7 +30,8 @@ export function upgradedInfoOf(definition: Node, program: Node): string | undefi
     changes: [],
     followed: new Map(),
   };
-  new MethodVisitor(analysis, hook["value"], undefined).visitAll();
+  const visitor = new MethodVisitor(analysis, hook["value"], undefined);
+  visitor.visitAll();
   const { accesses, passed, changes, followed } = analysis;
   for (const { name, upTo = Infinity } of changes.length === 0 ? [] : passed)
     accesses.push(accessOf("mutate", name, Math.min(upTo, Math.max(...changes))));
@@ -36,7 +40,9 @@ export function upgradedInfoOf(definition: Node, program: Node): string | undefi
   const quoted = [...followed.keys()].filter(isPublicMethod).map((name) => JSON.stringify(name));
   const callees = quoted.map((name) => `${name}:this.prototype[${name}]`);
   const distinct = new Set(accesses.map((access) => JSON.stringify(access)));
-  return `{method:this.prototype.upgraded,callees:{${callees}},accesses:[${[...distinct]}]}`;
+  const bound = visitor.boundOfSteps();
+  const steps = bound === Infinity ? "" : `,stepsUpTo:${bound}`;
+  return `{method:this.prototype.upgraded,callees:{${callees}},accesses:[${[...distinct]}]${steps}}`;
 }
 
 /** What the visits of `upgraded`, and of the methods that it uses, have in common. A *bound* is the highest `from` for which code runs. */
@@ -91,6 +97,22 @@ class MethodVisitor {
 
   visitAll(): void {
     for (const node of this.#tree.nodes) if (!this.#handled.has(node)) this.#visit(node);
+  }
+
+  /** The highest `from` for which the method writes a property or makes a call. Logging and `super.upgraded(from)` do not count. */
+  boundOfSteps(): number {
+    const steps = this.#tree.nodes.filter((node) => this.#isStep(node));
+    return Math.max(0, ...steps.map((step) => this.#boundOf(step)));
+  }
+
+  #isStep(node: Node): boolean {
+    if (node.type === "MemberExpression") return this.#tree.isWritten(node);
+    if (node.type !== "CallExpression") return ["NewExpression", "TaggedTemplateExpression"].includes(node.type);
+    const callee = called(node);
+    if (callee.type !== "MemberExpression") return true;
+    const receiver = bare(callee["object"]);
+    if (receiver.type === "Super") return !this.#handled.has(receiver);
+    return !this.#isLog(receiver) && !(this.#tree.isFree(receiver) && receiver["name"] === "console");
   }
 
   #boundOf(node: Node): number {
@@ -210,8 +232,11 @@ class MethodVisitor {
       return true;
     }
     if (this.#isTurn(receiver) && postponing.includes(name) && first !== undefined) this.#skipContinuation(bare(first));
-    const isLog = propertyNameOf(receiver) === "log" && this.#isTurn(receiver["object"]);
-    return isLog || this.#isTurn(receiver) || isCallOf("ref", receiver, this.#analysis.ref);
+    return this.#isLog(receiver) || this.#isTurn(receiver) || isCallOf("ref", receiver, this.#analysis.ref);
+  }
+
+  #isLog(node: Node): boolean {
+    return propertyNameOf(node) === "log" && this.#isTurn(node["object"]);
   }
 
   #isTurn(node: Node): boolean {

@@ -84,6 +84,7 @@ export interface ClassMembers {
     readonly method: unknown;
     readonly callees: Readonly<Record<string, unknown>>;
     readonly accesses: readonly HookAccess[];
+    readonly stepsUpTo?: number;
   };
   readonly tables?: () => readonly TableEntry[];
   /** Adds the private members that are in tables and hold no state (side-tables.ts). */

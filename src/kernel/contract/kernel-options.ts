@@ -52,6 +52,8 @@ export interface KernelOptions {
   readonly programHash?: string | undefined;
   /** Allows a rollback: the operator has confirmed that the app may be older than the data. */
   readonly takesBack?: boolean | number;
+  /** The operator has agreed that `upgraded` runs again after a take-back before this time. */
+  readonly repeatConsentAt?: number | undefined;
   /** The watch is notified of each handler that runs. */
   readonly watch?: TurnWatch;
   readonly tracer?: TurnTracer | undefined;

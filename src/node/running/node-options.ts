@@ -140,6 +140,12 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
    */
   readonly takeBackFrom?: number | undefined;
   /**
+   * Lets `upgraded` run again after a take-back. The value is the time that MK_UPGRADE_REPEATED names. It covers no later take-back, so the
+   * option does no harm if you forget to remove it.
+   * @example await startNode({ app, name: "shop", data: "./data", repeatUpgrade: "2027-03-01T09:30:12.345Z" });
+   */
+  readonly repeatUpgrade?: string | undefined;
+  /**
    * True answers messages that are declared `readOnly` also while this process is a standby (`log`). The header `maceken-age-ms` of an answer says
    * how old the state is.
    * @example await startNode({ app, name: "shop", log: "postgres://db1,db2/app", http: "0.0.0.0:8080", standbyReads: true });
@@ -232,6 +238,7 @@ export type LaterNodeOption =
   | "takeOver"
   | "takeBack"
   | "takeBackFrom"
+  | "repeatUpgrade"
   | "standbyReads"
   | "onTakenOver"
   | "signal"

@@ -33,6 +33,7 @@ const nodeOptionTypes: OptionTypes<GivenNodeOptions<unknown>> = {
   parts: aNumber,
   // Digits are refused: to ignore them would let `takeBack` undo any version.
   takeBackFrom: aNumberOrDigits,
+  repeatUpgrade: ["a string", (value) => typeof value === "string"],
   keepArchive: aDuration,
   keepAnswers: aDuration,
   httpKeepAliveMs: aDuration,

@@ -18,6 +18,8 @@ export interface TurnHost<Turn> {
   readonly liveReads: LiveReads;
   /** Whether the messages of the node to itself store which owner has sent them. */
   readonly isFair: boolean;
+  /** Whether a named timer continues the one that it replaces. */
+  readonly movesSchedules: boolean;
   /** Whether something on this node waits for the call's outcome: a continuation, a forward, or a stored reply. */
   isWaitedFor(call: number): boolean;
 }

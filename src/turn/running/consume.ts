@@ -8,6 +8,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import { KeyState, type RequestMessage, type TimerState } from "../state/node-state.ts";
 import { nextTime } from "../state/timetable.ts";
 import type { ActiveTurn } from "./active-turn.ts";
+import { nextOwedFiring } from "./edited-schedules.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
 import { forgetKey } from "../state/kept-answers.ts";
 
@@ -81,10 +82,16 @@ function consumeTimer(turn: ActiveTurn, id: number): void {
     turn.state.timers.delete(id);
     return;
   }
-  const { timetable } = timer;
-  if (timetable?.cron !== undefined) touch(timer).dueAt = nextTime(timetable, turn.now);
+  if (timer.timetable?.cron !== undefined) followCalendar(timer, turn.now);
   else keepRhythm(timer, turn.now);
   turn.outputs.timers = appended(turn.outputs.timers, timer);
+}
+
+function followCalendar(timer: TimerState, now: number): void {
+  const owed = timer.first && nextOwedFiring(timer);
+  touch(timer).dueAt = owed?.dueAt ?? nextTime(timer.timetable!, now);
+  if (owed !== undefined) timer.first = owed;
+  else if (timer.first !== undefined) delete timer.first;
 }
 
 /** Coalesces the missed periods into this firing. Later firings stay on the original schedule. */

@@ -61,6 +61,8 @@ export interface RestartWork {
   readonly survey?: StateSurvey;
   /** Absent unless they were built in advance. */
   readonly indexes?: KeyIndexes | undefined;
+  /** Runs first. Throws if `upgraded` would convert the data a second time. */
+  admitVersion?(now: number): void;
   /** Gives stored objects the fields that were added to their classes since. */
   bringUpToDate(): void;
   /** The new fields that stored objects do not get, by class. */
@@ -90,6 +92,7 @@ export function runRestart(
 ): void {
   const { state } = turn;
   const from = state.version;
+  work.admitVersion?.(turn.now);
   const suspects = work.survey?.suspects ?? state;
   const ofKeys = work.survey?.keyPrototypes ?? [...(state.keyed?.values() ?? [])];
   const examples = [...state.services.values(), ...ofKeys, ...(work.sleepingServices ?? [])];

@@ -7,6 +7,7 @@ import type { StoredKind } from "../state/key-tables.ts";
 import type { NodeState } from "../state/node-state.ts";
 import type { KeyView } from "../view/key-view.ts";
 import type { SleepingCode } from "./sleeping-code.ts";
+import type { StartNote } from "./upgrade-facts.ts";
 
 /** Another version of the app may add `keyed`, and may remove it as long as no key is stored. */
 export function checkKeyed(
@@ -102,4 +103,22 @@ function formatRenaming(name: string, stored: StoredKind | undefined, { kinds }:
   const paths = renamed.was.length === 0 ? [path] : [...renamed.was, ...(isRenamedAgain ? [renamed.path] : [])];
   const quoted = paths.map((each) => JSON.stringify(each)).join(", ");
   return `If you have renamed ${name}, give that kind the option { was: ${paths.length === 1 ? quoted : `[${quoted}]`} }.`;
+}
+
+/** Notes on the URLs that stop working with this start. They are no warnings of the upgrade, which `--strict` would count. */
+export function* renamedKindNotes({ kinds }: NodeState, app: AppDefinition): Iterable<StartNote> {
+  const hasExactPaths = app.httpOptions?.exactPaths ?? app.defaults.exactPaths;
+  for (const { storedAs, path, names } of app.kinds.all.values()) {
+    const stored = kinds?.get(storedAs);
+    const before = stored?.renamed?.path ?? stored?.path ?? path;
+    const oldName = before.split("/").at(-2)!;
+    // The code before a renaming does not know the new name.
+    const isKnown = names.includes(oldName);
+    if (oldName === names.at(-1) || (isKnown && !hasExactPaths)) continue;
+    const remedy = isKnown ? ". To serve both, add .http({ exactPaths: false })" : "";
+    yield {
+      level: "warn",
+      message: `the kind ${before} is now ${path}, so open tabs and other clients that use its old URLs get 404${remedy}`,
+    };
+  }
 }

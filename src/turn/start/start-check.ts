@@ -17,11 +17,13 @@ import {
   problemOfEffects,
 } from "../work/outdated-arguments.ts";
 import { applyFates } from "../work/outdated-frames.ts";
+import { renamedKindNotes } from "./check-keys.ts";
 import { ChangesOfStart } from "./key-changes.ts";
 import { missingEffectNotes } from "./missing-effects.ts";
 import { liveRoots } from "./live-roots.ts";
 import type { TurnClock } from "../contract/turn-ports.ts";
 import { countDueKeys } from "../sorted/code-tags.ts";
+import { VersionChange } from "./repeated-upgrade.ts";
 import { exemptRolledBack, rememberRolledBack } from "./rolled-back-frames.ts";
 import { SleeperPlan } from "./sleeper-plan.ts";
 import { SleeperTrials, type TrialPorts } from "./sleeper-trials.ts";
@@ -52,12 +54,15 @@ export interface StartCheckOptions {
   readonly app: AppDefinition;
   readonly part?: NodePart | undefined;
   readonly takesBack?: boolean | number | undefined;
+  readonly repeatConsentAt?: number | undefined;
   readonly keepsOutline?: boolean | undefined;
 }
 
 export interface StartFindings {
   /** What the new code changes in the data. */
   upgrade?: UpgradeFacts;
+  /** The version that was taken back, if `upgraded` may repeat its steps. */
+  repeatedVersion?: number | undefined;
   /** The notes that report `upgrade.warnings`. */
   warningNotes: readonly StartNote[];
   /** What the new code means for the sleeping keys. It is set together with `upgrade`. */
@@ -171,6 +176,7 @@ export class StartCheck {
     if (takesBack === true && state.version <= app.version) this.#note(idleTakeBackNote);
     this.findings.upgrade = { ...this.findings.upgrade!, ...describeFit(fit) };
     for (const note of upgradeNotes(this.findings.upgrade, app)) this.#note(note);
+    for (const note of renamedKindNotes(state, app)) this.#note(note);
     const ofStart = new ChangesOfStart(this.findings.upgrade, sleepers, app.version);
     for (const note of ofStart.lateReadNotes()) this.#note(note);
     const isSameOutline = hasSameOutline(state, app);
@@ -186,13 +192,20 @@ export class StartCheck {
       if (problem !== undefined) this.#problems.set(group.tag, problem);
     }
     this.#mayChangeSleepers = sleepers.isNew || (!isSameOutline && state.outline !== undefined);
+    const sleepingServices = [...sleepers.code.services.values()].flat();
+    const ofKeys = [...survey.keyPrototypes, ...sleepingServices];
+    const change = state.version === app.version ? undefined : new VersionChange(state, app, ofKeys);
+    this.findings.repeatedVersion = change?.repeats;
     return {
       survey,
+      admitVersion: (now) => {
+        for (const note of change?.admit(now, this.#options.repeatConsentAt) ?? []) this.#note(note);
+      },
       changesOf: (kind) => ofStart.ofKind(kind),
       lost: fit.lost,
       resumed: fit.resumed,
       unset: unsetFields([...changes, ...sleepers.changes]),
-      sleepingServices: [...sleepers.code.services.values()].flat(),
+      sleepingServices,
       left: risks.left,
       checkHarm: () => {
         for (const note of this.#addWarnings(judgeHarm(state, risks.find(), work))) this.#note(note);

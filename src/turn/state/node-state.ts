@@ -20,7 +20,7 @@ import type { RefusedTotal } from "./dead-letters.ts";
 import type { DeadInput } from "./letter-inputs.ts";
 import { type Sender, runningTurn } from "../../service/turn-context.ts";
 import type { KeptAnswers } from "./kept-answers.ts";
-import type { Planned, Timetable } from "./timetable.ts";
+import type { FirstFiring, Planned, Timetable } from "./timetable.ts";
 import { allServices } from "./service-table.ts";
 import type { SuspendedCall } from "./suspended-call.ts";
 import type { EndedKey, IdempotencyState, SleepState, SortedState, StoredKind, StoredList } from "./key-tables.ts";
@@ -36,6 +36,8 @@ export class NodeState {
   declare purges?: number;
   /** The highest version that was rolled back, until it or a higher one runs again. */
   declare takenBack?: number;
+  /** Absent until the version changes. Releases up to 0.6.0 ignore it. */
+  declare versions?: VersionHistory;
   /** The classes of frames whose code was rolled back, while sleeping keys have such frames. */
   declare rolledBackFrames?: readonly string[];
   /** The histories of peers whose channel was reset. Absent while there are none. */
@@ -141,6 +143,19 @@ export class NodeState {
 
 /** The tables of stored work that a start checks and repairs, or only their suspect entries (start/state-survey.ts). */
 export type WorkTables = Pick<NodeState, "timers" | "calls" | "suspended" | "dead">;
+
+/** What the node knows of the versions that its data have had (start/repeated-upgrade.ts). A version of 0 stands for none. */
+export interface VersionHistory {
+  /** The node time of the last change. It rises with each change, and is at least the consent that was given to it. */
+  readonly changedAt: number;
+  readonly highest: number;
+  /** The highest version that the data have reached at birth or under an older release, so that its steps are not known. */
+  readonly unknownTo: number;
+  /** The highest version whose upgrade had steps. */
+  readonly convertedTo: number;
+  /** Such a version that was taken back, until the next upgrade with steps. */
+  readonly undone: number;
+}
 
 export interface RestoredWith {
   /** The same in all parts that were restored together. */
@@ -327,6 +342,8 @@ export class TimerState {
   declare letter?: number;
   /** Its schedule, if that is more than a period. */
   declare timetable?: Timetable;
+  /** Only in a named cron timer of an app with `movesSchedules`, until it fires. */
+  declare first?: FirstFiring;
   /** The trace of the turn that set the timer. Absent in timers with a period. */
   declare trace?: string;
 

@@ -17,6 +17,30 @@ export interface Timetable {
   readonly timeZone?: string;
 }
 
+/** What a named cron timer keeps until it fires, so that an edit can continue its schedule (running/edited-schedules.ts). */
+export interface FirstFiring {
+  readonly dueAt: number;
+  /** Absent if the timer continues no other. */
+  readonly position?: SchedulePosition;
+  /** The owed firings that follow this one. */
+  readonly owed?: readonly OwedFiring[];
+}
+
+/** How far a timer, with those that it has replaced, has come in a schedule. */
+export interface SchedulePosition {
+  readonly timetable: Timetable;
+  /** The first time of that schedule that has not fired. */
+  readonly slot: number;
+  /** False if the earlier times have passed before the first timer was set. */
+  readonly hasFired: boolean;
+}
+
+/** A time of a schedule that had passed when the timer got that schedule, and when it fires instead. */
+export interface OwedFiring {
+  readonly slot: number;
+  readonly dueAt: number;
+}
+
 export interface Planned {
   readonly dueAt: number;
   /** For a cron expression, this is the time between its next two firings. It is only shown, and does not schedule anything. */
@@ -81,7 +105,20 @@ function nextFixedTime(nextReading: NextReading, zone: Zone, now: number): numbe
   const past = changeNear(zone, now);
   const used = Math.max(now + zone(now), past !== undefined && past.at <= now ? past.at + past.before - 1 : 0);
   const reading = nextReading(used);
-  if (reading === Infinity) return Infinity;
+  return reading === Infinity ? Infinity : firstMomentOf(zone, reading);
+}
+
+/** What the schedule's local clock shows at a moment, as if that were UTC. */
+export function readingAt({ timeZone = "UTC" }: Timetable, time: number): number {
+  return time + zoneOf(timeZone)(time);
+}
+
+/** When the schedule's local clock first reaches this reading. */
+export function momentOf({ timeZone = "UTC" }: Timetable, reading: number): number {
+  return firstMomentOf(zoneOf(timeZone), reading);
+}
+
+function firstMomentOf(zone: Zone, reading: number): number {
   const change = changeNear(zone, reading);
   if (change === undefined) return reading - zone(reading);
   return reading - change.before < change.at ? reading - change.before : Math.max(change.at, reading - change.after);

@@ -1,0 +1,117 @@
+/**
+ * Decides when a named timer fires next after it got another schedule, so that no firing is doubled or lost. A time of the new schedule is
+ * skipped if its partner in the old one has fired (schedule-pairing.ts). If it has passed and its partner has not fired, it is *owed*, and
+ * comes at the old time. A key that learns of the edit only when its old timer fires needs no rule of its own.
+ */
+import { assert } from "../../base/assert.ts";
+import { cycleOf } from "../../service/cron-expression.ts";
+import type { TimerState } from "../state/node-state.ts";
+import {
+  type FirstFiring,
+  nextTime,
+  type OwedFiring,
+  type Planned,
+  type SchedulePosition,
+  type Timetable,
+} from "../state/timetable.ts";
+import { partnerByDistance, partnerByRank, previousTime, timesBetween } from "./schedule-pairing.ts";
+
+const dayMs = 86_400_000;
+
+/** The first firing of the timer that replaces `old`. */
+export function continueSchedule(old: TimerState, planned: Planned, now: number): FirstFiring {
+  const position = positionOf(old, now);
+  const { timetable: from, slot } = position;
+  const to = planned.timetable!;
+  const last = from.cron === undefined ? slot - old.periodMs : previousTime(from, slot);
+  if (to.cron === undefined)
+    return { dueAt: position.hasFired ? Math.max(now, Math.min(last, now) + planned.periodMs) : planned.dueAt };
+  const edit: Edit = { position, to, last, now, next: planned.dueAt, isOverdue: old.dueAt <= now };
+  const partner = from.cron === undefined ? undefined : partnerByRank(from, to, last);
+  if (partner === undefined) return changeFrequency(edit);
+  return isOtherDate(edit, partner) ? { dueAt: planned.dueAt } : moveFirings(edit, partner);
+}
+
+/** Undefined unless the timer still waits for it. Releases up to 0.6.0 fire a timer without removing the field. */
+export function firstFiringOf({ first, dueAt }: TimerState): FirstFiring | undefined {
+  return first?.dueAt === dueAt ? first : undefined;
+}
+
+/** Call it when the timer fires. Undefined if no further firing is owed. */
+export function nextOwedFiring(timer: TimerState): FirstFiring | undefined {
+  const [next, ...owed] = firstFiringOf(timer)?.owed ?? [];
+  if (next === undefined) return undefined;
+  assert(next.dueAt > timer.dueAt, "owed firings are in the order of their times");
+  return { dueAt: next.dueAt, position: { timetable: timer.timetable!, slot: next.slot, hasFired: true }, owed };
+}
+
+interface Edit {
+  readonly position: SchedulePosition;
+  readonly to: Timetable;
+  /** The time of the old schedule before `position`. */
+  readonly last: number;
+  readonly now: number;
+  /** The first time of the new schedule after `now`. */
+  readonly next: number;
+  readonly isOverdue: boolean;
+}
+
+/** The periods that an overdue timer has missed count as one, as they do without an edit. */
+function positionOf(timer: TimerState, now: number): SchedulePosition {
+  const { dueAt, periodMs } = timer;
+  const timetable = timer.timetable!;
+  if (timetable.cron === undefined) {
+    const missed = Math.max(0, Math.floor((now - dueAt) / periodMs));
+    return { timetable, slot: dueAt + missed * periodMs, hasFired: true };
+  }
+  if (nextTime(timetable, dueAt) <= now)
+    return { timetable, slot: previousTime(timetable, nextTime(timetable, now)), hasFired: true };
+  const first = firstFiringOf(timer);
+  return first?.position ?? { timetable, slot: dueAt, hasFired: first === undefined };
+}
+
+/** A yearly schedule that has never fired often stands for one date, such as that of a reminder. Another date is no move within a year. */
+function isOtherDate({ position, to, last, next }: Edit, partner: number): boolean {
+  if (position.hasFired || Math.abs(partner - last) < dayMs) return false;
+  return cycleOf(to.cron!) === "year" && nextTime(to, next) - next > 360 * dayMs;
+}
+
+/** `partner` is the time of the new schedule that stands for `last`. The position is kept, so that several edits in a row count as one. */
+function moveFirings({ position, to, now, next }: Edit, partner: number): FirstFiring {
+  const owed: OwedFiring[] = [];
+  let oldTime = position.slot;
+  for (const slot of timesBetween(to, partner + 1, next)) {
+    const earliest = owed.length === 0 ? now : owed.at(-1)!.dueAt + 1;
+    owed.push({ slot, dueAt: oldTime < next ? Math.max(oldTime, earliest) : earliest });
+    oldTime = nextTime(position.timetable, oldTime);
+  }
+  if (owed.length > 0) return { dueAt: owed[0]!.dueAt, position, owed: owed.slice(1) };
+  return { dueAt: position.hasFired ? nextTime(to, partner) : next, position };
+}
+
+/** Not every time has a partner, so at most one is skipped or owed. */
+function changeFrequency({ position, to, last, now, next, isOverdue }: Edit): FirstFiring {
+  const { timetable: from, slot, hasFired } = position;
+  const partnerOf = (time: number): number | undefined =>
+    (from.cron === undefined ? undefined : partnerByRank(from, to, time, "day")) ??
+    partnerByDistance(to, time, slot - last);
+  const done = hasFired ? partnerOf(last) : undefined;
+  const pending = partnerOf(slot);
+  const isOwed = pending === undefined ? isOverdue : pending <= now && pending !== done;
+  if (isOwed) {
+    const dueAt = slot < next ? Math.max(slot, now) : now;
+    return { dueAt, position: { timetable: to, slot: pending ?? next, hasFired } };
+  }
+  const dueAt = done === next ? nextTime(to, next) : next;
+  return { dueAt, position: { timetable: to, slot: dueAt, hasFired } };
+}
+
+/** For an app without `movesSchedules`, whose new timer starts from now. Undefined if that does no harm. */
+export function warningOfEdit(old: TimerState, planned: Planned, now: number): string | undefined {
+  const { cron, name } = planned.timetable!;
+  if (cron === undefined) return undefined;
+  const { dueAt } = continueSchedule(old, planned, now);
+  if (dueAt === planned.dueAt) return undefined;
+  const harm = dueAt > planned.dueAt ? "may fire twice in one period" : "loses a firing";
+  return `the timer "${name}" is replaced and ${harm}, because its new schedule starts from now. It is next due at ${new Date(planned.dueAt).toISOString()}. With defaults: "0.7", an edited schedule neither doubles nor loses a firing`;
+}
