@@ -18,7 +18,8 @@ import { app, startNode } from "maceken";
 import { LoginRow, Logins, macekenAdapter } from "maceken/better-auth";
 
 const product = app({ version: 1, defaults: "0.7" }).keyed("logins/:realm", Logins).keyed("logins/:realm/loginRows/:id", LoginRow);
-const node = await startNode({ app: product, name: "product", data: "data" });
+// The other tests of the adapter audit the heap, which would take a sixth of the time here.
+const node = await startNode({ app: product, name: "product", data: "data", audit: "off" });
 let realm = 0;
 const { execute } = await suites.testAdapter({
   adapter: () => macekenAdapter((options) => node.client("logins", options)(String(realm))),
