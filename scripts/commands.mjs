@@ -86,7 +86,11 @@ export const commands = {
       ["rebuild", "bench/rebuild/main.ts", "how long an edit of lists or an upgrade closes a table"],
       ["lists", "bench/lists.ts", "what a list adds to a write, and how long pages and erasures take"],
       ["select", "bench/select/main.ts", "searches and sums with `select`, beside SQLite's FTS5 and PostgreSQL"],
-      ["login", "bench/login/main.ts", "`authenticate` and the restart of the product template, with few and many users"],
+      [
+        "login",
+        "bench/login/main.ts",
+        "`authenticate` and the restart of the product template, with few and many users",
+      ],
       ["import", "bench/import.ts", "the rate and the memory of `maceken import`, beside a minimal HTTP client"],
       ["streams", "bench/streams.ts", "changes beside 10,000 idle web pages, and tokens that stream to pages"],
       ["parts", "bench/parts.ts", "how throughput changes with the number of parts"],

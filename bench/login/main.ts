@@ -79,7 +79,11 @@ async function measureAuthenticate(): Promise<void> {
 }
 
 async function measureRestart(): Promise<void> {
-  const nodes = [0, options["restart-users"]].map((users) => ({ users, wallMs: [] as number[], cpuMs: [] as number[] }));
+  const nodes = [0, options["restart-users"]].map((users) => ({
+    users,
+    wallMs: [] as number[],
+    cpuMs: [] as number[],
+  }));
   for (const { users } of nodes) await fill(users);
   for (let round = 0; round < options.rounds; round++) {
     for (const { users, wallMs, cpuMs } of nodes) {
@@ -90,8 +94,10 @@ async function measureRestart(): Promise<void> {
       await site.kill();
     }
   }
-  for (const { users, wallMs } of nodes) readings.add(`a restart with ${formatUsers(users)}`, summarise(wallMs).median, "ms");
-  const ratioOf = (time: "wallMs" | "cpuMs"): number => summarise(nodes[1]![time]).median / summarise(nodes[0]![time]).median;
+  for (const { users, wallMs } of nodes)
+    readings.add(`a restart with ${formatUsers(users)}`, summarise(wallMs).median, "ms");
+  const ratioOf = (time: "wallMs" | "cpuMs"): number =>
+    summarise(nodes[1]![time]).median / summarise(nodes[0]![time]).median;
   readings.add("their ratio", ratioOf("wallMs"), "", { target: { max: 1.5 } });
   readings.add("the ratio of their processor times", ratioOf("cpuMs"), "");
 }

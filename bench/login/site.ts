@@ -43,7 +43,8 @@ function recordsOf(user: number): Record<string, object> {
   const userId = idOf("user", user);
   const updatedAt = new Date();
   const expiresAt = new Date(Date.now() + 7 * 86_400_000);
-  const userAgent = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36";
+  const userAgent =
+    "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Safari/537.36";
   return {
     ...(user % usersPerTenant === 0 && { organization: { name: `Tenant ${user}`, slug: `tenant-${user}` } }),
     user: { name: `User ${user}`, email: `user${user}@example.org`, emailVerified: true },
@@ -67,7 +68,11 @@ async function fill(users: number): Promise<void> {
   }))(auth.options);
   for (let user: number = await adapter.count({ model: "user" }); user < users; user++) {
     for (const [model, fields] of Object.entries(recordsOf(user)))
-      await collector.create({ model, data: { id: idOf(model, user), createdAt: new Date(), ...fields }, forceAllowId: true });
+      await collector.create({
+        model,
+        data: { id: idOf(model, user), createdAt: new Date(), ...fields },
+        forceAllowId: true,
+      });
     if ((user + 1) % usersPerBatch !== 0 && user + 1 < users) continue;
     const batches = writes.splice(0);
     await store.write({ ...batches[0]!, steps: batches.flatMap(({ steps }) => steps) });
@@ -78,7 +83,9 @@ async function fill(users: number): Promise<void> {
 function callOf(user: number, otherCookie: string): () => Promise<void> {
   const token = idOf("token", user);
   const signed = encodeURIComponent(`${token}.${createHmac("sha256", secret).update(token).digest("base64")}`);
-  const request = new Request(siteUrl, { headers: { cookie: `${authCookies.sessionToken.name}=${signed}${otherCookie}` } });
+  const request = new Request(siteUrl, {
+    headers: { cookie: `${authCookies.sessionToken.name}=${signed}${otherCookie}` },
+  });
   const asked = { params: { org: idOf("organization", user) }, kind: "orgs", message: "items" };
   const id = idOf("user", user);
   return async () => assert.equal((await authenticate(request, asked))?.id, id);
@@ -87,7 +94,9 @@ function callOf(user: number, otherCookie: string): () => Promise<void> {
 /** Returns the processor time of one `authenticate`, in all threads. */
 async function measure({ users, active, count, isFirst }: Requests): Promise<number> {
   const calls = Array.from({ length: active }, (_, at) =>
-    isFirst ? callOf(Math.floor(Math.random() * users), `; visit=${Math.random()}`) : callOf(Math.floor((at * users) / active), ""),
+    isFirst
+      ? callOf(Math.floor(Math.random() * users), `; visit=${Math.random()}`)
+      : callOf(Math.floor((at * users) / active), ""),
   );
   if (!isFirst) for (const call of calls) await call();
   const beganMs = cpuMs();

@@ -89,8 +89,7 @@ class Queries {
 
   /** The index of values is sorted by `createdAt`, but the store does not use it for a condition on IDs or on expiry. */
   #isIndexOrder(step: LoginStep, table: string, field: string): boolean {
-    if (field !== "createdAt" || this.#helpers.schema[table]?.fields[field]?.type !== "date")
-      return false;
+    if (field !== "createdAt" || this.#helpers.schema[table]?.fields[field]?.type !== "date") return false;
     return this.#expiryBound(step) === undefined && step.where.every((clause) => clause.field !== "id");
   }
 

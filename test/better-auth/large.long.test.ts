@@ -9,7 +9,8 @@ import { product } from "./product.ts";
 import { idsOf, insert, insertUser, tables, where } from "./tables.ts";
 
 const data = temporaryDirectory("large-logins");
-const start = () => startNode({ app: product, name: "product", data, awakeMemoryBytes: "4 MB", slowTurnMs: "20 s" });
+const start = () =>
+  startNode({ app: product, name: "product", data, awakeMemoryBytes: "4 MB", slowTurnMs: "20 s", audit: "rolling" });
 let node = await start();
 const database = macekenAdapter((options) => node.client("logins", options)("main"));
 const db = database(tables);
@@ -32,14 +33,16 @@ test("scans and sorts take several turns, and a transaction refuses them", async
   await invite("acme");
   const query = { model: "invitation", where: where({ organizationId: "acme" }) };
   assert.equal(await db.count(query), 2_500);
-  const last = await db.findMany({
+  const last = await db.findMany<{ id: string }>({
     ...query,
     sortBy: { field: "email", direction: "desc" },
     offset: 300,
     limit: 1,
-    select: ["id"],
   });
-  assert.deepEqual(last, [{ id: "2199" }]);
+  assert.deepEqual(
+    last.map(({ id }) => id),
+    ["2199"],
+  );
   await assert.rejects(
     database.atomically(() => db.count(query).then(() => insertUser(db, "ann"))),
     { code: "MK_DIRECT_REFUSED" },

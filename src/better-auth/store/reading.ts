@@ -78,7 +78,7 @@ function candidatesOf({ model, where, after, direction, expiresBefore }: LoginSt
   const byId = lookups.find(({ field }) => field === "id");
   if (byId !== undefined) return pageOfIds(byId, Number(after?.position ?? 0));
   const chosen =
-    after === undefined ? mostSelective(model, lookups) : lookups.find(({ clause }) => clause === after.clause);
+    after === undefined ? narrowestLookup(model, lookups) : lookups.find(({ clause }) => clause === after.clause);
   const bounds = { limit: recordsPerPage, after: after?.position, reverse: direction === "desc" };
   const { rows, next } =
     chosen === undefined && expiresBefore !== undefined
@@ -103,7 +103,7 @@ function pageOfIds({ clause, values }: Lookup, start: number): Candidates {
   return { ids: values.slice(start, end), next: end < values.length ? { clause, position: String(end) } : undefined };
 }
 
-function mostSelective(model: string, lookups: readonly Lookup[]): Lookup | undefined {
+function narrowestLookup(model: string, lookups: readonly Lookup[]): Lookup | undefined {
   if (lookups.length <= 1) return lookups[0];
   const sizes = lookups.map((lookup) => sizeOf(groupsOf(model, lookup)));
   return lookups[sizes.indexOf(Math.min(...sizes))];
