@@ -1,16 +1,28 @@
-// Copy into the folder of each version.
+// Copy into the folder of each version, such as 6/ and 7/. Start the first one
+// with `pm2 start 6/pm2.config.cjs && pm2 save`.
 //
-//   pm2 start 7/pm2.config.cjs    # takes over from the version before
-//   pm2 delete 'bank 6.0.0' && pm2 save
+// `pm2 start` succeeds even if a version does not load. So delete the old
+// process only when it has ended by itself, which it does after a take-over:
+//
+//   runs() { test "$(pm2 pid "bank $1")" != 0; }
+//   deploy() {
+//     pm2 start "$2/pm2.config.cjs" || return
+//     for try in $(seq 600); do runs "$1" && runs "$2" && sleep 1 || break; done
+//     ! runs "$1" && pm2 delete "bank $1" && pm2 save
+//   }
+//   deploy 6 7
+//
+// If that fails, read `pm2 logs 'bank 7'`, and run `pm2 delete 'bank 7'`.
 //
 // `pm2 reload` and `pm2 restart` stop the old process first, which leaves a
 // gap. To go back to a version, add --take-back-from VERSION to its args.
-const { version } = require("./package.json");
+const { basename } = require("node:path");
 
 module.exports = {
   apps: [
     {
-      name: `bank ${version}`,
+      // If two releases had one name, `pm2 start` would stop the running one.
+      name: `bank ${basename(__dirname)}`,
       cwd: __dirname,
       script: "/bin/sh",
       // PM2 treats a killed process like one that ended with 0, so the
@@ -22,6 +34,8 @@ module.exports = {
       ],
       interpreter: "none",
       stop_exit_codes: [2, 4, 6, 100],
+      // By default, PM2 kills a process 1.6 s after it has asked it to stop.
+      kill_timeout: 90_000,
     },
   ],
 };

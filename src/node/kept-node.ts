@@ -156,9 +156,11 @@ export class KeptNode<S> {
     const hosted = this.#host === undefined ? options : { ...options, [hostKey]: this.#host };
     try {
       const node = await startOnce(hosted, this.#earlier);
-      this.#host?.server.serveSoon();
+      const { httpLimits, onNote } = nodeInternals(node).options;
+      // If `serverReady` rejects, the process ends like one whose setup has thrown.
+      void this.#host?.server.serveSoon({ keepAliveMs: httpLimits.keepAliveMs, ready: options.serverReady, onNote });
       if (options.http === undefined && isUnboundServer(options.server))
-        nodeInternals(node).options.onNote({
+        onNote({
           level: "warn",
           message: "`server` is ignored, because `http` does not say where it should listen",
         });

@@ -4,7 +4,6 @@
  * running-node.ts.
  */
 import "./process/fatal-assertions.ts";
-import { enterEmptyContext } from "../base/async-context.ts";
 import { MaceKenError } from "../base/error.ts";
 import { indexOfPart } from "../base/part.ts";
 import { setTimeout } from "../base/timers-node.ts";
@@ -361,7 +360,7 @@ function maceNode<S>(running: RunningNode, key: string): MaceNode<S> {
         : void http
             .load()
             .then((loaded) => loaded.adminMiddleware(request as never, response, next))) as MaceNode<S>["admin"],
-    stop: () => enterEmptyContext(() => running.stop()),
+    stop: () => running.stopForProgram(),
     [Symbol.asyncDispose]: () => node.stop(),
   };
   return node;

@@ -6,6 +6,7 @@ import type { MaceNode } from "./clients/mace-node.ts";
 import { StartAgain } from "./handover/new-process.ts";
 import { start } from "./node.ts";
 import { checkedOptions } from "./running/checked-options.ts";
+import { reportUnusedServer } from "./running/hosting.ts";
 import { withoutLineEnds } from "./running/line-ends.ts";
 import type { GivenNodeOptions } from "./running/node-options.ts";
 import { CleanupStack } from "./running/cleanup-stack.ts";
@@ -30,7 +31,10 @@ export async function startOnce<S>(
   opened.closeWith(useInstancesOf(app.servicesAt));
   try {
     await enterEmptyContext(() => loadRetired(app));
-    return await enterEmptyContext(() => start(checkedOptions(withoutLineEnds(options), app), opened, earlier));
+    const checked = checkedOptions(withoutLineEnds(options), app);
+    if (checked.http.services !== undefined && checked.host === undefined)
+      reportUnusedServer(options.server, app.defaults.refusesWrongServer, checked.onNote);
+    return await enterEmptyContext(() => start(checked, opened, earlier));
   } catch (error) {
     await enterEmptyContext(() => opened.close());
     if (error instanceof StartAgain) return startOnce({ ...options, ...error.options }, earlier);

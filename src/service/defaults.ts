@@ -112,6 +112,12 @@ export const defaultsTable = {
     before: [false, "a bug of MaceKen that shows inside a turn fails that turn, and the node goes on"],
     after: [true, "a bug of MaceKen that shows inside a turn ends the node, which then recovers from its log"],
   },
+  refusesWrongServer: {
+    since: "0.7",
+    before: [false, "`startNode` ignores a `server` that it cannot use, and answers at `http` by itself"],
+    after: [true, "`startNode` refuses a `server` that it cannot use, such as an Express app"],
+    keep: "remove `server`",
+  },
   renewsVolatiles: {
     since: "0.7",
     before: [false, "volatile fields keep their changes when the node repeats a handler or a `restarted()`"],

@@ -19,6 +19,11 @@ import { createPair, findPostgres } from "../lib/postgres.ts";
 import { noSystemd, SystemdMachine } from "../lib/systemd-machine.ts";
 
 const textOf = (name: string): string => readDocument(`docs/deploy/${name}`);
+/** The shell functions in the comments of a recipe, followed by a deployment. */
+function deployScript(name: string, from: number, to: number): string {
+  const commands = textOf(name).replace(/^(?:#|\/\/) {3}/gm, "");
+  return `${/^\w+\(\) \{[^]*?^\}$/m.exec(commands)![0]}\ndeploy ${from} ${to}`;
+}
 /** What the unit needs in addition when the log is in PostgreSQL. */
 const withLog = textOf("log.conf");
 const scratch = temporaryDirectory("deploying");
@@ -165,32 +170,43 @@ test("under systemd on two machines, one is the standby of the other, over kills
   }
 });
 
-test("PM2 runs a version that takes over from the last one, and starts it again when it was killed", {
+test("PM2 runs a version that takes over, keeps the last one if a version does not load, and restarts after a kill", {
   // Every command of PM2 starts its daemon.
   skip: run("/bin/sh", "-c", "command -v pm2").status !== 0 && "pm2 is not installed",
 }, async () => {
   const [port] = (await freePorts(1)) as [number];
-  const env = { ...process.env, PM2_HOME: join(scratch, "pm2") };
+  const env = {
+    ...process.env,
+    PM2_HOME: join(scratch, "pm2"),
+    PM2_DISCRETE_MODE: "true",
+    PM2_DISABLE_VERSION_CHECK: "true",
+    PM2_NO_INTERACTION: "true",
+  };
   const pm2 = (...args: string[]): string => spawnSync("pm2", args, { encoding: "utf8", env }).stdout;
   const until = async (version: number): Promise<void> => {
     while ((await versionAt(port)) !== version) await delay(100);
   };
   try {
-    for (const version of [8, 9]) {
+    for (const version of [7, 8, 9]) {
       const folder = makeVersion(scratch, version);
       const config = textOf("pm2.config.cjs").replace("8080", String(port)).replace("../data", "../pm2-data");
       writeFileSync(join(folder, "pm2.config.cjs"), config);
-      pm2("start", join(folder, "pm2.config.cjs"));
-      await until(version);
     }
+    writeFileSync(join(scratch, "8/bank.ts"), "throw new Error('a planted bug');");
+    pm2("start", join(scratch, "7/pm2.config.cjs"));
+    await until(7);
+    const deploy = (version: number): number | null =>
+      spawnSync("/bin/sh", ["-c", deployScript("pm2.config.cjs", 7, version)], { env, cwd: scratch }).status;
+    assert.deepEqual([deploy(8), await versionAt(port)], [1, 7]);
+    assert.deepEqual([deploy(9), await versionAt(port)], [0, 9]);
     process.kill(Number(readFileSync(join(scratch, "pm2-data/maceken.owner"), "utf8")), "SIGKILL");
     await until(9);
     const list = JSON.parse(pm2("jlist")) as { name: string; pm2_env: { status: string; restart_time: number } }[];
     assert.deepEqual(
       list.map(({ name, pm2_env: { status, restart_time: restarts } }) => [name, status, restarts]),
       [
-        ["bank 8.0.0", "stopped", 0],
-        ["bank 9.0.0", "online", 1],
+        ["bank 8", "stopped", 0],
+        ["bank 9", "online", 1],
       ],
     );
   } finally {

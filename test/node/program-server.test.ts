@@ -15,13 +15,24 @@ import {
   type Server,
 } from "node:http";
 import * as https from "node:https";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { after, describe, it, type TestContext } from "node:test";
+import { after, before, describe, it, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, type MaceNode, type Messages, type NodeOptions, partOf, sharedNode, startNode } from "#maceken/index.js";
+import {
+  app,
+  type Deferred,
+  type MaceNode,
+  type Messages,
+  type NodeOptions,
+  partOf,
+  type ServerOptions,
+  sharedNode,
+  startNode,
+} from "#maceken/index.js";
+import { quietPeriod } from "#maceken/node/handover/program-work.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { openIdentity } from "#maceken/transport/identity-node.js";
 import { freePorts } from "../lib/free-ports.ts";
@@ -32,10 +43,28 @@ import { UpgradedCounter, upgrade } from "./upgraded-counter.ts";
 const root = mkdtempSync(join(tmpdir(), "maceken-server-"));
 after(() => rmSync(root, { recursive: true, force: true }));
 
+// old-process.long.test.ts has the real period.
+const usualQuietMs = quietPeriod.ms;
+before(() => (quietPeriod.ms = 30));
+after(() => (quietPeriod.ms = usualQuietMs));
+
 class ReadCounter extends Counter {
   static override readonly messages: Messages<ReadCounter> = { ...Counter.messages, read: { readOnly: true } };
   read(): number {
     return this.count;
+  }
+}
+
+class GatedCounter extends Counter {
+  static override readonly messages: Messages<GatedCounter> = { ...Counter.messages, addAtGate: true, openGate: true };
+  gate: Deferred<number> | undefined;
+  addAtGate(): Deferred<number> {
+    this.add();
+    this.gate = this.turn.deferReply();
+    return this.gate;
+  }
+  openGate(): void {
+    this.gate!.resolve(this.count);
   }
 }
 
@@ -46,8 +75,10 @@ interface Program {
   readonly server: Server;
   readonly port: number;
   readonly taken: Promise<void>;
+  readonly notes: readonly string[];
 }
-type Options = Partial<NodeOptions<any>> & { readonly server?: Server | undefined; readonly hasRoutes?: boolean };
+type Options = Partial<NodeOptions<any>> &
+  ServerOptions & { readonly server?: Server | undefined; readonly hasRoutes?: boolean };
 
 /** Returns the function that starts a version of the program on one data directory. Its login and its own routes call the node. */
 function programs(t: TestContext, Class: new () => Counter = ReadCounter) {
@@ -57,7 +88,9 @@ function programs(t: TestContext, Class: new () => Counter = ReadCounter) {
     let onTakenOver!: () => void;
     const taken = new Promise<void>((resolve) => (onTakenOver = resolve));
     const authenticate = async (): Promise<string> => typeof (await node.client("counter").add(0));
-    const usual = { name: "shop", data, http: "127.0.0.1:0", takeOver: true, server, onTakenOver, onNote() {} };
+    const notes: string[] = [];
+    const onNote = ({ message }: { message: string }): unknown => notes.push(message);
+    const usual = { name: "shop", data, http: "127.0.0.1:0", takeOver: true, server, onTakenOver, onNote };
     const shop = appOf({ counter: Class }, version).http({ authenticate });
     const node: Program["node"] = (await startNode<any>({ app: shop, ...usual, ...options } as never)) as never;
     t.after(() => node.stop());
@@ -67,11 +100,13 @@ function programs(t: TestContext, Class: new () => Counter = ReadCounter) {
           if (asked.url === "/version") return response.end(String(version));
           if (asked.url === "/long") return response.end(Buffer.alloc(longAnswerBytes));
           if (asked.url === "/events") return response.write("data: 1\n\n");
+          if (asked.url === "/typed-events")
+            return response.writeHead(200, { "Content-Type": "text/event-stream" }).write(":");
           await text(asked);
           return response.end(String(await node.client("counter").add()));
         }),
       );
-    return { node, server, taken, port: node.address.http?.port ?? 0 };
+    return { node, server, taken, notes, port: node.address.http?.port ?? 0 };
   };
 }
 
@@ -126,6 +161,11 @@ async function crash({ node, server }: Program): Promise<void> {
   server.close();
   await nodeInternals(node).stop(true);
 }
+
+const rawPost = (path: string, body = "[]"): string =>
+  `POST ${path} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
+
+const countAnswers = (received: string): number => received.split("HTTP/1.1 200").length - 1;
 
 describe("A take-over in the program's server", { skip: process.platform === "win32" }, () => {
   it("fails no request in three take-overs, nor an upload, a download or a suspended call that outlasts them", async (t) => {
@@ -193,12 +233,16 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
       once(socket.resume(), "close"),
       text(await stream("/counter/read")),
       assert.rejects(text(await stream("/events"))),
+      assert.rejects(
+        text(await responseTo(open(old.port, "/typed-events", { method: "GET", agent: makeAgent() }).end())),
+      ),
     ];
     await ask(old.port, "/version", { agent: makeAgent() });
     const finish = load(t, old.port, makeAgent);
     await start(2, { server: https.createServer({ key, cert }) });
     await finish();
     await Promise.all([...ends, old.taken]);
+    assert.match(old.notes.join(), /cut off 3 WebSockets or event streams/);
     assert.equal(await ask(old.port, "/version", { agent: makeAgent() }), 2);
   });
 
@@ -253,6 +297,89 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
       await until("the failure", () => failures.length > 0);
       assert.deepEqual(failures, ["MK_TAKE_OVER_FAILED"]);
     });
+
+  for (const kind of ["the program's server", "the node's port"]) {
+    const where = kind === "the node's port" ? { server: undefined } : {};
+
+    it(`lets \`onMoved\` call, stop and fail, and a stop waits for it, with ${kind}`, async (t) => {
+      const start = programs(t);
+      const onMoved = async (): Promise<void> => {
+        await until("the stop", () => nodeInternals(old.node).isStopWaiting);
+        await old.node.client("counter").add();
+        await old.node.stop();
+        throw new Error(`count ${await old.node.client("counter").add()}`);
+      };
+      const old: Program = await start(1, { ...where, onMoved });
+      await start(2, where);
+      await old.node.stop();
+      assert.match(old.notes.join(), /`onMoved` has failed: count 2/);
+      assert.doesNotMatch(old.notes.join(), /cut off/);
+    });
+
+    it(`answers each pipelined request that runs, with ${kind}`, async (t) => {
+      const start = programs(t, GatedCounter);
+      const old = await start(1, where);
+      const socket = connect(old.port, "127.0.0.1");
+      socket.write(rawPost("/counter/addAtGate") + rawPost("/counter/add"));
+      await until("both requests", async () => (await old.node.client("counter").add(0)) === 2);
+      const next = await start(2, where);
+      await until("the move", () => !old.server.listening);
+      await new Promise((written) => socket.write(rawPost("/counter/add").repeat(3), written));
+      await (next.node as MaceNode<{ counter: GatedCounter }>).client("counter").openGate();
+      const answers = countAnswers(await text(socket));
+      await old.taken;
+      assert.deepEqual([answers, await next.node.client("counter").add(0)], [3, 3]);
+    });
+
+    it(`counts what is open after \`takeOverGraceMs\`, with ${kind}`, async (t) => {
+      const start = programs(t, GatedCounter);
+      const old = await start(1, { ...where, takeOverGraceMs: "100 ms", onMoved: () => new Promise(() => {}) });
+      const failed = assert.rejects(ask(old.port, "/counter/addAtGate"));
+      await until("the request", async () => (await old.node.client("counter").add(0)) === 1);
+      await start(2, where);
+      await Promise.all([failed, old.taken]);
+      assert.match(
+        old.notes.join(),
+        /cut off 1 call that may have run.*cut off 1 open request, 1 unfinished `onMoved`/,
+      );
+    });
+  }
+
+  it("passes on the calls that come after the last connection has closed", async (t) => {
+    const start = programs(t);
+    const old = await start(1);
+    const counter = old.node.client("counter");
+    const last = once(old.server, "close").then(async () => [await counter.add(), await counter.add()]);
+    await start(2);
+    assert.deepEqual(await last, [1, 2]);
+  });
+
+  it("goes back if the new program ends before `serverReady`, or with only a listener for WebSockets", async (t) => {
+    const start = programs(t);
+    const old = await start(1, { onMoved: () => assert.fail() });
+    const server = createServer().on("upgrade", () => {});
+    for (const options of [{ serverReady: new Promise(() => {}) }, { server, hasRoutes: false }]) {
+      const next = await start(2, options);
+      await next.node.client("counter").add();
+      await crash(next);
+      assert.equal(await ask(old.port, "/version"), 1);
+    }
+    assert.doesNotMatch(old.notes.join(), /onMoved/);
+  });
+
+  it("applies `httpKeepAliveMs`, also to a connection that has moved", async (t) => {
+    const start = programs(t);
+    const agent = new Agent({ keepAlive: true });
+    const old = await start(1, { httpKeepAliveMs: 600_000 });
+    assert.equal(old.server.keepAliveTimeout, 600_000);
+    await ask(old.port, "/version", { agent });
+    const server = createServer({ headersTimeout: 100, connectionsCheckingInterval: 50 });
+    await start(2, { server, httpKeepAliveMs: 600_000 });
+    await old.taken;
+    assert.match(await text(connect(old.port, "127.0.0.1")), /^HTTP\/1.1 408/);
+    const asked = open(old.port, "/version", { agent }).end();
+    assert.deepEqual([await answerTo(asked), asked.reusedSocket], [2, true]);
+  });
 
   it("fails no request to a key of another part, while each part is taken over", async (t) => {
     const start = programs(t);
@@ -309,6 +436,48 @@ describe("The option `server`", () => {
       assert.equal(await ask(node.address.http!.port, "/counter/add"), i + 1);
     }
     assert.ok(bound.listening);
+  });
+
+  it("is refused if it cannot be used, and with older `defaults` a warning says so unless it is plain data", async (t) => {
+    const start = programs(t);
+    const bound = createServer();
+    await listening(t, bound);
+    const strict = app({ version: 1, defaults: "0.7" }).service("counter", () => new ReadCounter());
+    const wrong: unknown[] = [
+      () => {},
+      { fetch() {} },
+      { server: createServer() },
+      Promise.resolve(createServer()),
+      bound,
+    ];
+    for (const server of [...wrong, "eu-1", { port: 80, tls: {} }] as Server[]) {
+      await assert.rejects(start(1, { server, app: strict }), { code: "MK_USAGE", message: /`server`/ });
+      const { node, notes } = await start(1, { server, hasRoutes: false, takeOver: false });
+      assert.equal(/`server` is ignored.*login/.test(notes.join()), wrong.includes(server));
+      await node.stop();
+    }
+  });
+
+  it("lets WebSockets in at once, while requests wait for their handler", async (t) => {
+    const server = createServer().on("upgrade", (_, socket) => socket.end("upgraded"));
+    const { port } = await programs(t)(1, { server, hasRoutes: false, takeOver: false });
+    const answer = ask(port, "/");
+    const [socket] = (await once(server, "connection")) as [Socket];
+    await until("the request", () => socket.bytesRead > 0);
+    const upgrading = "GET / HTTP/1.1\r\nhost: here\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n";
+    assert.equal(await text(connect(port, "127.0.0.1").end(upgrading)), "upgraded");
+    server.on("request", async (asked, response) => response.end(String((await text(asked)).length)));
+    assert.equal(await answer, 2);
+  });
+
+  it("lets requests wait for `serverReady`", async (t) => {
+    const server = createServer();
+    const { node, port } = await programs(t)(1, { server, serverReady: once(server, "ready"), takeOver: false });
+    const answer = ask(port, "/own");
+    await until("the connection", () => nodeInternals(node).server!.hasWaitingConnections);
+    await node.client("counter").add();
+    server.emit("ready");
+    assert.equal(await answer, 2);
   });
 
   it("is ignored with a warning if there is no `http`", async (t) => {

@@ -13,6 +13,7 @@ import { describe, test, type TestContext } from "node:test";
 import {
   createHandleReceiver,
   handleOf,
+  hasLaterRequest,
   idleConnections,
   injectConnection,
   interceptConnections,
@@ -22,6 +23,7 @@ import {
   onHandleReceived,
   openHandleSender,
   responseOf,
+  sentHeadOf,
   setPauseOnConnect,
   type SocketHandle,
   startReading,
@@ -126,6 +128,21 @@ describe("Node still has", () => {
     client.write("GET / HTTP/1.1\r\nhost: here\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n");
     await once(server, "upgrade");
     assert.ok(isUpgraded(socket));
+  });
+
+  test("_header of a response, and incoming and remove of a parser", options, async (t) => {
+    const server = await listening(t, createHttpServer());
+    const client = dial(t, server);
+    const socket = await accepted(t, server);
+    assert.equal(typeof Reflect.get(socket, "parser").remove, "function");
+    const ask = () => {
+      client.write("GET / HTTP/1.1\r\nhost: here\r\n\r\n");
+      return once(server, "request");
+    };
+    const [first, response] = await ask();
+    const [second] = await ask();
+    assert.deepEqual([first, second].map(hasLaterRequest), [true, false]);
+    assert.match(sentHeadOf(response.writeHead(200, { colour: "red" })), /^colour: red/m);
   });
 
   test("_listeningId of a server", options, async (t) => {

@@ -13,6 +13,7 @@ const node = await startNode({
   // The node opens the port, so that a second `npm start` can take over without a failed request.
   server: createServer(web),
   http: `${host.includes(":") ? `[${host}]` : host}:${process.env["PORT"] ?? 3000}`,
+  httpKeepAliveMs: "620 s", // longer than a proxy keeps idle connections
   takeOver: process.platform !== "win32" && process.env["NODE_ENV"] !== "development",
 });
 // Requests arrive from the next `await` on, so add all routes before it.
@@ -26,4 +27,5 @@ web.use(express.static("public"));
 const client = fileURLToPath(import.meta.resolve("maceken/browser"));
 web.get("/maceken/browser.js", (_request, response) => response.sendFile(client, { dotfiles: "allow" }));
 
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void node.stop().finally(() => process.exit()));
 console.log(`Open http://localhost:${node.address.http?.port}`);

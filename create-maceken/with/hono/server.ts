@@ -14,6 +14,7 @@ const node = await startNode({
   // The node opens the port, so that a second `npm start` can take over without a failed request.
   server: createAdaptorServer({ fetch: web.fetch }),
   http: `${host.includes(":") ? `[${host}]` : host}:${process.env["PORT"] ?? 3000}`,
+  httpKeepAliveMs: "620 s", // longer than a proxy keeps idle connections
   takeOver: process.platform !== "win32" && process.env["NODE_ENV"] !== "development",
 });
 // Requests arrive from the next `await` on, so add all routes before it.
@@ -27,4 +28,5 @@ web.use(serveStatic({ root: "public" }));
 const client = readFileSync(new URL(import.meta.resolve("maceken/browser")), "utf8");
 web.get("/maceken/browser.js", (c) => c.body(client, 200, { "content-type": "text/javascript" }));
 
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void node.stop().finally(() => process.exit()));
 console.log(`Open http://localhost:${node.address.http?.port}`);

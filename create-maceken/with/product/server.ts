@@ -35,6 +35,7 @@ export const node: ProductNode = await startNode({
   server,
   http: `${HOST.includes(":") ? `[${HOST}]` : HOST}:${PORT}`,
   admin: ADMIN_PORT ? `127.0.0.1:${ADMIN_PORT}` : undefined,
+  httpKeepAliveMs: "620 s", // longer than a proxy keeps idle connections
   takeOver: process.platform !== "win32" && !isDevelopment,
   takeBackFrom: TAKE_BACK_FROM ? Number(TAKE_BACK_FROM) : undefined,
   repeatUpgrade: process.env["REPEAT_UPGRADE"],

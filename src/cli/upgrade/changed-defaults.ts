@@ -58,6 +58,8 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   simulatesCrypto: () => false,
   // An app with such an option does not get as far as this report.
   refusesUnknownOptions: () => false,
+  // The dry run does not see the options of `startNode`.
+  refusesWrongServer: () => false,
   assertionsEndNode: () => true,
   refusesRepeatedUpgrade: () => true,
   movesSchedules: () => true,

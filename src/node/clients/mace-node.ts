@@ -77,6 +77,6 @@ export interface MaceNode<S> extends AsyncDisposable {
   readonly middleware: Middleware;
   /** The dashboard and the other pages for operators, to be mounted behind a login of your own, like `fetch` or like `middleware`: `express().use("/admin", login, node.admin)`. */
   readonly admin: Middleware & ((request: PlatformRequest) => Promise<PlatformResponse>);
-  /** Accepts no more requests, sends the answers that are ready, and closes everything, also the `server` that the node was given. Durable state is safe with or without it. */
+  /** Accepts no more requests, sends the answers that are ready, and closes everything, also the `server` that the node was given. After a take-over, it waits until this process has finished its work. Durable state is safe with or without it. */
   stop(): Promise<void>;
 }

@@ -81,6 +81,8 @@ export type FromOld =
       readonly takenOver: readonly number[];
       /** Whether the node runs in the program's own server. */
       readonly hasServer?: boolean;
+      /** Whether that server has a handler for requests, and not only for WebSockets. */
+      readonly hasRequestHandler?: boolean;
     }
   /** The lock is free, or the log in a database may be claimed. `turn` is the last turn of the old process. */
   | { readonly say: "ended"; readonly turn: number }
@@ -109,8 +111,10 @@ export function requestMessage(request: number, asked: OutsideRequest, app: AppD
 export function sayBegun(
   send: (message: FromNew) => void,
   http: HttpAddresses,
-  serving: Promise<void> | undefined,
+  { server }: RequestTaker,
+  old: Extract<FromOld, { say: "read" }> | undefined,
 ): void {
+  const serving = old?.hasServer ? server?.serving(old.hasRequestHandler === true) : undefined;
   send({ say: "begun", http, takesRequests: true, saysServing: serving !== undefined });
   void serving?.then(() => send({ say: "serving" }));
 }
@@ -136,8 +140,8 @@ export type Submit = (request: OutsideRequest, answered: (outcome: Outcome<unkno
 
 export interface RequestTaker {
   readonly kernel: { readonly view: { readonly options: { readonly app: AppDefinition } } };
-  /** Resolves when the program's own server reads requests; undefined if the node has no such server. */
-  readonly serving: Promise<void> | undefined;
+  /** The program's own server, if the node runs in one. */
+  readonly server: { serving(expectsHandler: boolean): Promise<void> } | undefined;
   submit(request: OutsideRequest): Promise<Outcome<unknown>>;
 }
 

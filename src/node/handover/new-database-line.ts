@@ -36,7 +36,7 @@ export class OwnerLine {
   #phase: "nothing" | "read" | "end" | "ended" | "begun" = "nothing";
   /** Set when this process has begun, which means that its first record is durable. */
   #node: RequestTaker | undefined;
-  #ownerHasServer = false;
+  #read: Extract<FromOld, { say: "read" }> | undefined;
   #refusal: MaceKenError | undefined;
   #wake: () => void = () => {};
 
@@ -86,7 +86,7 @@ export class OwnerLine {
       this.#channel = channel;
       this.#phase = "read";
       this.takenOver = message.takenOver;
-      this.#ownerHasServer = message.hasServer === true;
+      this.#read = message;
     } else if (message.say === "ended") this.#phase = "ended";
     else if (message.say === "request") void answerHanded(message, this.#node!).then((answer) => channel.send(answer));
     else if (message.say === "busy") {
@@ -146,7 +146,7 @@ export class OwnerLine {
     this.#node = node;
     this.#phase = "begun";
     this.takenOver = [...this.takenOver, wallMs()];
-    sayBegun((message) => this.#channel?.send(message), http, this.#ownerHasServer ? node.serving : undefined);
+    sayBegun((message) => this.#channel?.send(message), http, node, this.#read);
     void this.#server?.then((server) => server?.close());
   }
 

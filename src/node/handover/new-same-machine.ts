@@ -263,7 +263,7 @@ export class TakeOver implements Predecessor {
     this.#node = node;
     this.#hasEnded = false;
     this.takenOver = [...this.#old!.takenOver, wallMs()];
-    sayBegun((message) => this.#channel.send(message), addresses, this.#old!.hasServer ? node.serving : undefined);
+    sayBegun((message) => this.#channel.send(message), addresses, node, this.#old);
     try {
       await this.#next("listen", answerMs);
     } catch (error) {

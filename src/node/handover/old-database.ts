@@ -4,7 +4,6 @@
  * this process acts as a proxy until the load balancer has stopped using it.
  */
 import type { Socket } from "node:net";
-import { delay } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";
 import { connectDirectly, canConnect } from "./direct-connection.ts";
 import { HandOver, type NewProcess, reserve, type OldNode } from "./old-process.ts";
@@ -12,6 +11,7 @@ import { isLoopback, showHostPort } from "../../transport/addresses.ts";
 import { LineChannel } from "./line-channel.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
+import { waitUntil } from "../process/node-time.ts";
 import type { FromNew, FromOld } from "./conversation.ts";
 
 /**
@@ -20,6 +20,7 @@ import type { FromNew, FromOld } from "./conversation.ts";
  */
 const forwardingMs = 30_000;
 const lastRequestsMs = 5_000;
+const stopPollMs = 20;
 
 /** The processes that have asked for a node lately and could not be reached. */
 const notReached = new Set<string>();
@@ -89,10 +90,14 @@ class NewProcessElsewhere implements NewProcess {
   /** Listeners cannot move to another machine. */
   async shareListeners(): Promise<void> {}
 
-  async give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
+  async serveOn(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
     if (http === undefined) return;
     http.forward(this.#seenFromHere(successor));
-    await delay(forwardingMs, undefined, { ref: false });
-    await Promise.all([http.close(lastRequestsMs), this.#node.server?.finish()]);
+    await waitUntil(() => this.#node.isStopWaiting, forwardingMs, stopPollMs);
+  }
+
+  async give(http: NodeHttp | undefined): Promise<void> {
+    const { server, options } = this.#node;
+    await Promise.all([http?.close(lastRequestsMs), server?.finish(options.takeOverGraceMs)]);
   }
 }

@@ -18,7 +18,9 @@ import type { OwnedLog } from "../../database/owned-log.ts";
 import type { OutsideRequest } from "../../driver/parts/forwarded-frames.ts";
 import type { ProgramServer } from "../server/program-server.ts";
 import { endedAfterFirstTurn } from "./new-process.ts";
+import { ProgramWork } from "./program-work.ts";
 import { wouldUpgradeAgain } from "./way-back.ts";
+import { type CutOff, noteCutOff } from "./cut-off.ts";
 import { waitUntil } from "../process/node-time.ts";
 
 const maxHandOversPerMinute = 10;
@@ -35,8 +37,10 @@ const firstRecordTimeoutMs = 5_000;
 const servingTimeoutMs = 15_000;
 /** How long the channel may stay open after the new process was killed. */
 const killTimeoutMs = 5_000;
-/** How long clients of this process may wait for answers of the new one. */
-const answerTimeoutMs = 60_000;
+/** How long idle connections may take to move before the program is notified. */
+const idleMoveTimeoutMs = 1_000;
+/** When the grace period is over, the time for the answers to calls that have just been passed on. */
+const lastAnswersMs = 1_000;
 /**
  * This process frees no segment while the new one reads the log. The log may grow by this much in that time, or by
  * `growthFactor` times the size of the last snapshot.
@@ -45,6 +49,8 @@ const minGrowthBytes = 1024 * 1024 * 1024;
 const growthFactor = 4;
 const pollMs = 1_000;
 
+type Begun = Extract<FromNew, { say: "begun" }>;
+
 const underWay = new WeakSet<OldNode>();
 
 /** The node in the old process. running/running-node.ts says what each step does. */
@@ -52,7 +58,11 @@ export interface OldNode {
   readonly kernel: Kernel;
   readonly driver: Driver;
   readonly http: { readonly loaded: Promise<NodeHttp> | undefined };
-  readonly options: { onNote(note: Note): void };
+  readonly options: {
+    readonly takeOverGraceMs: number;
+    readonly exitsWhenTakenOver: boolean;
+    onNote(note: Note): void;
+  };
   readonly directory: string;
   readonly isFollowable: boolean;
   readonly storage: {
@@ -61,11 +71,14 @@ export interface OldNode {
   };
   readonly server: ProgramServer | undefined;
   readonly takenOver: number[];
+  readonly waitsForProgram: boolean;
+  readonly isStopWaiting: boolean;
   postpone(until: Promise<void> | undefined): void;
   letGo(): Promise<void>;
   takeBack(): Promise<void>;
   restart(storedVersion: number): Promise<void>;
-  moved(forward: Submit | undefined): void;
+  moved(forward: Submit | undefined, finished: Promise<void>): void;
+  callOnMoved(): unknown;
   leave(): Promise<void>;
   giveWay(why: string): Promise<void>;
 }
@@ -81,6 +94,8 @@ export interface NewProcess {
   end(): Promise<void>;
   /** Lets the new process, which has begun, accept connections beside this one. */
   shareListeners(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
+  /** Serves clients for as long as they may still be sent to this process. */
+  serveOn(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
   /** Gives the clients to the new process, which has begun. Resolves when they no longer need this process. */
   give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
 }
@@ -113,6 +128,10 @@ export class HandOver {
   #decided = (): void => {};
   #reversibleVersion: number | undefined;
   #isOtherServing = false;
+  /** Set when the node has moved, if the calls of the program are passed on. */
+  #work: ProgramWork | undefined;
+  /** The calls that were refused because the new process had ended. */
+  #refusedCalls = 0;
 
   constructor(node: OldNode, connect: (onMessage: (message: FromNew) => void) => NewProcess) {
     this.#node = node;
@@ -140,6 +159,7 @@ export class HandOver {
       http: (await http.loaded)?.addresses ?? {},
       takenOver: recentOf(this.#node),
       hasServer: this.#node.server !== undefined,
+      hasRequestHandler: this.#node.server?.hasRequestHandler === true,
     });
   }
 
@@ -168,7 +188,7 @@ export class HandOver {
         return this.#node.giveWay(unavailableReason);
       }
       case "begun":
-        return this.#give(message);
+        return this.#onBegun(message);
       case "serving":
         this.#isOtherServing = true;
         return;
@@ -295,7 +315,7 @@ export class HandOver {
     await this.#node.restart(this.#reversibleVersion!);
     this.#decided();
     // An answer may have been lost with the other process.
-    setTimeout(() => this.#node.driver.stop(), answerTimeoutMs).unref();
+    setTimeout(() => this.#node.driver.stop(), this.#node.options.takeOverGraceMs).unref();
   }
 
   #handRequest(number: number, request: OutsideRequest): void {
@@ -309,17 +329,40 @@ export class HandOver {
   }
 
   readonly #forward: Submit = (request, answered) => {
-    if (this.#channel.isOpen) this.#handRequest(this.#node.driver.addCaller(answered), request);
-    else answered(backpressureOutcome(request, "the process that took over the node has ended"));
+    this.#work?.markCalled();
+    if (this.#channel.isOpen) return this.#handRequest(this.#node.driver.addCaller(answered), request);
+    this.#refusedCalls++;
+    answered(backpressureOutcome(request, "the process that took over the node has ended"));
   };
 
-  async #give({ http: successor, takesRequests, saysServing }: Extract<FromNew, { say: "begun" }>): Promise<void> {
-    const { driver, server, takenOver } = this.#node;
+  async #onBegun(begun: Begun): Promise<void> {
+    const { driver, waitsForProgram } = this.#node;
     clearTimeout(this.#timeoutTimer);
     this.#phase = "begun";
-    if (takesRequests === true)
+    if (begun.takesRequests === true)
       for (const [number, request] of driver.takeForwarded()) this.#handRequest(number, request);
-    this.#node.moved(takesRequests === true && server !== undefined ? this.#forward : undefined);
+    if (waitsForProgram) this.#work = this.#watchProgram();
+    const forward = begun.takesRequests === true && this.#work !== undefined ? this.#forward : undefined;
+    let onFinished!: () => void;
+    this.#node.moved(forward, new Promise((resolve) => (onFinished = resolve)));
+    await this.#give(begun).finally(onFinished);
+  }
+
+  #watchProgram(): ProgramWork {
+    const { driver, server, storage, options } = this.#node;
+    // A process that goes on after its node has other jobs, which open resources too.
+    const usual = options.exitsWhenTakenOver ? server?.usualResources : undefined;
+    return new ProgramWork({
+      // The connections for a log in a database cannot be told from those of the program.
+      usualResources: usual && storage.log ? { ...usual, sockets: Infinity } : usual,
+      hasCallers: () => driver.unanswered > 0 || storage.old?.isConnected === true,
+      canCall: () => this.#channel.isOpen,
+      onNote: options.onNote,
+    });
+  }
+
+  async #give({ http: successor, saysServing }: Begun): Promise<void> {
+    const { takenOver } = this.#node;
     const http = await this.#node.http.loaded;
     await this.#other.shareListeners(http, successor);
     if (saysServing === true && (await this.#diesBeforeServing())) {
@@ -327,13 +370,7 @@ export class HandOver {
       return this.#restartOrThrow(endedAfterFirstTurn());
     }
     this.#decided();
-    const given = this.#other.give(http, successor);
-    if (server !== undefined) await this.#forwardUntil(given);
-    await waitUntil(() => driver.unanswered === 0 || !this.#channel.isOpen, answerTimeoutMs);
-    // The remaining callers get an error, because no more answers come and their connections would keep this process
-    // alive.
-    if (driver.unanswered > 0) driver.stop();
-    await given;
+    await this.#drain(http, successor);
     this.#channel.close();
     await this.#node.leave();
     this.#decided();
@@ -351,13 +388,38 @@ export class HandOver {
     return !this.#channel.isOpen;
   }
 
-  /** Passes calls on until the program's server has answered its last request, and so has the process before this one. */
-  async #forwardUntil(given: Promise<void>): Promise<void> {
-    const { driver, storage } = this.#node;
-    this.#channel.onClose(() => driver.stop());
+  /** Lets the clients and the program finish within the grace period, and notes what is left then. */
+  async #drain(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
+    const { driver, server, options } = this.#node;
+    const work = this.#work;
+    this.#channel.onClose(() => this.#failCallers());
+    await this.#other.serveOn(http, successor);
+    const untilMs = performance.now() + options.takeOverGraceMs;
+    const leftMs = (): number => untilMs - performance.now();
+    const given = this.#other.give(http, successor);
+    let unfinished: CutOff = {};
+    if (work !== undefined) {
+      // A hook that closes the server would also close the connections that are about to move.
+      await waitUntil(() => server?.hasWaitingConnections !== true, idleMoveTimeoutMs);
+      void work.runHook(() => this.#node.callOnMoved());
+      await given;
+      unfinished = await work.finish(leftMs());
+      // A program may call from a timer for ever. An error now could end its process before the last answers have come.
+      this.#postponeCalls();
+    }
+    await waitUntil(() => driver.unanswered === 0, Math.max(leftMs(), lastAnswersMs));
+    this.#failCallers();
     await given;
-    await waitUntil(() => storage.old?.isConnected !== true, answerTimeoutMs);
-    // A program may call from a timer for ever. An error now could end its process before the last answers have come.
-    this.#postponeCalls();
+    const connections = { requests: http?.cutRequests, streams: server?.cutStreams };
+    noteCutOff(options.onNote, { ...connections, droppedCalls: this.#refusedCalls, ...unfinished });
+  }
+
+  /** Call it when no more answers come. The note is first, because the program may not catch the errors. */
+  #failCallers(): void {
+    const { driver, options } = this.#node;
+    if (driver.unanswered === 0) return;
+    const remedy = "Repeat such a call with its idempotency key.";
+    noteCutOff(options.onNote, { unansweredCalls: driver.unanswered }, remedy);
+    driver.stop();
   }
 }

@@ -9,7 +9,7 @@ import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { Conversation } from "../operators/control-socket.ts";
 import { HandOver, type NewProcess, reserve, type OldNode } from "./old-process.ts";
 import { HandleChannel } from "./handle-channel.ts";
-import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
+import type { HttpAddresses, NodeHttp, SendToPort } from "../server/node-http.ts";
 import type { FromNew, FromOld } from "./conversation.ts";
 
 /** A log of this size is read in some milliseconds. */
@@ -81,12 +81,16 @@ class NewProcessHere implements NewProcess {
     this.channel.send({ say: "listen" });
   }
 
+  /** This process need not serve on, because the connections move. */
+  async serveOn(): Promise<void> {}
+
   async give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
-    await http?.give(successor, async (port, listener, connection) => {
+    const send: SendToPort = async (port, listener, connection) => {
       await this.channel.sendHandle({ say: "connection", port, listener }, connection);
       this.#onTheirWay++;
       await this.#drainTo(maxInFlight - 1);
-    });
+    };
+    await http?.give(successor, send, this.#node.options.takeOverGraceMs);
     // Connections that the other process has not received yet would be lost when this end of the channel closes.
     await this.#drainTo(0);
   }

@@ -58,7 +58,11 @@ export interface CheckedOptions {
   /** Gets the notes that say why a start takes long. They are printed even if other notes of their level are not. */
   onStartNote(note: Note): void;
   onFatal(error: unknown): void;
+  readonly onMoved: (() => unknown) | undefined;
   onTakenOver(): void;
+  /** Whether `onTakenOver` is the default, which ends the process. */
+  readonly exitsWhenTakenOver: boolean;
+  readonly takeOverGraceMs: number;
 }
 
 /** Errors: MK_USAGE. */
@@ -151,7 +155,10 @@ export function checkedOptions(
       ((error) => {
         throw error;
       }),
+    onMoved: options.onMoved || undefined,
     onTakenOver: options.onTakenOver || (() => process.exit(0)),
+    exitsWhenTakenOver: !options.onTakenOver,
+    takeOverGraceMs: durationOf(options.takeOverGraceMs, "takeOverGraceMs") ?? 60_000,
   };
 }
 

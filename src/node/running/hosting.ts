@@ -1,6 +1,8 @@
 /** The option `server`: which values count, and what a node knows of the program whose web server it runs in. */
 import type { Server } from "node:http";
+import { MaceKenError } from "../../base/error.ts";
 import { setImmediate } from "../../base/timers-node.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Submit } from "../handover/conversation.ts";
 import type { ProgramServer } from "../server/program-server.ts";
 
@@ -18,11 +20,34 @@ export const hostKey: unique symbol = Symbol("host");
 
 /** Whether this is a server of `node:http` or `node:https` that does not listen. */
 export function isUnboundServer(given: unknown): given is Server {
-  if ((given as Partial<Server> | null | undefined)?.listening !== false) return false;
+  return (given as Partial<Server> | null | undefined)?.listening === false && isHttpServer(given);
+}
+
+function isHttpServer(given: unknown): boolean {
   return (
     given instanceof process.getBuiltinModule("node:http").Server ||
     given instanceof process.getBuiltinModule("node:https").Server
   );
+}
+
+/** Call it before the node opens `http` with its own server. Errors: MK_USAGE, if the app `refuses` a wrong `server`. */
+export function reportUnusedServer(given: unknown, refuses: boolean, onNote: (note: Note) => void): void {
+  if (!given) return;
+  const what = isHttpServer(given) ? "is listening already" : "is not a server of node:http or node:https";
+  const remedy =
+    "Pass createServer(app) for Express, app.server for Fastify, or createAdaptorServer(app) for Hono, and do not call `listen`.";
+  if (refuses) throw new MaceKenError("MK_USAGE", `\`server\` ${what}`, { remedy });
+  if (!hasCode(given)) return;
+  const message = `\`server\` is ignored, because it ${what}: the node answers at \`http\` by itself, without your routes, middleware and login`;
+  onNote({ level: "warn", message, fields: { remedy } });
+}
+
+/** Tells a handler, an app or a wrapper of one from plain data, which may be a setting of the program. */
+function hasCode(given: unknown): boolean {
+  const isCode = (value: unknown): boolean =>
+    Object(value) === value &&
+    ![Object.prototype, Array.prototype, URL.prototype, null].includes(Object.getPrototypeOf(value));
+  return isCode(given) || Object.values(Object.getOwnPropertyDescriptors(given)).some(({ value }) => isCode(value));
 }
 
 /** The servers on which a node has called `listen`. A program may pass one again after a start has failed. */

@@ -44,6 +44,7 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   /**
    * How long an idle HTTP connection is kept. It must be longer than the keep-alive time of a load balancer in front of the node,
    * or some requests get a 502. Default "620 s", enough for Google Cloud; Envoy keeps connections for an hour. 0 keeps it for ever.
+   * With `server` there is no default: this sets its `keepAliveTimeout`, which in Node is only 5 s.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", httpKeepAliveMs: "65 min" });
    */
   readonly httpKeepAliveMs?: Time | undefined;
@@ -185,7 +186,7 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
 }
 
 /**
- * The option of `startNode` for a node inside the program's own web server. It is not in `NodeOptions`, which programs combine with a `server` of their own.
+ * The options of `startNode` for a node inside the program's own web server. They are not in `NodeOptions`, which programs combine with a `server` of their own.
  * @example
  * const { createServer } = await import("node:http");
  * const server = createServer();
@@ -203,11 +204,24 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
 export interface ServerOptions {
   /**
    * A server of `node:http` or `node:https` that is not listening yet. The node makes it listen at `http`, in place of its own server, and closes it when it
-   * stops. With `takeOver`, it gets the port and the connections of the old process, and no request fails. Any other value is ignored, and so is a server without `http`.
+   * stops. With `takeOver`, it gets the port and the connections of the old process, and no request fails. A server without `http` is ignored.
+   * Any other value, such as an Express app, is refused with MK_USAGE, or ignored if the app's `defaults` are below "0.7".
    *
-   * Requests wait until `startNode` has returned and the server has a handler. Add your routes before the next `await`, or attach the handler last.
+   * Requests wait until `startNode` has returned and the server has a handler. Add your routes before the next `await`, attach the handler last, or use `serverReady`.
    */
   readonly server?: unknown;
+  /**
+   * Requests to `server` also wait for this promise. Use it if the server has its handler before its routes, as with Fastify and Socket.IO.
+   * In a take-over it must resolve within 15 s after `startNode` has returned. A rejection is left unhandled, and so ends the process.
+   */
+  readonly serverReady?: PromiseLike<unknown> | undefined;
+  /**
+   * Called when another process has taken over the node, and this one gets no more clients. Close your WebSockets here, and stop your intervals.
+   * The process waits for the returned promise, and its calls run in the new process, until `takeOverGraceMs` is over. It also works without `server`.
+   */
+  readonly onMoved?: (() => unknown) | undefined;
+  /** How long this process may take to finish its work after another one has taken over. A warning counts what is cut off then. Default "1 min". */
+  readonly takeOverGraceMs?: DurationLike | undefined;
 }
 
 /**
@@ -241,5 +255,8 @@ export type LaterNodeOption =
   | "repeatUpgrade"
   | "standbyReads"
   | "onTakenOver"
+  | "onMoved"
+  | "takeOverGraceMs"
+  | "serverReady"
   | "signal"
   | "followEdits";

@@ -18,6 +18,7 @@ const aLocation: OptionType = ["a string", (value) => typeof value === "string" 
 const aText: OptionType = ["a string", isScalar];
 const aSize: OptionType = ["a size", isScalar];
 const aDuration: OptionType = ["a length of time", (value) => isScalar(value) || isTemporalDuration(value)];
+const aCallback: OptionType = ["a function", (value) => !value || typeof value === "function"];
 
 const nodeOptionTypes: OptionTypes<GivenNodeOptions<unknown>> = {
   ...{ app: null, name: null, data: null, listen: null, http: null, peers: null, accept: null, audit: null },
@@ -41,7 +42,10 @@ const nodeOptionTypes: OptionTypes<GivenNodeOptions<unknown>> = {
   answersQuotaBytes: aSize,
   historyQuotaBytes: aSize,
   awakeMemoryBytes: aSize,
-  onTakenOver: ["a function", (value) => !value || typeof value === "function"],
+  takeOverGraceMs: aDuration,
+  onTakenOver: aCallback,
+  onMoved: aCallback,
+  serverReady: ["a promise", (value) => typeof (value as Partial<PromiseLike<unknown>> | null)?.then === "function"],
 };
 
 /** The options that a program has given, without its own settings. Errors: MK_USAGE, if the app refuses those. */

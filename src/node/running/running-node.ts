@@ -3,6 +3,7 @@
  * after (old-process.ts). This file decides which process answers requests during a hand-over, and why some are
  * refused.
  */
+import { AsyncLocalStorage } from "node:async_hooks";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
@@ -35,6 +36,7 @@ import type { Tracer } from "../watching/tracer.ts";
 import type { TurnStopwatch } from "../watching/turn-stopwatch.ts";
 import { loadedSoon } from "./loaded-soon.ts";
 import type { Submit } from "../handover/conversation.ts";
+import { noteCutOff } from "../handover/cut-off.ts";
 import type { ProgramServer } from "../server/program-server.ts";
 import { hasParent } from "../server/parent-ports.ts";
 import { KeepAlive } from "../process/keep-alive.ts";
@@ -45,6 +47,9 @@ const maxShrinkMs = 60_000;
 /** How long a stop waits for the open requests of the program's server. */
 const serverGraceMs = 5_000;
 const hasMoved = "another process has taken over the node";
+
+/** Has the node while the program's `onMoved` runs. */
+const movedHook = new AsyncLocalStorage<RunningNode>();
 
 type Commands = (request: unknown) => Promise<unknown>;
 
@@ -79,6 +84,8 @@ export class RunningNode {
   isNew = false;
   /** When clients had to wait for a hand-over lately, in ms since 1970; also for one that failed. */
   readonly takenOver: number[] = [];
+  /** Whether a stop waits for the end of a hand-over. */
+  isStopWaiting = false;
   readonly #components: NodeComponents;
   readonly #statusOf: StatusChooser;
   readonly #keepAlive = new KeepAlive();
@@ -86,7 +93,11 @@ export class RunningNode {
   #phase: "starting" | "ready" | "moved" | "stopping" = "starting";
   /** Set while another process takes over, and may fail. */
   #undecided: Promise<void> | undefined;
-  /** Takes the calls of a program with its own server, once the node has moved. */
+  /** How many calls wait for that. */
+  #postponedCalls = 0;
+  /** Set once the node has moved. Resolves when this process has finished its work, or the new one has failed. */
+  #finished: Promise<void> | undefined;
+  /** Takes the calls of a program with `server` or `onMoved`, once the node has moved. */
   #forward: Submit | undefined;
   #isKeyQuoted: ReturnType<typeof quotedKeys>;
   #commands: Promise<Commands> | undefined;
@@ -127,7 +138,7 @@ export class RunningNode {
         if (this.#phase === "moved") return hasMoved;
         return this.isReady ? driver.heldBack : (old?.unavailableReason ?? "the node is not ready");
       },
-      forwards: () => this.server !== undefined && (this.#undecided ?? this.#forward) !== undefined,
+      forwards: () => this.waitsForProgram && (this.#undecided ?? this.#forward) !== undefined,
       programServer: this.server,
       isStandby: () => this.#phase === "starting" && old?.isClose === true,
       ageMs: () => (old?.answersReads === true ? old.ageMs : undefined),
@@ -181,7 +192,10 @@ export class RunningNode {
   /** `more` says that further requests may follow in this round of the event loop (see `Driver.submit`). */
   #ask(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void, more: boolean): void {
     const { old } = this.storage;
-    if (this.#undecided !== undefined) return void this.#undecided.then(() => this.#ask(request, answered, more));
+    if (this.#undecided !== undefined) {
+      this.#postponedCalls++;
+      return void this.#undecided.then(() => this.#ask(request, answered, more));
+    }
     if (this.#forward !== undefined && !(request.mustRead instanceof LiveRead)) return this.#forward(request, answered);
     if (this.#phase === "moved") return answered(backpressureOutcome(request, hasMoved));
     if (old?.answersReads !== true) return this.driver.submit(request, answered, more);
@@ -251,8 +265,12 @@ export class RunningNode {
     return this.options.host?.server;
   }
 
-  get serving(): Promise<void> | undefined {
-    return this.server?.serving;
+  /**
+   * Whether the program goes on working after the node has moved. Without `server` or `onMoved`, it may have a port of its
+   * own, which the new process needs at once.
+   */
+  get waitsForProgram(): boolean {
+    return this.server !== undefined || this.options.onMoved !== undefined;
   }
 
   get directory(): string {
@@ -301,6 +319,7 @@ export class RunningNode {
   /** Another process is taking over, and may fail: requests wait until this is resolved. Undefined if they need not. */
   postpone(until: Promise<void> | undefined): void {
     this.#undecided = until;
+    this.#postponedCalls = 0;
   }
 
   /** Closes what the new process opens, and the lock last. */
@@ -334,7 +353,8 @@ export class RunningNode {
   }
 
   /** The node is in another process. Calls go to `forward`, or are refused without it. */
-  moved(forward: Submit | undefined): void {
+  moved(forward: Submit | undefined, finished: Promise<void>): void {
+    this.#finished = finished;
     this.#forward = forward;
     this.#phase = "moved";
     this.driver.stopForwarding();
@@ -342,7 +362,17 @@ export class RunningNode {
     this.effects.stop();
   }
 
+  callOnMoved(): unknown {
+    const { onMoved } = this.options;
+    return onMoved && enterEmptyContext(() => movedHook.run(this, onMoved));
+  }
+
   // ---- the end
+
+  /** The program's `stop`. Inside `onMoved` it would wait for itself, and the node ends after that hook anyway. */
+  async stopForProgram(): Promise<void> {
+    if (movedHook.getStore() !== this) await enterEmptyContext(() => this.stop());
+  }
 
   /** Registers a function that is called when the node stops. */
   closeLast(close: () => Promise<unknown>): void {
@@ -370,11 +400,11 @@ export class RunningNode {
    */
   async stop(keepsCallers = false): Promise<void> {
     const { kernel, driver } = this;
-    if (this.server !== undefined && !keepsCallers) {
-      // The node still runs meanwhile, because the program's open requests may call it.
-      (await this.http.loaded)?.endListeners();
-      await this.server.close(serverGraceMs);
+    if (this.#finishesBeforeStop && !keepsCallers) {
+      this.isStopWaiting = true;
+      await this.#finished;
     }
+    if (this.server !== undefined && !keepsCallers) await this.#closeServer(this.server);
     // The other process still answers clients that are connected here.
     if (this.#phase === "moved" && !keepsCallers) await waitUntil(() => driver.unanswered === 0, 8_000, 2);
     if (this.#isShrinking) await this.#finishShrinking();
@@ -398,6 +428,24 @@ export class RunningNode {
     // The next start knows nothing of requests that have had no turn.
     driver.stop(keepsCallers && kernel.view.waitingRequests === 0);
     await this.#components.opened.close();
+  }
+
+  /**
+   * A supervisor may stop the old process right after a take-over, which must not shorten its grace period. A parent has its own
+   * time limits for its children, and the clients of a mere proxy for another machine get only seconds anyway.
+   */
+  get #finishesBeforeStop(): boolean {
+    if (this.#phase !== "moved" || this.isSupervised) return false;
+    return this.waitsForProgram || this.storage.log === undefined;
+  }
+
+  /** The node still runs meanwhile, because the program's open requests may call it. */
+  async #closeServer(server: ProgramServer): Promise<void> {
+    const cutBefore = server.cutRequests;
+    (await this.http.loaded)?.endListeners();
+    await server.close(serverGraceMs);
+    const remedy = `A stop waits ${serverGraceMs / 1_000} s for open requests. Deploy with \`takeOver\` to give them longer.`;
+    noteCutOff(this.options.onNote, { requests: server.cutRequests - cutBefore }, remedy);
   }
 
   /** Whether the node still moves the keys to disk that its start has loaded beyond `--awake-memory`. */
@@ -428,6 +476,7 @@ export class RunningNode {
     this.#forward = undefined;
     this.driver.stop();
     await this.#components.opened.close();
+    noteCutOff(this.options.onNote, { droppedCalls: this.#postponedCalls });
     this.options.onTakenOver();
   }
 }

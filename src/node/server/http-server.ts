@@ -27,6 +27,7 @@ import {
 import { answerFormat, mayRepeat } from "../http/http-request.ts";
 import { NodeExchange, type ExchangeOptions } from "./node-exchange.ts";
 import { FastPathConnections } from "./fast-path-connection.ts";
+import { whenAnswerable } from "./server-events.ts";
 import { waitUntil } from "../process/node-time.ts";
 
 export interface HttpServerOptions {
@@ -59,6 +60,8 @@ export async function startHttpServer(
 }
 
 export class HttpServer {
+  /** How many connections were still in use when the time of `give` or `close` was over. */
+  cutRequests = 0;
   readonly #handler: HttpHandler;
   readonly #limits: HttpLimits;
   readonly #exchanges: ExchangeOptions & { isClosing: boolean };
@@ -212,8 +215,21 @@ export class HttpServer {
   close(graceMs: number): Promise<void> {
     this.#exchanges.isClosing = true;
     for (const fastPath of this.#fastPaths) fastPath.close();
-    this.#closing ??= Promise.all(this.#servers.map((server) => closeServer(server, graceMs))).then(() => {});
+    this.#closing ??= this.#closeServers(graceMs);
     return this.#closing;
+  }
+
+  async #closeServers(graceMs: number): Promise<void> {
+    const timer = setTimeout(() => {
+      this.cutRequests = this.#connections;
+      for (const server of this.#servers) server.closeAllConnections();
+    }, graceMs);
+    await Promise.all(this.#servers.map(closeServer));
+    clearTimeout(timer);
+  }
+
+  get #connections(): number {
+    return this.#paused.reduce((sum, { count }) => sum + count, 0);
   }
 
   /**
@@ -244,9 +260,13 @@ export class HttpServer {
 
   /**
    * Stops listening and gives the connections to another process. Requests that have begun to arrive here are relayed
-   * to `successor`. Resolves when this server has no connections left.
+   * to `successor`. Resolves when this server has no connections left, at the latest after `graceMs`.
    */
-  async give(successor: HostPort, send: SendConnection): Promise<void> {
+  async give(
+    successor: HostPort,
+    send: SendConnection,
+    graceMs: number = this.#limits.requestTimeoutMs,
+  ): Promise<void> {
     this.#isGiving = true;
     this.#exchanges.isClosing = true;
     const giveConnections = async (): Promise<void> => {
@@ -259,8 +279,9 @@ export class HttpServer {
     // The remaining connections are closed after their answers, or become idle when a long answer has been sent.
     await waitUntil(async () => {
       await giveConnections();
-      return this.#paused.every(({ count }) => count === 0);
-    }, this.#limits.requestTimeoutMs);
+      return this.#connections === 0;
+    }, graceMs);
+    this.cutRequests = this.#connections;
   }
 
   /** Accepts a connection that another process has passed on. Returns false if this server no longer listens. */
@@ -307,7 +328,7 @@ export class HttpServer {
     void this.#successor!.known.then((at) => {
       if (at === undefined) return this.#take(request, response, awaitsContinue);
       if (awaitsContinue) response.writeContinue();
-      relay(request, response, at);
+      whenAnswerable(response, () => relay(request, response, at));
     });
   }
 
@@ -376,13 +397,9 @@ export class HttpServer {
   }
 }
 
-function closeServer(server: Server, graceMs: number): Promise<void> {
+function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
-    const end = setTimeout(() => server.closeAllConnections(), graceMs);
-    server.close(() => {
-      clearTimeout(end);
-      resolve();
-    });
+    server.close(() => resolve());
     server.closeIdleConnections();
   });
 }

@@ -19,6 +19,7 @@ import {
   type RequestHead,
 } from "../http/http-exchange.ts";
 import { faultOf, hostOf, originOf } from "./http-head.ts";
+import { hasLaterRequest } from "./socket-internals.ts";
 
 /** How long to wait for the end of a request that was answered before its end. */
 const lingerMs = 2000;
@@ -109,7 +110,9 @@ export class NodeExchange implements HttpExchange {
     const head = [...headers];
     if (status !== 204 && status !== 304)
       head.push("content-length", String(typeof body === "string" ? Buffer.byteLength(body) : body.length));
-    if ((isEarly || this.#options.isClosing) && this.#request.httpVersionMajor < 2) head.push("connection", "close");
+    // A pipelined request may have run already, and needs the connection for its answer.
+    const isLast = isEarly || (this.#options.isClosing && !hasLaterRequest(this.#request));
+    if (isLast && this.#request.httpVersionMajor < 2) head.push("connection", "close");
     this.writeHead(status, head);
     if (isEarly) {
       response.write(body);

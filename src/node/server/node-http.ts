@@ -119,16 +119,20 @@ export class NodeHttp {
 
   /**
    * Hands over the ports that the other process has as well, and closes the others. Resolves when no connection is left
-   * here.
+   * here, at the latest after `graceMs`.
    */
-  async give(successor: HttpAddresses, send: SendToPort): Promise<void> {
+  async give(
+    successor: HttpAddresses,
+    send: SendToPort,
+    graceMs: number = this.#edge.limits.requestTimeoutMs,
+  ): Promise<void> {
     this.#parent?.moved(false);
     this.#edge.endListeners();
     await Promise.all(
       Array.from(this.#servers, ([port, server]) => {
         const at = successor[port];
-        if (at !== undefined) return server.give(at, (...what) => send(port, ...what));
-        return server instanceof HttpServer ? server.close(0) : server.finish();
+        if (at !== undefined) return server.give(at, (...what) => send(port, ...what), graceMs);
+        return server instanceof HttpServer ? server.close(0) : server.finish(graceMs);
       }),
     );
   }
@@ -144,6 +148,11 @@ export class NodeHttp {
       if (!(server instanceof HttpServer)) server.forward();
       else if (port === "services" && services !== undefined) server.forward(services);
       else server.resume();
+  }
+
+  /** How many open requests the servers have given up at their end. */
+  get cutRequests(): number {
+    return [...this.#servers.values()].reduce((sum, server) => sum + server.cutRequests, 0);
   }
 
   get liveFigures(): LiveFigures | undefined {

@@ -4,6 +4,7 @@
  */
 import type { Socket } from "node:net";
 import type { Server } from "node:http";
+import { interceptEvents } from "./server-events.ts";
 import { handleOf, setPauseOnConnect, type SocketHandle, startReading, stopReading } from "./socket-internals.ts";
 
 /**
@@ -37,6 +38,11 @@ export class PausedConnections {
   /** How many connections are open here. */
   get count(): number {
     return this.#open.size + this.#fresh.size;
+  }
+
+  /** How many of them wait for `resume` or `give`. */
+  get waiting(): number {
+    return this.#idle.size + this.#fresh.size;
   }
 
   /** Stops reading from idle connections. Call this again when more requests may have been answered. */
@@ -91,27 +97,12 @@ export class PausedConnections {
   }
 }
 
-/**
- * Passes new connections to `take`, unread, until the returned function is called. It wraps `emit`, because a program may
- * add listeners to its server at any time.
- */
+/** Passes new connections to `take`, unread, until the returned function is called. */
 function interceptSockets(server: Server, take: (socket: Socket) => void): () => void {
-  const emit = server.emit as (event: string, ...args: unknown[]) => boolean;
-  const wasWrapped = Object.hasOwn(server, "emit");
-  let isOver = false;
-  const intercept: typeof emit = (event, ...args) => {
-    if (isOver || event !== "connection") return emit.call(server, event, ...args);
-    take(args[0] as Socket);
-    return true;
-  };
-  server.emit = intercept;
+  const stopIntercepting = interceptEvents(server, ["connection"], (_, socket: Socket) => take(socket));
   setPauseOnConnect(server, true);
   return () => {
-    isOver = true;
     setPauseOnConnect(server, false);
-    // Tools for tracing wrap `emit` too.
-    if (server.emit !== intercept) return;
-    if (wasWrapped) server.emit = emit;
-    else delete (server as Partial<Server>).emit;
+    stopIntercepting();
   };
 }

@@ -6,31 +6,50 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { type AddressInfo, type ListenOptions, Server as NetServer, type Socket } from "node:net";
 import { performance } from "node:perf_hooks";
+import { maxTimerMs } from "../../base/duration.ts";
 import type { MaceKenError } from "../../base/error.ts";
-import { setImmediate } from "../../base/timers-node.ts";
+import { clearTimeout, delay, setImmediate, setTimeout } from "../../base/timers-node.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { listenAtAll } from "../../transport/listen.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { waitUntil } from "../process/node-time.ts";
+import { countOpenResources, type OpenResources } from "../process/open-resources.ts";
 import { PausedConnections, type SendConnection } from "./paused-connections.ts";
+import { interceptEvents, requestEvents, whenAnswerable } from "./server-events.ts";
 import {
   handleOf,
+  hasLaterRequest,
   idleConnections,
   injectConnection,
   interceptConnections,
   isUpgraded,
   responseOf,
+  sentHeadOf,
   type SocketHandle,
+  suspendRequestTimeouts,
 } from "./socket-internals.ts";
 
-/** How long open requests may take after a handover. */
-const drainTimeoutMs = 60_000;
+/** How long a program may take to add its handler. It is less than the old process waits (handover/old-process.ts). */
+const setupMs = 10_000;
 /** How long a connection stays open after a handover if it cannot move, and its client reconnects by itself. */
 const lingerMs = 5_000;
 const drainPollMs = 10;
-const handlerEvents: readonly unknown[] = ["request", "upgrade"];
+
+export interface ServeOptions {
+  readonly keepAliveMs: number | undefined;
+  /** The option `serverReady`. */
+  readonly ready: PromiseLike<unknown> | undefined;
+  onNote(note: Note): void;
+}
 
 export class ProgramServer {
   readonly server: Server;
+  /** How many connections were still in use when the time for them was over. */
+  cutRequests = 0;
+  /** How many WebSockets and event streams were closed, because they would not end by themselves. */
+  cutStreams = 0;
+  /** What the program had open when it began to serve, such as its intervals and pools. */
+  usualResources: OpenResources | undefined;
   /** A server has only one listener. These have the other addresses of its host name, and pass connections on to it. */
   readonly #further: NetServer[] = [];
   /** The TCP connections that the server has seen. */
@@ -43,9 +62,13 @@ export class ProgramServer {
   /** Connections wait while the phase is "starting", because the program has not added its routes yet. */
   #phase: "starting" | "serving" | "closing" = "starting";
   #isPaused = false;
-  #onServing = (): void => {};
-  /** Resolves when the start is over: the server reads requests, or the program has stopped the node. */
-  readonly serving: Promise<void> = new Promise((resolve) => (this.#onServing = resolve));
+  #isKeepAliveOver = false;
+  /** The connections that another process has passed on. */
+  readonly #inherited = new WeakSet<SocketHandle>();
+  #onReading = (): void => {};
+  readonly #reading: Promise<void> = new Promise((resolve) => (this.#onReading = resolve));
+  #onHandling = (): void => {};
+  readonly #handling: Promise<void> = new Promise((resolve) => (this.#onHandling = resolve));
 
   constructor(server: Server) {
     this.server = server;
@@ -55,13 +78,14 @@ export class ProgramServer {
     this.#paused = new PausedConnections(server, this.#open, () => (hasTls ? [] : this.#idle()));
     this.#on("connection", (socket: Socket) => track(socket, this.#open));
     if (hasTls) this.#on("secureConnection", (socket: Socket) => track(socket, this.#parsed));
+    else this.#on("connection", (socket: Socket) => this.#continueKeepAlive(socket));
     this.#on("close", () => this.stopListening());
     this.#paused.pause();
   }
 
   /** Adds a listener until the server is closed, because the program may give the server to another node afterwards. */
-  #on(event: string, listener: (...args: any[]) => void, add: "on" | "prependListener" = "on"): void {
-    this.server[add](event, listener);
+  #on(event: string, listener: (...args: any[]) => void): void {
+    this.server.on(event, listener);
     this.#removeListeners.push(() => this.server.off(event, listener));
   }
 
@@ -99,23 +123,77 @@ export class ProgramServer {
     return port;
   }
 
-  /** Lets requests in when the code after `await startNode(…)` has run, and the server has a handler. */
-  serveSoon(): void {
+  get hasRequestHandler(): boolean {
+    return this.server.listenerCount("request") > 0;
+  }
+
+  /** Lets requests in when the code after `await startNode(…)` has run, the program is ready, and the server has a handler. */
+  async serveSoon({ keepAliveMs, ready, onNote }: ServeOptions): Promise<void> {
+    // Node adds a second before it sets the timer.
+    if (keepAliveMs !== undefined) this.server.keepAliveTimeout = Math.min(keepAliveMs, maxTimerMs - 1_000);
     if (this.#phase !== "starting") return;
-    const serve = (): void => {
-      if (this.#phase !== "starting") return;
-      if (!this.server.eventNames().some((event) => handlerEvents.includes(event))) return;
-      this.#phase = "serving";
-      this.#onServing();
-      if (!this.#isPaused) this.#paused.resume();
-    };
-    setImmediate(serve);
-    this.#on("newListener", () => void setImmediate(serve));
+    let why = "`serverReady` has not resolved";
+    const slow = setTimeout(() => onNote({ level: "warn", message: `requests wait, because ${why}` }), setupMs).unref();
+    void this.#reading.then(() => clearTimeout(slow));
+    await ready;
+    if (this.#phase !== "starting") return;
+    why = "`server` has no handler";
+    const checkSoon = (): void => void setImmediate(() => this.#checkHandlers());
+    checkSoon();
+    this.#on("newListener", checkSoon);
+  }
+
+  #checkHandlers(): void {
+    if (this.hasRequestHandler) this.#onHandling();
+    else if (this.server.listenerCount("upgrade") === 0) return;
+    if (this.#phase !== "starting") return;
+    if (!this.hasRequestHandler) this.#postponeRequests();
+    const open = countOpenResources();
+    this.usualResources = { ...open, sockets: open.sockets - this.#paused.count };
+    this.#phase = "serving";
+    this.#onReading();
+    if (!this.#isPaused) this.#paused.resume();
+  }
+
+  /** The server may be only for WebSockets, so those are let in. Each other request waits for a handler, or until its client leaves. */
+  #postponeRequests(): void {
+    const postponed = new Set<() => void>();
+    const stopIntercepting = interceptEvents(this.server, ["request"], (pass, request: IncomingMessage) => {
+      postponed.add(pass);
+      request.once("close", () => postponed.delete(pass));
+    });
+    this.#removeListeners.push(stopIntercepting);
+    void this.#handling.then(() => {
+      stopIntercepting();
+      for (const pass of postponed) pass();
+    });
+  }
+
+  /**
+   * Resolves when the start is over: the server reads requests, or the program has stopped the node. `expectsHandler` says
+   * that the previous version had a handler for requests, so a listener for WebSockets is probably not all.
+   */
+  async serving(expectsHandler: boolean): Promise<void> {
+    const handling = expectsHandler && Promise.race([this.#handling, delay(setupMs, undefined, { ref: false })]);
+    await Promise.all([this.#reading, handling]);
   }
 
   /** Accepts a connection that another process has passed on. Returns false if this server no longer listens. */
   accept(_listener: number, connection: SocketHandle): boolean {
+    this.#inherited.add(connection);
     return injectConnection(this.server, connection);
+  }
+
+  /** Node takes an inherited connection for a new one, and would close it after `headersTimeout`, which a load balancer does not expect. */
+  #continueKeepAlive(socket: Socket): void {
+    const { keepAliveTimeout, headersTimeout } = this.server;
+    if (!this.#inherited.has(handleOf(socket)!) || (keepAliveTimeout || Infinity) <= headersTimeout) return;
+    suspendRequestTimeouts(socket);
+    if (keepAliveTimeout === 0) return;
+    const timer = setTimeout(() => {
+      if (socket.bytesRead === 0) socket.destroy();
+    }, keepAliveTimeout).unref();
+    socket.once("close", () => clearTimeout(timer));
   }
 
   // ---- a handover
@@ -123,6 +201,10 @@ export class ProgramServer {
   /** The listening sockets. There are none if the program has closed its server. */
   get listeners(): SocketHandle[] {
     return [this.server, ...this.#further].flatMap((listener) => handleOf(listener) ?? []);
+  }
+
+  get hasWaitingConnections(): boolean {
+    return this.#paused.waiting > 0;
   }
 
   /** Makes new and idle connections wait until `resume` or `give`. */
@@ -143,9 +225,9 @@ export class ProgramServer {
       if (listener.listening) NetServer.prototype.close.call(listener);
   }
 
-  /** Gives each connection to another process as soon as it is idle. Resolves when no connection is left here. */
-  give(_successor: HostPort, send: SendConnection): Promise<void> {
-    return this.#drain(lingerMs, drainTimeoutMs, () => this.#paused.give((handle) => send(0, handle)));
+  /** Gives each connection to another process as soon as it is idle. Resolves when none is left here, at the latest after `graceMs`. */
+  give(_successor: HostPort, send: SendConnection, graceMs: number): Promise<void> {
+    return this.#drain(lingerMs, graceMs, () => this.#paused.give((handle) => send(0, handle)));
   }
 
   /** Goes on serving after the node has moved to another machine. Each connection is closed after its next answer. */
@@ -155,9 +237,9 @@ export class ProgramServer {
   }
 
   /** Like `give`, if the other process cannot take the connections. */
-  finish(): Promise<void> {
+  finish(graceMs: number): Promise<void> {
     this.resume();
-    return this.#drain(lingerMs, drainTimeoutMs);
+    return this.#drain(lingerMs, graceMs);
   }
 
   // ---- the end
@@ -165,7 +247,8 @@ export class ProgramServer {
   /** Stops listening. Resolves when the open requests are answered, at the latest after `graceMs`. */
   close(graceMs: number): Promise<void> {
     if (this.#phase === "starting") this.#paused.drop();
-    this.#onServing();
+    this.#onReading();
+    this.#onHandling();
     this.resume();
     return this.#drain(0, graceMs);
   }
@@ -175,7 +258,8 @@ export class ProgramServer {
     this.#phase = "closing";
     this.stopListening();
     this.#endKeepAlive();
-    const keepUntilMs = performance.now() + keepMs;
+    // The handlers of the connections that are closed need some of the time.
+    const keepUntilMs = performance.now() + Math.min(keepMs, timeoutMs / 2);
     const isDrained = async (): Promise<boolean> => {
       await giveIdle?.();
       // A stop during a handover must not close the connections that are about to move.
@@ -183,31 +267,47 @@ export class ProgramServer {
       return this.#paused.count === 0;
     };
     await waitUntil(isDrained, timeoutMs, drainPollMs);
+    this.cutRequests += [...this.#open].filter((socket) => !socket.destroyed).length;
     for (const socket of this.#open) socket.destroy();
     this.#paused.drop();
     this.#paused.resume();
     for (const remove of this.#removeListeners.splice(0)) remove();
   }
 
-  /** Closes the connections that would never end by themselves: idle ones, WebSockets, and those of an EventSource. */
+  /** Closes the connections that would never end by themselves: idle ones, WebSockets, and event streams. */
   #closeLasting(isGiving: boolean): void {
     const idleOnesMove = isGiving && this.#parsed === this.#open;
     if (!idleOnesMove) for (const socket of this.#idle()) socket.destroy();
     for (const socket of this.#parsed) {
-      const request = responseOf(socket)?.req;
-      const isEventSource = request?.method === "GET" && request.headers.accept === "text/event-stream";
-      if (socket.writable && (isEventSource || isUpgraded(socket))) socket.destroySoon();
+      if (!socket.writable || !(isUpgraded(socket) || isEventStream(responseOf(socket)))) continue;
+      this.cutStreams++;
+      socket.destroySoon();
     }
   }
 
-  /** Makes answers say `Connection: close`, so that the client's next request goes to the other process. */
+  /** Makes the last answer of each connection say `Connection: close`, so that the client's next request goes to the other process. */
   #endKeepAlive(): void {
-    const closeAfter = (response: ServerResponse | undefined): void => {
-      if (response?.headersSent === false) response.shouldKeepAlive = false;
-    };
-    for (const socket of this.#parsed) closeAfter(responseOf(socket));
-    this.#on("request", (_: IncomingMessage, response: ServerResponse) => closeAfter(response), "prependListener");
+    if (this.#isKeepAliveOver) return;
+    this.#isKeepAliveOver = true;
+    for (const socket of this.#parsed) {
+      const response = responseOf(socket);
+      if (response?.headersSent === false && !hasLaterRequest(response.req)) response.shouldKeepAlive = false;
+    }
+    const stopIntercepting = interceptEvents(this.server, requestEvents, (pass, _, response: ServerResponse) => {
+      response.shouldKeepAlive = false;
+      whenAnswerable(response, pass);
+    });
+    this.#removeListeners.push(stopIntercepting);
   }
+}
+
+/** The events that answer a POST do not count: they usually end, and their client cannot safely ask again. */
+function isEventStream(response: ServerResponse | undefined): boolean {
+  if (response?.req.method !== "GET" || response.writableEnded) return false;
+  return (
+    response.req.headers.accept === "text/event-stream" ||
+    /^content-type: *text\/event-stream/im.test(sentHeadOf(response))
+  );
 }
 
 function track(socket: Socket, open: Set<Socket>): void {

@@ -2,7 +2,7 @@
  * Every use of Node's private socket interfaces. Node has no public way to pass open sockets between unrelated processes, or to accept a
  * connection without reading from it. `test/node/socket-internals.test.ts` names each interface that a new version of Node lacks.
  */
-import type { Server as HttpServer, ServerResponse } from "node:http";
+import type { IncomingMessage, Server as HttpServer, ServerResponse } from "node:http";
 import { type Server, Socket } from "node:net";
 import type { HostPort } from "../../transport/transport.ts";
 
@@ -70,12 +70,28 @@ export function idleConnections(server: HttpServer, open: ReadonlySet<Socket>): 
 
 interface HttpSocket {
   readonly _httpMessage?: ServerResponse | null;
-  readonly parser?: object | null;
+  readonly parser?: { readonly incoming: IncomingMessage | null; remove?(): void } | null;
 }
 
 /** Returns the response that the connection has not sent completely, if there is one. */
 export function responseOf(socket: Socket): ServerResponse | undefined {
   return (socket as HttpSocket)._httpMessage ?? undefined;
+}
+
+/** Whether the head of a further request has arrived on the connection of this one. */
+export function hasLaterRequest(request: IncomingMessage): boolean {
+  const latest = (request.socket as HttpSocket | null)?.parser?.incoming ?? request;
+  return latest !== request;
+}
+
+/** The head that the response has sent, or "". `getHeader` does not know the headers that were passed to `writeHead`. */
+export function sentHeadOf(response: ServerResponse): string {
+  return (response as { readonly _header?: string | null })._header ?? "";
+}
+
+/** Exempts a new connection from the server's `headersTimeout` and `requestTimeout`, until its first request begins. */
+export function suspendRequestTimeouts(socket: Socket): void {
+  (socket as HttpSocket).parser?.remove?.();
 }
 
 /** Whether the connection has left HTTP for another protocol, such as WebSocket. */
