@@ -8,7 +8,7 @@ import type { KeptCall } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
 import { visibleCookies, type Login } from "./login.ts";
 import { type Message, messagePath } from "./message-path.ts";
-import { isFinal, backoffMs, type Requests } from "./requests.ts";
+import { awaitHeaders, isFinal, backoffMs, type GivenHeaders, type Requests } from "./requests.ts";
 
 /** The node forgets a key after a day. A call that is sent later could run twice. */
 export const maxAgeMs = 20 * 3_600_000;
@@ -54,8 +54,24 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
   };
 
   // If the program's function fails, each try calls it again.
-  const asking = requests.askHeaders?.().catch(() => undefined);
-  const firstHeaders = asking && (await asking);
+  const ask = (): Promise<GivenHeaders | undefined> | undefined => requests.askHeaders?.().catch(() => undefined);
+  const asking = ask();
+  let firstHeaders: GivenHeaders | undefined;
+  /** The function was called again, perhaps after another user has logged in. */
+  let isLate = false;
+  while (asking !== undefined) {
+    const leftMs = Math.min(untilMs, at + maxAgeMs) - Date.now();
+    if (leftMs <= 0) throw unanswered("MK_CLIENT_UNREACHABLE", failure);
+    try {
+      // The first call may hang, or only be slow.
+      const either = isLate ? Promise.race([asking, ask()]) : asking;
+      firstHeaders = await awaitHeaders(either, AbortSignal.timeout(Math.min(leftMs, tryMs)));
+      break;
+    } catch (error) {
+      failure = error;
+      isLate = true;
+    }
+  }
   if (after && (await after)) throw unanswered("MK_CLIENT_UNREACHABLE", "kept calls have no answer yet");
 
   /** A `Retry-After` that would use up the call's time is left out, because the node may be back sooner. */
@@ -70,7 +86,7 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
     const isSameLogin = login === requests.login;
     // An older node would not check the user.
     if (!call.user && !isSameLogin) throw unanswered(otherUser, "the login has changed");
-    const isFirst = !tries && !kept && !after && isSameLogin;
+    const isFirst = !tries && !kept && !after && !isLate && isSameLogin;
     const hasOtherCookies = cookies.some((cookie) => !visibleCookies().includes(cookie));
     // No user has the tag "unknown": the node gives the answer if the call has run for this user, and does not run it.
     const user = call.user ?? (hasOtherHeaders || hasOtherCookies ? "unknown" : login.user);
@@ -80,7 +96,7 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
       (Date.now() >= reportsWaitingAtMs ? "; maceken-waiting=report" : "");
     // The parameters are in `accept`, because the CORS rules of another origin may allow no further header.
     const headers = { "idempotency-key": key, ...(parameters && { accept: `application/json${parameters}, */*` }) };
-    const given = isFirst || !(call.user || hasOtherHeaders) ? firstHeaders : undefined;
+    const given = isFirst || (isLate && !tries) || !(call.user || hasOtherHeaders) ? firstHeaders : undefined;
     try {
       // A connection may be dead without anybody noticing.
       const signal = AbortSignal.timeout(Math.min(leftMs, tryMs * (tries + 1)));

@@ -4,7 +4,7 @@ import type { BrowserOptions } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
 import type { Login } from "./login.ts";
 
-type GivenHeaders = Readonly<Record<string, string>>;
+export type GivenHeaders = Readonly<Record<string, string>>;
 
 export interface Requests {
   readonly url: string;
@@ -36,6 +36,15 @@ const retryAfterMs = new WeakMap<object, number>();
 const errorIn = (response: Response) =>
   response.json().catch(() => null) as Promise<{ code?: string; remedy?: string; details?: { path?: string } } | null>;
 
+/** Waits for the program's function for headers, which may hang, until the signal aborts. */
+export const awaitHeaders = <T>(asking: Promise<T>, signal: AbortSignal): Promise<T> =>
+  new Promise((resolve, reject) => {
+    const abort = (): void => reject(new CallError(0, { message: "`headers` has not returned" }, true));
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort);
+    asking.then(resolve, reject);
+  });
+
 export function requestsTo(base: string, options: BrowserOptions): Requests {
   const url = base.replace(/[\s/]+$/, "");
   const paused = new Set<() => void>();
@@ -54,7 +63,7 @@ export function requestsTo(base: string, options: BrowserOptions): Requests {
       // A redirect leads to a login page, which is no answer.
       redirect: "manual",
       headers: {
-        ...(given ?? (typeof ofProgram === "function" ? await ofProgram() : ofProgram)),
+        ...(given ?? (requests.askHeaders ? await awaitHeaders(requests.askHeaders(), signal) : ofProgram)),
         "content-type": "application/json",
         ...headers,
       },

@@ -67,6 +67,20 @@ for (const [isKnown, fault, login, isAnnounced, outcome, hasRun] of changes)
     assert.deepEqual([await told, await placed()], [outcome, hasRun ? ["tea for ann"] : []]);
   });
 
+const never = (): Promise<never> => new Promise(() => {});
+
+test("a function for headers that hangs ends a call at its deadline, in every client", async (t) => {
+  const options = { headers: never, deadlineMs: 50 };
+  const { front, desk, placed } = await open(t, options);
+  assert.equal(await inWords(desk.place("tea")), `${unreachable} not run`);
+  for (const other of [
+    client<Desk>(`${front.url}/api/desk`, options),
+    pageClient(`${front.url}/api/desk`, options) as typeof desk,
+  ])
+    await assert.rejects(other.place("tea"), { code: unreachable, message: /`headers` has not returned/ });
+  assert.deepEqual(await placed(), []);
+});
+
 test("when the token of a page's first call is refused, the next token gets the answer only if it is of the same user", async (t) => {
   for (const [login, outcome] of [
     ["ann2", "done"],

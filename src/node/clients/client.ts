@@ -16,6 +16,7 @@ import { CallNumbers } from "./call-numbers.ts";
 import type { Exchange } from "./client-exchange.ts";
 import { encodeArgumentValues, formatSession, sessionHeader } from "../http/http-protocol.ts";
 import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
+import { askForHeaders } from "./given-headers.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { randomName } from "../process/random-name.ts";
 import { queryForLostSegments } from "./service-url.ts";
@@ -109,7 +110,10 @@ export function client<T, Read = never>(
 
       const effects = callingEffects();
       const asking = effects === undefined ? undefined : { [effectsHeader]: effects };
-      const given = typeof headers === "function" ? await headers() : headers;
+      const given =
+        typeof headers === "function"
+          ? await askForHeaders(headers, settings.deadlineMs, `${origin.origin}${path}`)
+          : headers;
       validateHeaders(given);
       const ask = async (head: () => HeaderValues): Promise<Outcome<unknown>> =>
         (await exchange!).ask(`${path}/${encodedMethod(method)}${query}`, body, () => ({

@@ -12,6 +12,7 @@ import { Reader } from "../../codec/reader.ts";
 import { parseRetryAfterMs, pauseWithinDeadlineMs } from "../../codec/retry-after.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { ClientOptions } from "./client.ts";
+import { askForHeaders } from "./given-headers.ts";
 import { methodProxy } from "./method-proxy.ts";
 import { queryForLostSegments } from "./service-url.ts";
 import { userHeader, valueMediaType } from "../http/http-protocol.ts";
@@ -38,7 +39,7 @@ export function client(url: string, options: ClientOptions<DurationLike> = {}): 
     const body = writer.view().slice();
     const userOfCall = user;
     const firstHeaders = {
-      ...(typeof headers === "function" ? await headers() : headers),
+      ...(typeof headers === "function" ? await askForHeaders(headers, deadlineMs, address) : headers),
       "content-type": valueMediaType,
       accept: valueMediaType,
       "idempotency-key": keyHeader(idempotencyKey ?? crypto.getRandomValues(new Uint32Array(4)).join("-")),
