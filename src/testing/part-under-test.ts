@@ -130,7 +130,8 @@ export class PartUnderTest {
       clockSetting: () => ({ rate: 1, offsetMs: 0, epochMs: startedAt, isWhole: true }),
       minSyncMs: moment.sync,
       maxSyncMs: 2 * moment.sync,
-      peering,
+      // A test's calls go straight to their parts. Heartbeats would cost a second for each idle day.
+      peering: { ...peering, forwardsNothing: true },
       // One turn in each step, so that a test can stop between any two. Failed turns are retried without backoff.
       limits: { turnsPerStep: 1, retryDelaysMs: [0], redialDelayMs: 0 },
       audit: "amortised",

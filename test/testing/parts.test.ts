@@ -113,6 +113,16 @@ for (const parts of [1, 2, 4])
       assert.equal(system.sent("carts/list").length, 2);
     });
 
+    test("idle years pass without events, also after a crash, and the parts still reach each other", async () => {
+      await using system = await startSystem({ carts, shop }, options);
+      for (const count of [1, 2]) {
+        assert.equal(await system.client(`carts/${near}`).give(far, "apples"), count);
+        await system.advance("3650 d");
+        system.crash("carts", { key: far, downMs: "30 d" });
+        await system.advance("3650 d");
+      }
+    });
+
     test("HTTP reaches every key and the named service", async () => {
       await using system = await startSystem({ carts }, options);
       for (const key of [far, near]) {

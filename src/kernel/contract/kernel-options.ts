@@ -155,6 +155,8 @@ export interface Peering {
    * Default: all peers are dialled at once.
    */
   readonly restsFirst?: boolean;
+  /** The driver forwards no requests to other parts, so idle connections to them need no heartbeats. */
+  readonly forwardsNothing?: boolean;
 }
 
 export const noPeers: Peering = { key: "", listed: new Set(), dials: new Set(), keys: new Map(), acceptsAny: false };

@@ -614,12 +614,13 @@ export class Peers {
   }
 
   /**
-   * Whether the session needs no heartbeats. A session with another part always does, because that part may owe answers
+   * Whether the session needs no heartbeats. A session with another part usually does, because that part may owe answers
    * to forwarded requests, of which only the driver knows.
    */
   #owesNothing({ answerDueAt, channel }: Session): boolean {
     const { acknowledged, released, peer } = channel!;
-    return answerDueAt === Infinity && acknowledged === released && !this.#introductions.isPart(peer);
+    const mayOweAnswers = this.#introductions.isPart(peer) && this.#kernel.options.peering.forwardsNothing !== true;
+    return answerDueAt === Infinity && acknowledged === released && !mayOweAnswers;
   }
 
   #restIdle(): void {
