@@ -21,6 +21,10 @@ export class Callees implements LoadLimit {
   readonly #indexes: KeyIndexes;
   /** The names that were called, also those of no key, and what the turn has done for each. The turn's own key does not count. */
   readonly #called = new Map<string, "called" | "loaded" | "made">();
+  /** Those of them that count against the limit, in the order of their calls. */
+  readonly #counted: string[] = [];
+  /** The others, which only failed calls have reached. */
+  #released: Set<string> | undefined;
   readonly #ownName: string | undefined;
   #loadedBytes = 0;
 
@@ -60,11 +64,34 @@ export class Callees implements LoadLimit {
   readonly isNew = (name: string): boolean =>
     this.#called.get(name) === "made" || !(this.#turn.state.keyed!.has(name) || this.#indexes.sleepers.mayHave(name));
 
+  /** A position for `releaseAfter`. */
+  get position(): number {
+    return this.#counted.length;
+  }
+
+  /** A call of `callee` has failed. The keys that it has called in turn stop counting, so that its caller can record the failure. */
+  releaseAfter(position: number, callee: string): void {
+    const firstNested = this.#counted[position] === callee ? position + 1 : position;
+    for (const name of this.#counted.splice(firstNested)) {
+      this.#released ??= new Set();
+      this.#released.add(name);
+    }
+  }
+
   #countName(name: string, what: string): void {
-    if (name === this.#ownName || this.#called.has(name)) return;
-    if (this.#called.size >= directLimits.callees)
+    if (name === this.#ownName) return;
+    const wasCalled = this.#called.has(name);
+    if (wasCalled && this.#released?.has(name) !== true) return;
+    if (this.#counted.length >= directLimits.callees)
       throw overLimit(what, `a turn can call at most ${directLimits.callees} keys`);
-    this.#called.set(name, "called");
+    if (!wasCalled && this.#called.size >= directLimits.withReleased)
+      throw overLimit(
+        what,
+        `a turn can call at most ${directLimits.withReleased} keys, including those of failed calls`,
+      );
+    if (wasCalled) this.#released!.delete(name);
+    else this.#called.set(name, "called");
+    this.#counted.push(name);
   }
 
   count({ name, image }: Sleeper, method: string): void {
