@@ -182,12 +182,14 @@ test("`certainlyDidNotRun` speaks only for its own try, and without it the reade
   }
 });
 
-test("a function that outlives its try is reported if the program has limited the concurrency", async () => {
+test("a function that outlives its try is reported after a timeout, or if the program has limited the concurrency", async () => {
   for (const [options, heedsSignal, warnings] of [
     [{ concurrency: 1, timeoutMs: 20 }, false, 1],
     [{ perKey: { ...byOrg, concurrency: 1 } }, false, 1],
     [{ concurrency: 1, timeoutMs: 20 }, true, 0],
-    [{ timeoutMs: 20 }, false, 0],
+    [{ timeoutMs: 20 }, false, 1],
+    [{ timeoutMs: 20 }, true, 0],
+    [{}, false, 0],
   ] as const) {
     const { ask, advance, notes, runner } = queueOf(
       options,

@@ -1,8 +1,12 @@
-/** Goal: a provider's pause holds in all parts and after a crash, and a refused call keeps its history in its sleep. Method: simulated nodes. */
+/** Goal: a provider's pause holds in all parts and after a crash, and a refused call keeps its history in its sleep. Method: simulated nodes, and a real one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, effect, type EffectContext, type Messages, Service, Throttled } from "maceken";
+import { app, effect, type EffectContext, type Messages, Service, startNode, Throttled } from "maceken";
 import { startSystem } from "maceken/testing";
+import { nodeInternals } from "#maceken/node/node.js";
+import type { NodeStatus } from "#maceken/node/operators/node-status.js";
+import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { until } from "../lib/until.ts";
 
 // Only the fake of an effect that yields gets the context.
 const effects = {
@@ -52,3 +56,26 @@ for (const only of [undefined, "key"] as const)
       await system.advance("2 min");
       assert.deepEqual([hosts.length, [...seen]], [9, [false]]);
     });
+
+test("the warning and the status of a node show how long an effect is throttled", async (t) => {
+  const data = temporaryDirectory("throttled");
+  t.after(() => removeDirectory(data));
+  const send = effect(async function* (_, host: string) {
+    if (host === "busy") throw new Throttled("2 d");
+    yield 1;
+  });
+  const remedies: unknown[] = [];
+  await using node = await startNode({
+    app: post.outside({ send }),
+    name: "post",
+    data,
+    onNote: ({ fields }) => remedies.push(fields?.["remedy"]),
+  });
+  await node.client("offices")("a").send("busy");
+  const command = await nodeInternals(node).commands();
+  const throttled = async () => ((await command({ command: "status" })) as NodeStatus).throttledEffects?.[0];
+  await until("the pause", throttled);
+  const pause = (await throttled())!;
+  assert.deepEqual([pause.name, Math.round((Date.parse(pause.until) - Date.now()) / 3_600_000)], ["send", 48]);
+  assert.match(remedies.join(), /lasts 2 d.*maceken effects retry/);
+});

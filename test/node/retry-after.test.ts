@@ -12,14 +12,17 @@ import { client, retryAfterMs, Throttled } from "#maceken/index.js";
 import { client as pageClient } from "#maceken/node/clients/page-client.js";
 import { valueMediaType } from "#maceken/node/http/http-protocol.js";
 
-test("seconds and the three forms of a date are read, in any time zone", (t) => {
+test("seconds, Unix times, repeated headers and the three forms of a date are read, in any time zone", (t) => {
   const zone = process.env["TZ"];
   t.after(() => (zone === undefined ? delete process.env["TZ"] : Object.assign(process.env, { TZ: zone })));
   process.env["TZ"] = "Asia/Tokyo";
   const nowMs = Date.UTC(2033, 10, 6, 8, 49, 30);
   const dates = ["Sun, 06 Nov 2033 08:49:37 GMT", "Sunday, 06-Nov-33 08:49:37 GMT", "Sun Nov  6 08:49:37 2033"];
-  for (const header of ["7", ...dates]) assert.equal(parseRetryAfterMs(header, nowMs), 7_000, header);
-  for (const header of [null, undefined, "", "0", "-5", "soon", "Sunday, 06-Nov-94 08:49:37 GMT"])
+  const unixTimes = [`${nowMs / 1_000 + 7}`, `${nowMs + 7_000}`];
+  const repeated = ["7, 7", `${dates[0]}, ${dates[0]}`];
+  for (const header of ["7", ...dates, ...unixTimes, ...repeated])
+    assert.equal(parseRetryAfterMs(header, nowMs), 7_000, header);
+  for (const header of [null, undefined, "", "0", "-5", "1700000000", "soon", "Sunday, 06-Nov-94 08:49:37 GMT"])
     assert.equal(parseRetryAfterMs(header, nowMs), 0, `${header}`);
   assert.ok(new Throttled(retryAfterMs(new Date(Date.now() + 3_600_000).toUTCString())).afterMs > 3_000_000);
 });

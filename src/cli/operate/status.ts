@@ -70,12 +70,22 @@ function printOnePiece({ answer, running, holder }: PartResult<NodeStatus>, isJs
 type Line = readonly [label: string, value: unknown];
 
 function figuresText(running: string, figures: object, withCounters: boolean): string {
-  const { counters, kinds, lists, erasing, sleep, ...rest } = figures as KeyFigures & { readonly counters: object };
+  const {
+    counters,
+    kinds,
+    lists,
+    erasing,
+    sleep,
+    throttledEffects = [],
+    ...rest
+  } = figures as NodeStatus & { readonly counters: object };
   const lines: Line[] = [["running", running]];
   for (const [name, value] of Object.entries(rest)) {
     lines.push([words(name), value]);
     if (name === "keyedServices") lines.push(...keyLines(kinds, lists, erasing));
   }
+  for (const { name, until } of throttledEffects)
+    lines.push([`effect ${name}`, `throttled until ${until}, or until \`maceken effects retry\``]);
   if (sleep !== undefined) lines.push(...sleepLines(sleep));
   if (withCounters)
     for (const [name, value] of Object.entries(counters)) lines.push([words(`${name} since start`), value]);

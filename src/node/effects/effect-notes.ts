@@ -3,10 +3,12 @@
  * a provider throttles, effects are retried without limit, so those notes are rate-limited. Also notes about long backoffs,
  * pitfalls and abandoned effects.
  */
+import { maxTimerMs } from "../../base/duration.ts";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { span } from "../../base/span.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { rareNotes } from "../../observe/format/rare-notes.ts";
+import { Throttled } from "../../service/throttled.ts";
 import { maxUnreadMs } from "./batch-sender.ts";
 import type { Abandonment, EffectPorts, FailedTry, Pitfall } from "./outside-effects.ts";
 
@@ -14,13 +16,16 @@ export function effectNotes(onNote: (note: Note) => void): FailedTry {
   /** By effect and cause, so that a new cause is noted at once. */
   const outages = new Map<string, (note: Note) => void>();
   return (effect, attempt, error, stack) => {
-    if (attempt > 0)
+    const remedy = remedyFor(error, attempt);
+    if (attempt > 0) {
+      const fields = { ...(stack !== undefined && { stack }), ...(remedy !== undefined && { remedy }) };
       return onNote({
         level: "warn",
         message: `effect ${effect} failed (try ${attempt}): ${messageOf(error)}`,
-        ...(stack === undefined ? {} : { fields: { stack } }),
+        ...(Object.keys(fields).length > 0 && { fields }),
       });
-    const { code, remedy } = error instanceof MaceKenError ? error : {};
+    }
+    const code = error instanceof MaceKenError ? error.code : undefined;
     const kind = `${effect} ${code}`;
     let rare = outages.get(kind);
     if (rare === undefined) {
@@ -34,6 +39,14 @@ export function effectNotes(onNote: (note: Note) => void): FailedTry {
       ...(remedy === undefined ? {} : { fields: { remedy } }),
     });
   };
+}
+
+function remedyFor(error: unknown, attempt: number): string | undefined {
+  if (error instanceof Throttled)
+    return `The pause lasts ${span(Math.min(error.afterMs, maxTimerMs))}. To end it sooner, run \`maceken effects retry\`.`;
+  if (!(error instanceof MaceKenError)) return undefined;
+  if (attempt === 0) return error.remedy;
+  return error.code === "MK_TIMED_OUT" ? "If the effect needs longer, raise its `timeoutMs`." : undefined;
 }
 
 /** Warns once for each effect. */
@@ -56,8 +69,12 @@ export function longBackoffNotes(onNote: (note: Note) => void): NonNullable<Effe
 
 const pitfalls: Readonly<Record<Pitfall, { readonly what: string; readonly remedy: string }>> = {
   ignoresSignal: {
-    what: "is still running after its try has timed out or was cancelled, so more calls may run at once than its `concurrency` allows",
+    what: "is still running after its try was cancelled, so more calls may run at once than its `concurrency` allows",
     remedy: "Pass `signal` to everything that the effect waits for.",
+  },
+  outlastsTimeout: {
+    what: "is still running after its try has timed out at `timeoutMs`, so each further try may do its work again, and more calls may run at once than its `concurrency` allows",
+    remedy: "Raise `timeoutMs` if the work needs longer, and pass `signal` to everything that the effect waits for.",
   },
   readsAfterThrottling: {
     what: "finds `mayHaveRun` true only because it has thrown `Throttled`. If it gives up now, a call that the provider has refused is lost",

@@ -14,6 +14,7 @@ export class EffectMistake extends Error {}
 
 export class Try {
   hasReadLast = false;
+  hasTimedOut = false;
   readonly #name: string;
   readonly #timeoutMs: number;
   readonly #timers: EffectTimers;
@@ -68,8 +69,10 @@ export class Try {
     const timeoutMs = this.#timeoutMs;
     if (timeoutMs === Infinity) return;
     this.suspendLimit();
-    const expire = (): void =>
+    const expire = (): void => {
+      this.hasTimedOut = true;
       this.end(new MaceKenError("MK_TIMED_OUT", `the effect ${this.#name} took longer than ${timeoutMs} ms`));
+    };
     this.#timer = this.#timers.after(timeoutMs, expire, true);
   }
 

@@ -57,8 +57,8 @@ export interface EffectPorts {
 /** What has happened to an abandoned effect: its call or its loop has ended, or its loop has asked for nothing for long. */
 export type Abandonment = "call" | "loop" | "unread";
 
-/** A function has gone on without its slot, or has read a `mayHaveRun` that is true only because it was throttled. */
-export type Pitfall = "ignoresSignal" | "readsAfterThrottling";
+/** A function has gone on without its slot or after its timeout, or has read a `mayHaveRun` that is true only because it was throttled. */
+export type Pitfall = "ignoresSignal" | "outlastsTimeout" | "readsAfterThrottling";
 
 /** A function that heeds its signal ends within this time. */
 const abortGraceMs = 50;
@@ -257,8 +257,10 @@ export class OutsideEffects {
   #watchAborted(name: string, aborted: Try, { isLimited, concurrency, perKey }: EffectPolicy): void {
     const { pitfall } = this.#ports;
     const isStrict = (isLimited && concurrency < Infinity) || (perKey?.concurrency ?? Infinity) < Infinity;
-    if (isStrict && pitfall !== undefined && !this.#isStopped)
-      aborted.reportUnlessDone(abortGraceMs, () => pitfall(name, "ignoresSignal"));
+    if ((isStrict || aborted.hasTimedOut) && pitfall !== undefined && !this.#isStopped)
+      aborted.reportUnlessDone(abortGraceMs, () =>
+        pitfall(name, aborted.hasTimedOut ? "outlastsTimeout" : "ignoresSignal"),
+      );
   }
 
   /** `tries` includes this one. `hasEnded`: the function has returned, so its work is done, and another try would do it twice. */

@@ -2,7 +2,7 @@
 import { parseRetryAfterMs } from "../../codec/retry-after.ts";
 
 /**
- * Returns the milliseconds that the value of a `Retry-After` header asks to wait, whether it has seconds or a date. Returns 0
+ * Returns the milliseconds that the value of a `Retry-After` header asks to wait, whether it has seconds, a date or a Unix time. Returns 0
  * if the header is missing, unreadable or in the past.
  * @example
  * effect(async ({ signal }, card: string) => {

@@ -1,4 +1,5 @@
 /** The answer to the command `status`: a node's figures, and the totals of its parts. */
+import { wallMs } from "../../base/timers-node.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { type KeyFigures, keyFigureRules, keyFigures } from "../../observe/state/key-figures.ts";
 import { firstValue, minOf, merged } from "../../observe/state/merged.ts";
@@ -6,6 +7,7 @@ import type { PartView } from "../../observe/state/missing-parts.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReports } from "../../observe/state/peers.ts";
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
+import { isPauseOfLane } from "../../turn/state/node-state.ts";
 import type { MergedNode, PartAnswer, NodeReader } from "./command-row.ts";
 
 /** The fields of the answer that code reads; the others are only printed. A stopped node or an older one lacks some. */
@@ -18,6 +20,8 @@ export interface NodeStatus extends Partial<PartView>, KeyFigures {
   readonly durable?: number;
   readonly deadLetters?: number;
   readonly waitingMessages?: number;
+  /** The effects that `Throttled` has paused for all keys. Absent if there are none. */
+  readonly throttledEffects?: readonly { readonly name: string; readonly until: string }[];
   readonly heldBack?: string | null;
   readonly pid?: number;
   readonly uptimeMs?: number;
@@ -44,6 +48,7 @@ export function mergeStatus(
     uptimeMs: minOf,
     pid: firstValue,
     address: firstValue,
+    throttledEffects: firstValue,
     ...keyFigureRules,
   };
   const { part: _, missingParts: __, seesOtherVersion: ___, ...totals } = merged<NodeStatus>(all, rules);
@@ -90,11 +95,20 @@ function storedFigures(kernel: KernelView): object {
     suspendedCalls: totals.suspended,
     deferred: state.deferred.size,
     effects: totals.effects,
+    ...throttlingOf(kernel),
     idempotencyKeys: idempotency.inMemory + idempotency.onDisk,
     sessions: state.sessions.size,
     deadLetters: state.dead.size,
     counters: { ...kernel.counters },
   };
+}
+
+function throttlingOf({ state, clock }: KernelView): Pick<NodeStatus, "throttledEffects"> {
+  const now = Math.max(clock.now, wallMs());
+  const throttledEffects = [...(state.throttled ?? [])]
+    .filter(([key, until]) => !isPauseOfLane(key) && until > now)
+    .map(([key, until]) => ({ name: key.slice(1), until: new Date(until).toISOString() }));
+  return throttledEffects.length === 0 ? {} : { throttledEffects };
 }
 
 /** Number and size of all messages that wait for peers. */
