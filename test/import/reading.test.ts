@@ -119,6 +119,12 @@ test("a refusal or a warning names the option with which the file is read as it 
     "--quote none": { quote: "none" },
     "--quote double": { quote: "double" },
     "--escapes": { hasEscapes: true },
+    "--null '\\N'": { nullText: "\\N" },
+    "--quote backslash": { quote: "backslash" },
+    "--columns a,b,c": { columns: ["a", "b"] },
+    "--columns a,b,c --header-line 1": { columns: ["a", "b"], headerLine: 1 },
+    "--first-row 3": { firstRow: 3 },
+    "--first-row 5": { firstRow: 5 },
     "--strip-apostrophes": { stripsApostrophes: true },
     "--skip-unnamed": { skipsUnnamed: true },
     "--fill-rows": { fillsRows: true },
@@ -133,7 +139,14 @@ test("a refusal or a warning names the option with which the file is read as it 
     ["--escapes", 'a\tb\n"x"\t\\N\n\\\\N\t\\303\\xbc\n', '"x"', null, "\\N", "ü"],
     ["--escapes", "a\tb\nx\\r\\ny\tp\\tq\n", "x\r\ny", "p\tq"],
     ["--escapes", "a\tb\nx\\\ny\tp\\\tq\\\\\n\\.\n", "x\ny", "p\tq\\"],
-    ["--escapes", 'a,b\n"x,y",\\N\n', "x,y", null],
+    ["--null '\\N'", 'a,b\n"x,""y",\\N\n"\\N",D:\\tmp\n', 'x,"y', null, "\\N", "D:\\tmp"],
+    ["--quote backslash", 'a,b\n"5\\" disk","D:\\x\\\\"\n', '5" disk', "D:\\x\\"],
+    ["--columns a,b,c", "1;x\n2;y\n", "1", "x", "2", "y"],
+    ["--columns a,b,c", "Glider,G1A\nJet,J22\n", "Glider", "G1A", "Jet", "J22"],
+    ["--columns a,b,c", "Al,al@a.org\nBo,b.o@b.org\n", "Al", "al@a.org", "Bo", "b.o@b.org"],
+    ["--columns a,b,c --header-line 1", "Tag,Tag\nx,y\n", "x", "y"],
+    ["--first-row 3", "a,b\n,kg\nx,1\ny,2\n", "x", "1", "y", "2"],
+    ["--first-row 5", `a,b\n"Why\nnot",How\n{'ImportId':'a'},{'ImportId':'b'}\nx,y\n`, "x", "y"],
     ["--strip-apostrophes", "a,b\n'+1555,'tis\n' =1,'@x\n", "+1555", "'tis", " =1", "@x"],
     ["--skip-unnamed", "a,,b,\nx,1,p,2\n", "x", "p"],
     ["--fill-rows", "Stock\na;b\nx;p\ny\n", "x", "p", "y", ""],
@@ -152,6 +165,44 @@ test("a refusal or a warning names the option with which the file is read as it 
     assert.deepEqual(values.flatMap(Object.values), cells, text);
     assert.deepEqual(read(copy, { ...options[option], name: copy[0] === "{" ? "a.jsonl" : "a.csv" }).values, values);
   }
+});
+
+test("--escapes is advised only for the text format, and warns of what that format would not have", () => {
+  for (const text of ["a,b\nD:\\tmp,\\N\n", "a\tb\nD:\\Tmp\t\\N\n", "a|b\nD:\\2026|\\N\n", 'a,b\n"\\N",\\N\n']) {
+    assert.doesNotMatch(read(text).warnings!, /--escapes/, text);
+    assert.match(read(text, { hasEscapes: true }).warnings!, /^line 2 has a backslash that may be no escape/, text);
+  }
+  const cases: readonly (readonly [string, Reading, string])[] = [
+    ["a\tb\nD:\\\\x\\n\t\\N\n", { hasEscapes: true }, "D:\\x\n"],
+    ['a,b\n"x,y",\\N\n', { hasEscapes: true }, "x,y"],
+    ['a,b\n"\\"x\\",\\n",\\N\n', { hasEscapes: true, quote: "backslash" }, '"x",\n'],
+    ["a,b\nx,\n", { nullText: "" }, "x"],
+  ];
+  for (const [text, options, a] of cases) {
+    const { values, warnings } = read(text, options);
+    assert.deepEqual([values, warnings], [[{ a, b: null }], ""], text);
+  }
+});
+
+test("--columns and --first-row neither send a header nor drop a row unasked", () => {
+  const columns = ["id", "tag"];
+  assert.throws(() => read("ID,Label\n1,x\n", { columns }), /line 1: .* may be a header/);
+  assert.throws(() => read("1;x;y\n", { columns }), /3 cells, but --columns has 2/);
+  assert.throws(() => read("a,b\n1,x\n", { firstRow: 1 }), /not above/);
+  assert.throws(() => read('a,b\n"1,x\n2,y\n', { firstRow: 3 }), /line 2: a quote/);
+  const long = `id;tag\n${"1;a long text in every row\n".repeat(20_000)}2;y\n`;
+  for (const options of [{ columns }, {}])
+    assert.deepEqual(read(long, { ...options, firstRow: 20_002 }).values, [{ id: "2", tag: "y" }]);
+});
+
+test("a closing report, a blank text and a stripped apostrophe are pointed out", () => {
+  for (const footer of ["(2 rows affected)", "(2 Zeilen)", "2 rows selected."]) {
+    const text = `a,b\nx,1\ny,2\n\n${footer}\n`;
+    assert.throws(() => read(text), { remedy: /^(?!.*--fill-rows).*Remove it/ });
+    assert.match(read(text, { fillsRows: true }).warnings!, /^line 5 looks like a report/);
+  }
+  assert.match(read('a\nx\n""\n\ny\n').warnings!, /^line 3 has only a blank text.*1 row in all/);
+  assert.match(read("a\n'=B2\n", { stripsApostrophes: true }).warnings!, /^line 2 loses an apostrophe/);
 });
 
 test("a quoted cell whose lines look like rows gets only a tab file refused", () => {

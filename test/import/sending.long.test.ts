@@ -55,6 +55,18 @@ test("a placeholder with a space at its edge is pointed out", async () => {
   assert.deepEqual(await desk.notes("pad "), ["b"]);
 });
 
+test("answers that may not be from a node get one warning, and a redirection names its target", async () => {
+  assert.equal((await desk.import(writeRows("real", "a"))).stderr, "");
+  desk.intercept = (_, response) => void response.end("fine");
+  assertEnd(
+    await desk.import(writeRows("other", "a", "b")),
+    0,
+    /^.*line 2 lacks the header maceken-turn.*\n.*2 rows accepted/,
+  );
+  desk.intercept = (_, response) => void response.writeHead(308, { location: "/v2/add" }).end();
+  assertEnd(await desk.import(writeRows("redirected", "a")), 1, /308: the server redirects to \/v2\/add/);
+});
+
 test("a file that is broken in its last line sends nothing", async () => {
   await assertSendsNothing(() => desk.import(writeRows("broken", "a", '"b')), 2, /broken\.csv, line 3: a quote/);
 });

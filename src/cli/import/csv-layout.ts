@@ -4,12 +4,17 @@
  */
 import { nearestName } from "../../base/near-names.ts";
 import { type CellOptions, decodeCell } from "./csv-cells.ts";
-import { type CsvDialect, type CsvRecord, csvRecords, isFilled, quoteRemedy } from "./csv-records.ts";
+import { looksLikeValue } from "./csv-header-doubts.ts";
+import { type CsvRecord, csvRecords, isFilled, quoteRemedy } from "./csv-records.ts";
 import type { SourceText } from "./source-text.ts";
 
-export interface CsvOptions extends CsvDialect, CellOptions {
+export interface CsvOptions extends CellOptions {
   readonly delimiter?: string | undefined;
   readonly headerLine?: number | undefined;
+  /** The names of the columns. The file then needs no header. */
+  readonly columns?: readonly string[] | undefined;
+  /** The line of the first row. */
+  readonly firstRow?: number | undefined;
   /** Whether a row may lack its last cells, which are then empty. */
   readonly fillsRows?: boolean | undefined;
   /** Whether any column without a name is left out, and not only the first. */
@@ -19,7 +24,12 @@ export interface CsvOptions extends CsvDialect, CellOptions {
 export interface CsvLayout {
   /** It ends with a space in a file that has one after each delimiter. */
   readonly delimiter: string;
+  /** If the file has none, this has the given names, and the line 0. */
   readonly header: CsvRecord;
+  /** The line from which the file is CSV. */
+  readonly firstLine: number;
+  /** The first rows, as a sample. */
+  readonly rows: readonly CsvRecord[];
   /** By position. A column without a name has the empty text. */
   readonly names: readonly string[];
   /** The number of cells in each row. */
@@ -37,6 +47,8 @@ export const delimiterNames: Readonly<Record<string, string>> = {
   "|": "bars",
 };
 
+const columnsRemedy = "If the file has no header, name its columns with --columns a,b,c.";
+
 const maxTitleLines = 30;
 const sampleRows = 200;
 const sampleLength = 256 * 1024;
@@ -44,7 +56,6 @@ const sampleLength = 256 * 1024;
 const delimiterLine = /^"?sep=(.)"?[,;\t ]*(?:\n|$)/i;
 
 interface Reading extends CsvLayout {
-  readonly rows: readonly CsvRecord[];
   /** The number of sampled records that fit, with the header. */
   readonly fitting: number;
   readonly isConsistent: boolean;
@@ -53,6 +64,7 @@ interface Reading extends CsvLayout {
 /** `required` are the columns that the URL names. Errors: MK_IMPORT_INVALID. */
 export function findCsvLayout(source: SourceText, required: readonly string[], options: CsvOptions): CsvLayout {
   const sample = new Sample(source, options);
+  if (options.columns !== undefined) return sample.withColumns(options.columns);
   const reading = sample.bestReading(required) ?? sample.bestReading([]);
   if (reading === undefined) throw sample.withoutHeader();
   const { names, header } = reading;
@@ -64,19 +76,29 @@ export function findCsvLayout(source: SourceText, required: readonly string[], o
       header.line,
       `the URL has {${missing}}, but the header has only ${listed.slice(0, 20).join(", ")}`,
       near === undefined
-        ? "Name a column in the URL. If the header is in another line, add --header-line N."
+        ? `Name a column in the URL. If the header is in another line, add --header-line N. ${columnsRemedy}`
         : `Did you mean {${near}}?`,
     );
   }
   const twice = names.find((name, i) => name !== "" && names.indexOf(name) < i);
   if (twice !== undefined)
-    throw source.invalid(header.line, `two columns are called ${JSON.stringify(twice)}`, "Rename one of them.");
+    throw source.invalid(
+      header.line,
+      `two columns are called ${JSON.stringify(twice)}`,
+      `Rename one of them, or name all columns with --columns a,b,c --header-line ${header.line}. If this line is a row, leave out --header-line.`,
+    );
+  if (options.firstRow !== undefined && options.firstRow <= header.line)
+    throw source.invalid(
+      header.line,
+      "the header is not above the line of --first-row",
+      `Give a later line. ${columnsRemedy}`,
+    );
   const doubt = options.headerLine === undefined && required.length === 0 ? doubtAboutHeader(reading) : undefined;
   if (doubt !== undefined)
     throw source.invalid(
       header.line,
       `it is not clear whether this line is the header, because ${doubt}`,
-      "Give the line of the header with --header-line N, or add a header if the file has none.",
+      `Give the line of the header with --header-line N. ${columnsRemedy}`,
     );
   return reading;
 }
@@ -122,15 +144,49 @@ class Sample {
     const hasRows = (best.isConsistent || isSplit) && best.rows.length > 0;
     if (single !== undefined && !hasRows && single.fitting > best.fitting) return single;
     if (second?.fitting !== best.fitting || second.header.line !== best.header.line) return best;
-    const both = [best, second].map(({ delimiter }) => delimiterNames[delimiter[0]!]).join(" or by ");
+    throw this.#twoDelimiters(best, second);
+  }
+
+  /** The layout of a file whose columns are given. */
+  withColumns(names: readonly string[]): CsvLayout {
+    const { headerLine, firstRow } = this.#options;
+    const firstLine = headerLine ?? firstRow ?? this.#firstLine;
+    const readings = this.#delimiters.map((delimiter) => {
+      const records = this.#records(delimiter, firstLine);
+      const header = (headerLine === undefined ? undefined : records.shift()) ?? { line: 0, cells: names };
+      const rows = this.#fromFirstRow(records.length > 0 ? records : this.#records(delimiter, this.#firstLine));
+      // Rows of another width count a little, so that the refusal has their true number of cells.
+      const scores = rows.map(({ cells }) => (cells.length === names.length ? sampleRows : Number(cells.length > 1)));
+      return { delimiter, header, firstLine, rows, score: scores.reduce((sum, each) => sum + each, 0) };
+    });
+    const [best, second] = names.length === 1 ? readings.slice(0, 1) : readings.sort((a, b) => b.score - a.score);
+    if (second?.score === best!.score && second.score >= sampleRows) throw this.#twoDelimiters(best!, second);
+    const { header, rows } = best!;
+    if (header.fault !== undefined) throw this.#source.invalid(header.line, header.fault, quoteRemedy);
+    const isName = (cell: string, i: number): boolean =>
+      isFilled(cell) && cell.trim().toLowerCase() === names[i]?.toLowerCase();
+    if (headerLine === undefined && firstRow === undefined && rows[0]?.cells.some(isName)) {
+      const { line } = rows[0];
+      const remedy = `Add --header-line ${line} if it is the header, and otherwise --first-row ${line}.`;
+      throw this.#source.invalid(line, "the first row has a name of --columns, and may be a header", remedy);
+    }
+    return { ...best!, names, width: names.length, hasTitle: false, hasSpaces: false };
+  }
+
+  #twoDelimiters(...readings: readonly Pick<CsvLayout, "delimiter" | "firstLine">[]): Error {
+    const both = readings.map(({ delimiter }) => delimiterNames[delimiter[0]!]).join(" or by ");
     const remedy = "Name the delimiter, as in --delimiter ';' or --delimiter tab.";
-    throw this.#source.invalid(best.header.line, `the columns may be separated by ${both}`, remedy);
+    return this.#source.invalid(readings[0]!.firstLine, `the columns may be separated by ${both}`, remedy);
   }
 
   withoutHeader(): Error {
     const broken = this.#records(this.#delimiters[0]!, this.#firstLine).find(({ fault }) => fault !== undefined);
     if (broken !== undefined) return this.#source.invalid(broken.line, broken.fault!, quoteRemedy);
-    return this.#source.invalid(this.#firstLine, "the file has no header", "Begin it with the names of the columns.");
+    return this.#source.invalid(
+      this.#firstLine,
+      "the file has no header",
+      "Begin it with the names of the columns, or give them with --columns a,b,c.",
+    );
   }
 
   #records(delimiter: string, firstLine: number): CsvRecord[] {
@@ -141,6 +197,12 @@ class Sample {
     }
     // The end of the sample may have cut the last record.
     return this.#isWholeFile || records.length === 1 ? records : records.slice(0, -1);
+  }
+
+  /** If the first row is beyond the sample, the earlier records have to show the delimiter. */
+  #fromFirstRow(records: readonly CsvRecord[]): readonly CsvRecord[] {
+    const rows = records.filter(({ line }) => line >= (this.#options.firstRow ?? 0));
+    return rows.length > 0 ? rows : records;
   }
 
   /** A space after each delimiter belongs to the delimiter if the header and all rows have it. */
@@ -195,7 +257,8 @@ class Sample {
   }
 
   #readingFrom(line: number, delimiter: string, hasTitle: boolean): Reading | undefined {
-    const [header, ...rows] = this.#records(delimiter, line);
+    const [header, ...below] = this.#records(delimiter, line);
+    const rows = this.#fromFirstRow(below);
     if (header === undefined || header.fault !== undefined) return undefined;
     const names = header.cells.map((cell) => (decodeCell(cell, this.#options) ?? cell).trim());
     const named = names.findLastIndex(isFilled) + 1;
@@ -209,7 +272,18 @@ class Sample {
     const later = rows.flatMap(({ cells }) => cells.slice(1).filter(isFilled));
     const spaced = later.filter((cell) => cell.startsWith(" "));
     const hasSpaces = isProse(header) && spaced.length > 0 && 2 * spaced.length >= later.length;
-    return { delimiter, header, names, width, hasTitle, hasSpaces, rows, fitting, isConsistent: fitting > rows.length };
+    return {
+      delimiter,
+      header,
+      firstLine: header.line,
+      names,
+      width,
+      hasTitle,
+      hasSpaces,
+      rows,
+      fitting,
+      isConsistent: fitting > rows.length,
+    };
   }
 }
 
@@ -226,10 +300,6 @@ function filledIn({ cells }: CsvRecord): number {
 function isIndexedColumn({ names, rows: [first], isConsistent, hasTitle }: Reading): boolean {
   if (names[0] !== "" || hasTitle || !isConsistent || first === undefined) return false;
   return isFilled(first.cells[0]!) && first.cells.some(looksLikeValue);
-}
-
-function looksLikeValue(cell: string): boolean {
-  return /^[-+]?\d[\d\s.,:/TZ+-]*$/.test(cell);
 }
 
 function hasAll({ names }: CsvLayout, required: readonly string[]): boolean {

@@ -5,6 +5,8 @@ import { countNewlines, maxRowBytes } from "./source-text.ts";
 export interface CsvRecord {
   readonly line: number;
   readonly cells: readonly string[];
+  /** Which cells were in quotes. It is only found where that can tell a text from null. */
+  readonly quoted?: readonly boolean[] | undefined;
   /** Whether a byte order mark stood before it, as where two files were joined. */
   readonly hasMark?: boolean;
   /** Why the record cannot be read. No record follows such a one. */
@@ -12,19 +14,23 @@ export interface CsvRecord {
 }
 
 export interface CsvDialect {
-  readonly quote?: "double" | "none" | undefined;
+  readonly quote?: "double" | "backslash" | "none" | undefined;
+  /** The text format of PostgreSQL's COPY, which MySQL and ClickHouse write too. */
   readonly hasEscapes?: boolean | undefined;
+  /** A cell with this text is null, unless it is in quotes. */
+  readonly nullText?: string | undefined;
 }
 
 /** The complete records of a text, and why the next one is not. More text may complete a record that `isOpen`. */
 interface ParsedText {
   readonly records: readonly (readonly string[])[];
+  readonly quoted?: readonly (readonly boolean[])[] | undefined;
   readonly fault?: string;
   readonly isOpen?: boolean;
 }
 
 export const quoteRemedy =
-  'If quotes are ordinary characters in this file, add --quote none. Otherwise put the whole cell in quotes, and write each quote within it twice: "5"" disk".';
+  'If quotes are ordinary characters in this file, add --quote none. If it writes a quote as \\", add --quote backslash. Otherwise put the whole cell in quotes, and write each quote within it twice: "5"" disk".';
 
 const byteOrderMark = "\ufeff";
 const notClosed = "a quote opens a cell, and is not closed";
@@ -36,17 +42,17 @@ export function isOftenUnquoted(delimiter: string): boolean {
 }
 
 export function usesQuotes(delimiter: string, { quote, hasEscapes }: CsvDialect): boolean {
-  return quote === undefined ? !(hasEscapes && isOftenUnquoted(delimiter)) : quote === "double";
+  return quote === undefined ? !(hasEscapes && isOftenUnquoted(delimiter)) : quote !== "none";
 }
 
-/** Leaves out records whose cells are all blank. The lines of `chunks` end with `\n`. */
+/** Leaves out records whose cells are all blank, and reports those that are one text in quotes. The lines of `chunks` end with `\n`. */
 export function* csvRecords(
   chunks: Iterable<string>,
   delimiter: string,
   dialect: CsvDialect,
   firstLine = 1,
+  onBlankText?: (line: number) => void,
 ): Generator<CsvRecord, void> {
-  const parse = usesQuotes(delimiter, dialect) ? parseQuoted : dialect.hasEscapes ? parseEscaped : parsePlain;
   let line = 1;
   let rest = "";
   /** A record that spans many chunks is parsed again only when its text has doubled. */
@@ -60,12 +66,14 @@ export function* csvRecords(
     rest = rest.slice(skipped);
     const text = rest.slice(0, rest.lastIndexOf("\n") + 1);
     const hasMark = text.startsWith(byteOrderMark);
-    const { records, fault, isOpen } = parse(hasMark ? text.slice(1) : text, delimiter);
+    const { records, quoted, fault, isOpen } = parse(hasMark ? text.slice(1) : text, delimiter, dialect);
     const maySpanLines = dialect.hasEscapes || text.includes('"');
     const lineOfText = line;
-    for (const cells of records) {
+    for (const [i, cells] of records.entries()) {
       const isEndOfCopy = dialect.hasEscapes && cells.length === 1 && cells[0] === "\\.";
-      if (cells.some(isFilled) && !isEndOfCopy) yield { line, cells, hasMark: hasMark && line === lineOfText };
+      if (cells.some(isFilled) && !isEndOfCopy)
+        yield { line, cells, quoted: quoted?.[i], hasMark: hasMark && line === lineOfText };
+      else if (cells.length === 1 && quoted?.[i]?.[0]) onBlankText?.(line);
       line++;
       if (maySpanLines) for (const cell of cells) line += countNewlines(cell);
     }
@@ -77,13 +85,48 @@ export function* csvRecords(
   }
 }
 
-function parseQuoted(text: string, delimiter: string): ParsedText {
+function parse(text: string, delimiter: string, dialect: CsvDialect): ParsedText {
+  if (dialect.quote === "backslash") return parseBackslashQuoted(text, delimiter, dialect);
+  if (usesQuotes(delimiter, dialect)) return parseQuoted(text, delimiter, dialect);
+  return dialect.hasEscapes ? parseEscaped(text, delimiter) : parsePlain(text, delimiter);
+}
+
+function parseQuoted(text: string, delimiter: string, { nullText }: CsvDialect): ParsedText {
   const { data, errors } = Papa.parse<string[]>(text, { delimiter, newline: "\n" });
   const [error] = errors;
   // The last record is either empty, because the text ends with a line end, or the one with the error.
   const records = data.slice(0, error?.row ?? -1);
-  if (error === undefined) return { records };
-  return error.code === "InvalidQuotes" ? { records, fault: closedEarly } : { records, fault: notClosed, isOpen: true };
+  const needsQuotes = nullText !== undefined || text.includes("\\N") || records[0]?.length === 1;
+  const parsed = { records, quoted: needsQuotes ? findQuotedCells(text, delimiter, records) : undefined };
+  if (error === undefined) return parsed;
+  return {
+    ...parsed,
+    ...(error.code === "InvalidQuotes" ? { fault: closedEarly } : { fault: notClosed, isOpen: true }),
+  };
+}
+
+/** Papa Parse does not say which cells were in quotes, so this follows its records through the text. */
+function findQuotedCells(text: string, delimiter: string, records: ParsedText["records"]): boolean[][] {
+  let at = 0;
+  return records.map((cells) =>
+    cells.map((cell, i) => {
+      const isQuoted = text[at] === '"';
+      const length = isQuoted ? cell.replaceAll('"', '""').length + 2 : cell.length;
+      const end = i === cells.length - 1 ? "\n" : delimiter;
+      at = text.indexOf(end, at + length) + end.length;
+      return isQuoted;
+    }),
+  );
+}
+
+/** Hides escaped quotes and delimiters from the parser as lone surrogates, which no decoded text has. The cells keep their backslashes. */
+function parseBackslashQuoted(text: string, delimiter: string, dialect: CsvDialect): ParsedText {
+  const masks = new Map([['\\"', "\\\udc00"]]);
+  if (dialect.hasEscapes) masks.set(`\\${delimiter[0]}`, "\\\udc01");
+  const unmask = (cell: string): string => [...masks].reduce((rest, [pair, mask]) => rest.replaceAll(mask, pair), cell);
+  const masked = text.replace(/\\./gs, (pair) => masks.get(pair) ?? pair);
+  const parsed = parseQuoted(masked, delimiter, dialect);
+  return { ...parsed, records: parsed.records.map((cells) => cells.map(unmask)) };
 }
 
 function parsePlain(text: string, delimiter: string): ParsedText {

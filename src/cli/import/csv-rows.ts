@@ -4,7 +4,7 @@ import { csvLine, csvStyles } from "../command/csv.ts";
 import { decodeCell } from "./csv-cells.ts";
 import { type CsvLayout, type CsvOptions, delimiterNames, findCsvLayout, lacksSpace } from "./csv-layout.ts";
 import { type CsvRecord, csvRecords, isFilled, isOftenUnquoted, quoteRemedy, usesQuotes } from "./csv-records.ts";
-import { areQuotesAmbiguous, CsvWarnings, isCertainlyTotals } from "./csv-warnings.ts";
+import { areQuotesAmbiguous, CsvWarnings, isCertainlyTotals, isFooter } from "./csv-warnings.ts";
 import { jsonLinesCopy } from "./json-rows.ts";
 import type { CopyFormat, ImportSource, SourceRow } from "./row-source.ts";
 import type { SourceText } from "./source-text.ts";
@@ -12,7 +12,7 @@ import type { SourceText } from "./source-text.ts";
 /** `required` are the columns that the URL names. Errors: MK_IMPORT_INVALID. */
 export function csvSource(source: SourceText, required: readonly string[], options: CsvOptions): ImportSource {
   const layout = findCsvLayout(source, required, options);
-  const { delimiter, header, names, width, hasTitle, hasSpaces } = layout;
+  const { delimiter, header, firstLine, names, width, hasTitle, hasSpaces } = layout;
   const hasQuotes = usesQuotes(delimiter, options);
   const hasOneColumn = names.filter(isFilled).length === 1;
   const positions = required.map((name) => names.indexOf(name));
@@ -45,12 +45,12 @@ export function csvSource(source: SourceText, required: readonly string[], optio
     if (cells.length > width || (cells.length < width && !options.fillsRows))
       throw source.invalid(
         line,
-        `the row has ${cells.length} ${cells.length === 1 ? "cell" : "cells"}, but the header in line ${header.line} has ${names.length}`,
+        `the row has ${cells.length} ${cells.length === 1 ? "cell" : "cells"}, but ${options.columns ? "--columns" : `the header in line ${header.line}`} has ${names.length}`,
         widthRemedy(cells),
       );
     // pandas and R write the numbers of the rows in a first column without a name.
     const unnamed = cells.findIndex((cell, i) => i > 0 && labels[i] === undefined && isFilled(cell));
-    if (unnamed >= 0 && !options.skipsUnnamed)
+    if (unnamed >= 0 && !options.skipsUnnamed && options.columns === undefined)
       throw source.invalid(
         line,
         `column ${unnamed + 1} has a value, but no name in the header`,
@@ -61,6 +61,8 @@ export function csvSource(source: SourceText, required: readonly string[], optio
   }
 
   function widthRemedy(cells: readonly string[]): string {
+    if (isFooter(cells)) return "The line looks like a report of the program that wrote the file. Remove it.";
+    if (options.quote === undefined && hasQuotes && cells.some((cell) => cell.includes('\\"'))) return quoteRemedy;
     if (!options.hasEscapes && isOftenUnquoted(delimiter) && cells.some((cell) => cell.endsWith("\\")))
       return "If a backslash escapes the delimiter or the line end behind it, add --escapes. Otherwise correct the row.";
     return cells.length > width
@@ -68,8 +70,8 @@ export function csvSource(source: SourceText, required: readonly string[], optio
       : "If the file leaves out empty last cells, add --fill-rows. Otherwise complete or remove the row. A cell with a line break needs quotes.";
   }
 
-  function rowOf({ line, cells }: CsvRecord): SourceRow {
-    const values = labels.map((_, i) => decodeCell(cells[i] ?? "", options));
+  function rowOf({ line, cells, quoted }: CsvRecord): SourceRow {
+    const values = labels.map((_, i) => decodeCell(cells[i] ?? "", options, quoted?.[i]));
     let fields = "";
     for (const [i, label] of labels.entries())
       if (label !== undefined) fields += `${fields === "" ? "" : ","}${label}${JSON.stringify(values[i])}`;
@@ -77,19 +79,22 @@ export function csvSource(source: SourceText, required: readonly string[], optio
   }
 
   const separators = delimiterNames[delimiter[0]!] ?? JSON.stringify(delimiter[0]);
-  const isPlain = hasQuotes && !options.hasEscapes && !options.stripsApostrophes;
+  const changesCells = options.hasEscapes || options.stripsApostrophes || options.quote === "backslash";
+  const isPlain = hasQuotes && !changesCells && (options.nullText ?? options.columns ?? options.firstRow) === undefined;
   return {
-    description: `CSV with ${separators}, header in line ${header.line}`,
+    description: `CSV with ${separators}, ${header.line === 0 ? "without a header" : `header in line ${header.line}`}`,
     note: hasTitle ? `the header is in line ${header.line}, and the text above it is left out` : undefined,
     // A copy in JSON Lines gives the same rows whether or not the user repeats the options.
     ...(isPlain ? csvCopy(source, layout) : jsonLinesCopy),
     warnings: () => warningTexts ?? [],
     *rows() {
-      const warnings = warningTexts === undefined ? new CsvWarnings(layout, options) : undefined;
+      const warnings = warningTexts === undefined ? new CsvWarnings(layout, options, required.length > 0) : undefined;
       let last = header;
       let count = 0;
-      for (const record of csvRecords(source.chunks(), delimiter, options, header.line)) {
-        if (record.line === header.line) continue;
+      const onBlankText = (line: number): void => warnings?.noteBlankText(line);
+      for (const record of csvRecords(source.chunks(), delimiter, options, firstLine, onBlankText)) {
+        const isSkipped = record.line < (options.firstRow ?? 0) && record.fault === undefined;
+        if (record.line === header.line || isSkipped) continue;
         if (count > 0) warnings?.check(last, false);
         last = hasSpaces ? { ...record, cells: withoutSpaces(record) } : record;
         count++;

@@ -17,6 +17,7 @@ import { print, printJson } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { progressLine } from "../command/progress-line.ts";
 import type { CsvOptions } from "./csv-layout.ts";
+import { csvRecords } from "./csv-records.ts";
 import { csvSource } from "./csv-rows.ts";
 import { firstCharacter, jsonSource } from "./json-rows.ts";
 import { defaultProgressPath, type ImportPlan, planImport, type ImportOptions } from "./plan.ts";
@@ -36,7 +37,7 @@ export const command: CommandSpec = {
     "A broken or ambiguous file sends nothing. Refused rows are written to a file that you can correct and import.",
   ].join("\n"),
   arguments: [
-    { name: "FILE", help: "a CSV file with a header, a JSON array of objects, or JSON Lines" },
+    { name: "FILE", help: "a CSV file, a JSON array of objects, or JSON Lines" },
     { name: "URL", help: "the URL of the message, in which {column} stands for the row's value" },
   ],
   options: {
@@ -86,15 +87,26 @@ export const command: CommandSpec = {
       help: "the delimiter of a CSV file, or `tab`, if it is not recognised",
     },
     "header-line": { type: "number", value: "N", help: "the line of a CSV file's header, if it is not recognised" },
+    columns: {
+      type: "string",
+      value: "NAMES",
+      help: "name the columns of a CSV file, as in id,title; if it has a header, add --header-line or --first-row",
+    },
+    "first-row": { type: "number", value: "N", help: "the line of a CSV file's first row; rows above it are left out" },
     quote: {
       type: "string",
       value: "STYLE",
-      choices: ["double", "none"],
-      help: "whether quotes enclose cells, or are ordinary characters; default double",
+      choices: ["double", "none", "backslash"],
+      help: 'whether a quote within a cell is written as `""`, as an ordinary character, or as `\\"`; default double',
+    },
+    null: {
+      type: "string",
+      value: "TEXT",
+      help: "send a cell with this text, such as `\\N`, as null, unless it is in quotes",
     },
     escapes: {
       type: "boolean",
-      help: "decode `\\N` as null, and other backslash escapes, as PostgreSQL's COPY writes them",
+      help: "decode `\\N` as null, and other backslash escapes, as in the text format of PostgreSQL's COPY",
     },
     "strip-apostrophes": { type: "boolean", help: "remove the apostrophe that a CSV export puts before +, -, = and @" },
     "skip-unnamed": { type: "boolean", help: "leave out all columns without a name, and not only the first" },
@@ -114,7 +126,7 @@ async function run(input: CommandInput): Promise<number> {
   const file = input.arguments["FILE"]!;
   const url = new UrlTemplate(input.arguments["URL"]!);
   const headers = importHeaders(input.lists["header"]!, url.origin);
-  const csvOptions = csvOptionsIn(input);
+  const csvOptions = csvOptionsIn(input, url);
   const keepMs = keepMsIn(values["keep-answers"]);
   const text = new SourceText(file, encodingIn(values["encoding"]));
   try {
@@ -147,16 +159,32 @@ function keepMsIn(given: string | undefined): number | undefined {
   throw new MaceKenError("MK_USAGE", message, { remedy: unitRemedy });
 }
 
-function csvOptionsIn({ values, flags, numbers }: CommandInput): CsvOptions {
+function csvOptionsIn({ values, flags, numbers }: CommandInput, url: UrlTemplate): CsvOptions {
   return {
     delimiter: delimiterIn(values["delimiter"]),
     headerLine: numbers["header-line"],
+    columns: columnsIn(values["columns"], url),
+    firstRow: numbers["first-row"],
+    nullText: values["null"],
     quote: values["quote"] as CsvOptions["quote"],
     hasEscapes: flags["escapes"],
     stripsApostrophes: flags["strip-apostrophes"],
     skipsUnnamed: flags["skip-unnamed"],
     fillsRows: flags["fill-rows"],
   };
+}
+
+function columnsIn(given: string | undefined, url: UrlTemplate): string[] | undefined {
+  if (given === undefined) return undefined;
+  const [record, further] = csvRecords([given], ",", {});
+  const names = record?.cells.map((cell) => cell.trim()) ?? [];
+  if (names.length === 0 || further !== undefined)
+    throw usage(command, "--columns takes names with commas between them");
+  const twice = names.find((name, i) => name !== "" && names.indexOf(name) < i);
+  if (twice !== undefined) throw usage(command, `--columns has ${JSON.stringify(twice)} twice`);
+  const missing = url.columns.find((name) => !names.includes(name));
+  if (missing !== undefined) throw usage(command, `the URL has {${missing}}, but --columns has no such name`);
+  return names;
 }
 
 function delimiterIn(given: string | undefined): string | undefined {
@@ -346,7 +374,13 @@ async function sendRows(
     bar.clear();
     void printNote(`${url.origin.origin} has answered 429, and asks to wait ${span(pauseMs)}`);
   };
-  const settings = { url, headers, concurrency, timeoutMs, skipsUncertain, onRateLimit };
+  const onForeignAnswer = (line: number): void => {
+    bar.clear();
+    void printNote(
+      `${text.path}: the answer to line ${line} lacks the header maceken-turn, so it may not be from a node; such rows count as accepted, so check the URL and whether they are stored`,
+    );
+  };
+  const settings = { url, headers, concurrency, timeoutMs, skipsUncertain, onRateLimit, onForeignAnswer };
   const sender = new RowSender({ ...settings, rows: source.rows(), progress, refused });
   const interrupt = (): void =>
     sender.stop(

@@ -30,6 +30,8 @@ export interface SenderOptions {
   readonly skipsUncertain: boolean;
   /** Called when a 429 begins a pause. */
   onRateLimit(pauseMs: number): void;
+  /** Called for the first row that is accepted without a sign of a node. */
+  onForeignAnswer(line: number): void;
 }
 
 interface Call {
@@ -90,6 +92,7 @@ export class RowSender {
   #isAllRead = false;
   #isRoundDue = false;
   #hasConnected = false;
+  #hasForeignAnswer = false;
   /** The timeout counts from here. Pauses after a 429 move it on, even into the future. */
   #advancedAtMs = performance.now();
   #pausedUntilMs = 0;
@@ -287,6 +290,8 @@ export class RowSender {
     const { counts } = this.#progress;
     switch (verdict.kind) {
       case "accepted":
+        if (verdict.isForeign && !this.#hasForeignAnswer) this.#options.onForeignAnswer(call.line);
+        this.#hasForeignAnswer ||= verdict.isForeign === true;
         counts.accepted++;
         counts.hasRun = true;
         this.#progress.facts.allowedPath ??= call.path;

@@ -5,7 +5,8 @@ import { didNotRunHeader, turnHeader } from "../../node/http/http-protocol.ts";
 import type { HttpReply, NoReply } from "./http-client.ts";
 
 export type RowVerdict =
-  | { readonly kind: "accepted" }
+  /** `isForeign`: nothing shows that a node has answered. It may be the program's own route, or a server that accepts anything. */
+  | { readonly kind: "accepted"; readonly isForeign?: boolean }
   /** `isFromTurn`: the node has looked the idempotency key up, so the answer is also that of earlier tries. */
   | { readonly kind: "refused"; readonly reason: string; readonly mayHaveRun: boolean; readonly isFromTurn: boolean }
   /** The same request may succeed later. */
@@ -36,7 +37,15 @@ export function judgeReply(reply: HttpReply | NoReply): RowVerdict {
   if (status < 300)
     return headers["content-type"]?.toLowerCase().startsWith("text/html") === true
       ? { kind: "denied", reason: "the answer is a web page, and not from a node", status }
-      : accepted;
+      : { kind: "accepted", isForeign: headers[turnHeader] === undefined };
+  if (status < 400 && headers.location !== undefined && headers[turnHeader] === undefined) {
+    const location = headers.location.slice(0, maxReasonLength);
+    return {
+      kind: "denied",
+      reason: `${status}: the server redirects to ${location}, and an import does not follow`,
+      status,
+    };
+  }
   const { code, message } = errorIn(reply.body);
   const reason = `${[status, code].join(" ").trim()}: ${message.slice(0, maxReasonLength) || "no reason is given"}`;
   const didNotRun = headers[didNotRunHeader];

@@ -50,6 +50,10 @@ export const command: CommandSpec = {
     skip: { type: "number", value: "N", min: 0, help: "leave out the first N items" },
     limit: { type: "number", value: "N", help: "show at most N items; default 100 for a table, otherwise all" },
     csv: { type: "boolean", help: "print CSV; strings that a spreadsheet would run get a leading apostrophe" },
+    "quote-empty": {
+      type: "boolean",
+      help: 'with --csv, write a row of one empty cell as "", and not as an empty line',
+    },
     json: { type: "boolean", help: "print JSON: dates, bigints and refs as strings" },
   },
   example: "maceken query ./bank-data 'bank.accounts.values().filter(({ balance }) => balance < 0)'",
@@ -61,6 +65,7 @@ const csvRowsInMemory = 5_000;
 
 async function run({ arguments: given, values, numbers, flags }: CommandInput, node: NodeLogs): Promise<number> {
   if (flags["csv"] === true && flags["json"] === true) throw usage(command, "use either --csv or --json");
+  const emptyLine = flags["quote-empty"] === true ? '""' : "";
   const at = parseMoment(command, values["at"]);
   if (values["app"] !== undefined) await loadApp(values["app"]);
   const states: KernelView[] = [];
@@ -73,7 +78,7 @@ async function run({ arguments: given, values, numbers, flags }: CommandInput, n
   const result = evaluate(given["EXPRESSION"]!, servicesOfParts(states, onProgress), kindsOfParts(states, onProgress));
   const found = itemsOf(result);
   if (found === undefined) {
-    if (flags["csv"] === true) await printCsv(`${csvCell(result)}\n`);
+    if (flags["csv"] === true) await printCsv(`${csvCell(result) || emptyLine}\n`);
     else if (flags["json"] === true) await printJson(plainOf(result) ?? null);
     else await print(`${printView(viewOf(result))}\n`);
     return exitCode.ok;
@@ -83,7 +88,7 @@ async function run({ arguments: given, values, numbers, flags }: CommandInput, n
   const areEntries = result instanceof Map;
   if (flags["json"] === true)
     await printJsonItems(pageOf(all, skip, limit), (item) => JSON.stringify(plainOf(item)) ?? "null");
-  else if (flags["csv"] === true) await printItemsAsCsv(pageOf(all, skip, limit), areEntries);
+  else if (flags["csv"] === true) await printItemsAsCsv(pageOf(all, skip, limit), areEntries, emptyLine);
   else await printTable(all, skip, limit ?? tableRows, areEntries);
   return exitCode.ok;
 }
@@ -99,14 +104,23 @@ function* pageOf(items: Iterable<unknown>, skip: number, limit = Infinity): Gene
 }
 
 /** The first line needs the columns of all items, so the rows wait in a spool. */
-async function printItemsAsCsv(items: Iterable<unknown>, areEntries: boolean): Promise<void> {
+async function printItemsAsCsv(items: Iterable<unknown>, areEntries: boolean, emptyLine: string): Promise<void> {
   const columns = new Map<string, number>();
   const rows = new Spool<string[]>(undefined, csvRowsInMemory);
   for (const item of items) rows.add(Array.from(rowOfItem(item, areEntries, columns), csvCell));
   await printCsv(csvLine([...columns.keys()], csvStyles.untyped));
   const lineOf = (cells: readonly string[]): string =>
-    `${Array.from(columns.values(), (i) => cells[i] ?? "").join(",")}\n`;
-  for (const batch of batchesOf(rows.drain())) await printCsv(batch.map(lineOf).join(""));
+    `${Array.from(columns.values(), (i) => cells[i] ?? "").join(",") || emptyLine}\n`;
+  let hasEmptyLine = false;
+  for (const batch of batchesOf(rows.drain())) {
+    const lines = batch.map(lineOf);
+    hasEmptyLine ||= lines.includes("\n");
+    await printCsv(lines.join(""));
+  }
+  if (hasEmptyLine)
+    process.stderr.write(
+      'some rows are empty lines, which many readers of CSV skip; --quote-empty writes them as ""\n',
+    );
 }
 
 /** Counts all items, and keeps only those of the page. */
