@@ -11,6 +11,7 @@ import { classOf, registerClass } from "../heap/classes/class-registry.ts";
 import { successorOf } from "../heap/loading/retired-classes.ts";
 import { noteStart, throwIfInterrupted, unwindCaller } from "./aborted-calls.ts";
 import { CallFrame, run, suspend, type Step } from "./call-frame.ts";
+import { findMovesInHelpers } from "./changed-helpers.ts";
 import { unusedValue } from "./unused-values.ts";
 import { closeIterator, iterate, iterateAsync } from "./durable-iterators.ts";
 import { DurablePromise } from "./durable-promise.ts";
@@ -52,8 +53,10 @@ function define(
   // Evaluated late, like the names of classes: `persistentName` comes after the static block that registers a class.
   Object.defineProperty(frames, "persistentName", { get: () => nameIn(record?.name ?? "") });
   const formerNames = record?.info?.former?.names;
+  const inner = Number(/\.(\d+)$/.exec(name)?.[1] ?? 0);
   registerClass(frames, nameIn(path), {
     ...(sites && { notes: () => notesOfAwaits(sites(), details?.()) }),
+    ...(details && { fitsNotes: (notes) => findMovesInHelpers(notes, details(), inner).size === 0 }),
     ...(formerNames && { former: { names: formerNames.map(nameIn), privates: {} } }),
   });
   return frames;

@@ -7,10 +7,11 @@
  */
 import { unusedValuesField } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
-import type { CallFrame } from "./call-frame.ts";
+import { classOfInstance, type StandInRecord } from "../heap/classes/class-registry.ts";
+import { type CallFrame, frameFields } from "./call-frame.ts";
 import { type DurablePromise, replaceWaiter } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";
-import { findSameSite, type SameSite, storedSiteOf } from "./same-awaits.ts";
+import { findSameSite, judgeHelpers, type SameSite, storedSiteOf } from "./same-awaits.ts";
 
 type Fields = Record<string, unknown>;
 type FrameClass = new (result: DurablePromise, self: unknown, captured: readonly object[]) => CallFrame & Fields;
@@ -29,6 +30,8 @@ export interface FrameMove {
   readonly hasOtherArguments: boolean;
   /** What a person should check, because the place may be wrong. */
   readonly note: string | undefined;
+  /** Whether only the helpers of the function have changed. */
+  readonly isInPlace?: true;
 }
 
 /** A value of the old frame. `home` is the object that holds it, if it is shared with inner functions. */
@@ -42,6 +45,8 @@ interface Kept {
 /** Returns where the function can resume, or else a message that says why it cannot. */
 export function findMove(stored: object): FrameMove | string {
   const frame = stored as CallFrame & Fields;
+  const { successor } = classOfInstance(frame) as StandInRecord;
+  if (successor !== undefined) return stayInPlace(frame, successor.type as unknown as FrameClass);
   const { same, fallback } = findSameSite(frame);
   const move = typeof same === "string" ? same : moveTo(frame, same);
   if (typeof move !== "string" || fallback === undefined) return move;
@@ -49,14 +54,26 @@ export function findMove(stored: object): FrameMove | string {
   return typeof other === "string" ? move : other;
 }
 
+/** The function has the same text, so the new frame is a copy of the old one. */
+function stayInPlace(frame: CallFrame & Fields, type: FrameClass): FrameMove | string {
+  const verdict = judgeHelpers(frame);
+  if (typeof verdict === "string") return verdict;
+  const names = Object.keys(frame).filter((name) => !frameFields.has(name));
+  const fields = new Map(names.map((name) => [name, (copy: object) => (frame[name] === frame ? copy : frame[name])]));
+  return { ...locationOf(type, frame.$at), fields, hasOtherArguments: false, note: verdict.note, isInPlace: true };
+}
+
+function locationOf(type: FrameClass, at: number): Pick<FrameMove, "type" | "at" | "file" | "line"> {
+  const { $facts } = type.prototype as CallFrame;
+  return { type, at, file: fileOf($facts), line: $facts.lines[at] ?? 0 };
+}
+
 function moveTo(frame: Fields, same: SameSite): FrameMove | string {
   const { now, hasOtherArguments, note } = same;
   const [at, , , ...fields] = now;
   const taken = matchFields(keptBy(frame, same), fields);
   if (typeof taken === "string") return taken;
-  const type = same.type as FrameClass;
-  const { $facts } = type.prototype as CallFrame;
-  return { type, at, fields: taken, file: fileOf($facts), line: $facts.lines[at] ?? 0, hasOtherArguments, note };
+  return { ...locationOf(same.type as FrameClass, at), fields: taken, hasOtherArguments, note };
 }
 
 /** The names of the variables that every call at the await of this outdated frame has stored. */

@@ -6,7 +6,9 @@
  * | a certain place | continues there |
  * | no certain place | continues at the await with its key, if there is one, with a note |
  * | that the place is wrong | is refused. If it is *exempt*, it is treated as in the row above |
+ * | that a step has moved and changed | is refused if the app's `defaults` say so, and otherwise continues with a note |
  *
+ * The last row refuses only calls that 0.7.0 or later has stored, and none in a rollback.
  * A call is exempt if a release before 0.6.0 has stored it, or during a rollback: these starts have always succeeded.
  * A `StandInRecord` represents a stored class that the program no longer has, and its *notes* describe the awaits.
  */
@@ -15,9 +17,11 @@ import { classOfInstance, StandInRecord } from "../heap/classes/class-registry.t
 import { lastName } from "../heap/loading/field-moves.ts";
 import { shapeIn } from "../heap/objects/mark.ts";
 import type { CallFrame } from "./call-frame.ts";
+import { findMovesInHelpers } from "./changed-helpers.ts";
 import { areSequential, type CodeAwait } from "./matching/code-version.ts";
 import { findByKey, inOtherBlocks, type SitePair } from "./matching/equal-keys.ts";
 import { type FrameChanges, FunctionEdit } from "./matching/function-edit.ts";
+import type { PlaceDoubt } from "./matching/moved-actions.ts";
 import type { FunctionRenames } from "./matching/renamed-names.ts";
 import {
   type CurrentFunction,
@@ -33,6 +37,8 @@ import {
 export interface SameSite extends SitePair, Partial<FrameChanges> {
   /** What a person should check, because the place may be wrong. */
   readonly note?: string | undefined;
+  /** Why the call is refused, if the last row of the table applies to it. */
+  readonly refusal?: string | undefined;
 }
 
 export interface SiteVerdict {
@@ -48,15 +54,38 @@ export function exemptFrames(record: StandInRecord): void {
   rolledBack.add(record);
 }
 
+const strictRecords = new WeakSet<StandInRecord>();
+
+/** Lets the frames of a class be refused if a step has moved and changed. */
+export function refuseChangedSteps(record: StandInRecord): void {
+  strictRecords.add(record);
+}
+
 export function findSameSite(frame: CallFrame): SiteVerdict {
   const record = classOfInstance(frame) as StandInRecord;
   if (record.notes.length === 0) return { same: "an earlier release of MaceKen has stored it, without what it awaits" };
-  const shape = shapeIn(frame) ?? record.shapesOfCopies.get(frame);
-  const own = storedFunctionOf(record, shape?.classes[0]?.fields ?? record.notes);
+  const own = ownFunctionOf(frame);
   const isOlder = own.stored.flow === undefined;
   // The log may have a better description of the same text, from a later call.
   const verdict = (isOlder ? storedFunctionOf(record, record.notes) : own).verdictFor(frame);
-  return isOlder || own.isReverted || rolledBack.has(record) ? verdict : { same: verdict.same };
+  if (isOlder || own.isRolledBack) return verdict;
+  const { same } = verdict;
+  return { same: typeof same !== "string" && own.isStrict ? (same.refusal ?? same) : same };
+}
+
+/** For a frame whose function is unchanged, but for its helpers. Returns why it is refused, or else its note. */
+export function judgeHelpers(frame: CallFrame): Pick<SameSite, "note"> | string {
+  const own = ownFunctionOf(frame);
+  const moved = own.movesInHelpers.get(frame.$at);
+  if (moved === undefined) return {};
+  const note = `\`await ${storedSiteOf(frame)![2]}\` ${moved.text}`;
+  return moved.isCertain && own.isStrict ? note : { note };
+}
+
+function ownFunctionOf(frame: CallFrame): StoredFunction {
+  const record = classOfInstance(frame) as StandInRecord;
+  const shape = shapeIn(frame) ?? record.shapesOfCopies.get(frame);
+  return storedFunctionOf(record, shape?.classes[0]?.fields ?? record.notes);
 }
 
 /** The stored description of the await at which an outdated frame waits. */
@@ -69,22 +98,33 @@ export function storedSiteOf(frame: CallFrame): AwaitSite | undefined {
 const storedFunctions = new WeakMap<readonly string[], StoredFunction>();
 
 function storedFunctionOf(record: StandInRecord, notes: readonly string[]): StoredFunction {
-  if (!storedFunctions.has(notes)) storedFunctions.set(notes, new StoredFunction(record, awaitsInNotes(notes)));
+  if (!storedFunctions.has(notes)) storedFunctions.set(notes, new StoredFunction(record, notes));
   return storedFunctions.get(notes)!;
 }
 
 class StoredFunction {
   readonly stored: StoredAwaits;
+  readonly movesInHelpers: ReadonlyMap<number, PlaceDoubt>;
   /** True in a rollback that needs no option, because the version of the app was not raised. */
-  readonly isReverted: boolean;
+  readonly #isReverted: boolean;
   readonly #record: StandInRecord;
   readonly #verdicts = new Map<number, SiteVerdict>();
   #edit: FunctionEdit | undefined;
 
-  constructor(record: StandInRecord, stored: StoredAwaits) {
+  constructor(record: StandInRecord, notes: readonly string[]) {
+    const details = (record.successor?.type.prototype as CallFrame | undefined)?.$facts.details?.();
     this.#record = record;
-    this.stored = stored;
-    this.isReverted = isReverted(record);
+    this.stored = awaitsInNotes(notes);
+    this.movesInHelpers = findMovesInHelpers(notes, details, parseFunctionName(record.compiledName).inner);
+    this.#isReverted = record.successor === undefined ? isReverted(record) : record.isSuccessorOlder;
+  }
+
+  get isRolledBack(): boolean {
+    return this.#isReverted || rolledBack.has(this.#record);
+  }
+
+  get isStrict(): boolean {
+    return strictRecords.has(this.#record) && this.stored.flow?.actions !== undefined && !this.isRolledBack;
   }
 
   verdictFor({ $at, $this }: CallFrame): SiteVerdict {
@@ -108,11 +148,20 @@ class StoredFunction {
     const from = edit.old.awaits.find((each) => each.inner === inner && each.at === at)!;
     const keyed = typeof byKey === "string" ? undefined : awaitOf(byKey, edit, functions);
     const problem = keyed && edit.whyWrong(from, keyed);
-    const note = about(problem ?? "cannot be identified with certainty, and was matched by its position");
-    const fallback = typeof byKey === "string" ? undefined : { ...byKey, note };
+    const doubtsAbout = (place: CodeAwait, doubt: string | undefined): Pick<SameSite, "note" | "refusal"> => {
+      const moved = edit.findMovedAction(from, place);
+      const facts = [doubt, moved?.text, edit.noteOnValues(from, place)].filter((fact) => fact !== undefined);
+      return {
+        note: facts.length > 0 ? about(facts.join("; it also ")) : undefined,
+        refusal: moved?.isCertain ? about(moved.text) : undefined,
+      };
+    };
+    const byPosition = "cannot be identified with certainty, and was matched by its position";
+    const doubts = problem === undefined ? keyed && doubtsAbout(keyed, byPosition) : { note: about(problem) };
+    const fallback = typeof byKey === "string" ? undefined : { ...byKey, ...doubts };
     const to = edit.pairs.get(from);
     if (to === undefined) {
-      if (fallback !== undefined) return { same: problem === undefined ? fallback : note, fallback };
+      if (fallback !== undefined) return { same: problem === undefined ? fallback : about(problem), fallback };
       const { length } = edit.equalsOf(from);
       return { same: length > 1 ? about(`is there ${length} times now, so it is not certain which it was`) : byKey };
     }
@@ -126,7 +175,7 @@ class StoredFunction {
     const now = facts.sites!().find((site) => site[0] === to.at)!;
     const doubt = this.#noteOnName() ?? edit.noteOn(from, to);
     const hasOtherArguments = from.limited !== to.limited;
-    return { same: { before, now, type, hasOtherArguments, ...changes, note: doubt && about(doubt) }, fallback };
+    return { same: { before, now, type, hasOtherArguments, ...changes, ...doubtsAbout(to, doubt) }, fallback };
   }
 
   /** Undefined if the text is the same, if there are several functions of the name, or if the new one has no flow. */

@@ -71,6 +71,40 @@ export interface FunctionFlow {
   /** The other async methods of its class, and those of them that have the same text. */
   readonly siblings: readonly string[];
   readonly twins: readonly string[];
+  /** Absent before 0.7.0. They are no field of the points, because 0.6.0 compares those whole. */
+  readonly actions?: FlowActions;
+}
+
+export interface FlowActions {
+  readonly points: readonly (readonly FlowAction[])[];
+  /** If other methods of its class await the function, what they do before and after that. */
+  readonly callers?: readonly [before: readonly FlowAction[], after: readonly FlowAction[]] | undefined;
+}
+
+/** Something that a point does, by itself or in a helper that it calls. */
+export interface FlowAction {
+  /** `work` is an effect, a message or a timer. A `doubtful` action may do nothing, like a `direct` call whose result is used. */
+  readonly kind: "work" | "write" | "call" | "doubtful";
+  /** `outside mail` or `pay()`. For a write, `=`, or `-` if it removes something, and then the properties below the field. */
+  readonly name: string;
+  /** The receiver, if it is known: `.` for `this`, `.name` for a field, or the label of an address. */
+  readonly of?: string | undefined;
+  /** What its arguments are computed from: variables, properties as `.name`, and literals as from `traitOfLiteral`. */
+  readonly traits: readonly string[];
+  /** The helper that the point calls, as `name()`. */
+  readonly via?: string | undefined;
+  /** Whether it follows an await of that helper. */
+  readonly isLate?: true | undefined;
+}
+
+/** Any literal but a number is a *label*: it says which step is meant, while amounts and delays often change. */
+export function traitOfLiteral(value: unknown): string {
+  const isNumber = typeof value === "number" || typeof value === "bigint";
+  return `${isNumber ? "%" : "'"}${contentHash(String(value)).slice(0, 6)}`;
+}
+
+export function isLabelTrait(trait: string): boolean {
+  return trait.startsWith("'");
 }
 
 /** An await, a simple statement or a condition. */

@@ -118,6 +118,17 @@ export const defaultsTable = {
     after: [true, "`startNode` refuses a `server` that it cannot use, such as an Express app"],
     keep: "remove `server`",
   },
+  refusesChangedSteps: {
+    since: "0.7",
+    before: [false, "a suspended call continues with a note if a step has moved past its `await` and also changed"],
+    after: [true, "a start is refused if a step has moved past the `await` of a suspended call and also changed"],
+    keep: "an entry in `static resume`",
+  },
+  blamesAppForFrames: {
+    since: "0.7",
+    before: [false, "`MK_FRAMES_OUTDATED` has the exit code 1"],
+    after: [true, "`MK_FRAMES_OUTDATED` has the exit code 6, like other errors of an app that does not fit its data"],
+  },
   renewsVolatiles: {
     since: "0.7",
     before: [false, "volatile fields keep their changes when the node repeats a handler or a `restarted()`"],

@@ -4,6 +4,7 @@
  */
 import type {
   AwaitHints,
+  FlowAction,
   FlowAwait,
   FlowHints,
   FunctionFlow,
@@ -22,9 +23,12 @@ import {
   precedes,
   spellTerm,
 } from "./code-version.ts";
+import { actionsAround, findMovedAction, isAwaitedElsewhere, type PlaceDoubt } from "./moved-actions.ts";
 import { findMovedStep, findRegroupedAwait, isInOtherBranch, type MovedStep } from "./moved-steps.ts";
+import { guessActions } from "./older-actions.ts";
 import { reconstructVersion } from "./older-versions.ts";
 import { pairAwaits } from "./paired-awaits.ts";
+import { findRedefinedVariable } from "./redefined-variables.ts";
 import { currentNames, findExchangedNames, type FunctionRenames } from "./renamed-names.ts";
 
 /** How the values of an old frame become those of a new one. A *content* is a site's description of a field. */
@@ -37,6 +41,8 @@ export interface FrameChanges {
   readonly counters: readonly string[];
 }
 
+const displaced = "has moved, and another such call is in its place now";
+
 export class FunctionEdit {
   readonly old: CodeVersion;
   readonly current: CodeVersion;
@@ -46,12 +52,14 @@ export class FunctionEdit {
   readonly #hints: FlowHints;
   /** What the names of the old version have become. */
   readonly #names: readonly string[];
+  readonly #renames: FunctionRenames;
 
   /** `inner`: the number of the stored function among the inner functions. */
   constructor(stored: StoredAwaits, inner: number, flow: FunctionFlow, hints: FlowHints, renames: FunctionRenames) {
     this.#stored = stored;
     this.#flow = flow;
     this.#hints = hints;
+    this.#renames = renames;
     this.current = codeVersionOf(flow);
     if (stored.flow === undefined) {
       const awaits = new Map(this.current.awaits.map((each) => [each, this.#hintsOf(each)]));
@@ -73,12 +81,48 @@ export class FunctionEdit {
       return `is in a loop that was merged with, or split from, that of the await in line ${this.#hints.lines[regrouped.index]}`;
     if (isInOtherBranch(this.old, from, this.current, to)) return "is in another branch now";
     const isTaken = [...this.pairs].some(([old, now]) => (old === from) !== (now === to));
-    return isTaken ? "has moved, and another such call is in its place now" : undefined;
+    return isTaken ? displaced : undefined;
   }
 
   #formatMove({ step, isSkipped, isCertain }: MovedStep): string {
     const what = `the ${step.kind === "await" ? "await" : "statement"} in line ${this.#hints.lines[step.index]}`;
     return `has changed places with ${what}, which the call ${isCertain ? "would" : "may"} ${isSkipped ? "skip" : "repeat"}`;
+  }
+
+  /** Finds a step that has moved past the await by what it does, whatever its text. */
+  findMovedAction(from: CodeAwait, to: CodeAwait): PlaceDoubt | undefined {
+    const { flow, sites } = this.#stored;
+    const { actions } = this.#flow;
+    if (flow === undefined || actions === undefined) return undefined;
+    const renames = new Map([...this.#renames, ...flow.names.map((name, at) => [name, this.#names[at]!] as const)]);
+    const rename = (name: string): string => renames.get(name) ?? name;
+    const renamed = ({ name, of, via, traits }: FlowAction): Omit<FlowAction, "kind"> => ({
+      name: of === "." ? rename(name) : name,
+      of: of && rename(of),
+      via: via && rename(via),
+      traits: traits.map(rename),
+    });
+    const olds =
+      flow.actions === undefined
+        ? actionsAround(from, this.old, guessActions(this.old, sites, from.inner, this.current, actions))
+        : actionsAround(from, this.old, flow.actions).map((each) => ({ ...each, ...renamed(each) }));
+    // A call that has begun without a caller does not get one.
+    const callers = flow.actions?.callers && actions.callers;
+    const news = actionsAround(to, this.current, { ...actions, callers });
+    if (!this.pairs.has(from) && isAwaitedElsewhere(olds, news, from, to)) return { text: displaced, isCertain: true };
+    return findMovedAction(olds, news, this.#hints.lines);
+  }
+
+  /** Says which variable may have another meaning now. */
+  noteOnValues(from: CodeAwait, to: CodeAwait): string | undefined {
+    const { flow } = this.#stored;
+    if (flow === undefined) return undefined;
+    const name = findRedefinedVariable(
+      { at: from, version: this.old, flow, names: this.#names },
+      { at: to, version: this.current, flow: this.#flow, names: this.#flow.names },
+    );
+    if (name === undefined) return undefined;
+    return `keeps the old value of \`${name}\`, although its definition and its use have both changed; if it means something else now, give it a new name`;
   }
 
   /** Says what a person should check about a pair. */

@@ -1,6 +1,6 @@
 /** All exit codes of `maceken`. Scripts and supervisors rely on them, so a number never changes its meaning. */
 import type { ErrorCode } from "../../base/error-codes.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { isAppBlamed, MaceKenError } from "../../base/error.ts";
 
 export const exitCode = {
   ok: 0,
@@ -71,5 +71,6 @@ const byCode: Partial<Record<ErrorCode, number>> = {
 };
 
 export function exitCodeOf(error: unknown): number {
-  return error instanceof MaceKenError ? (byCode[error.code as ErrorCode] ?? exitCode.failure) : exitCode.bug;
+  if (!(error instanceof MaceKenError)) return exitCode.bug;
+  return isAppBlamed(error) ? exitCode.appFailed : (byCode[error.code as ErrorCode] ?? exitCode.failure);
 }

@@ -60,6 +60,8 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   refusesUnknownOptions: () => false,
   // The dry run does not see the options of `startNode`.
   refusesWrongServer: () => false,
+  refusesChangedSteps: () => true,
+  blamesAppForFrames: () => true,
   assertionsEndNode: () => true,
   refusesRepeatedUpgrade: () => true,
   movesSchedules: () => true,

@@ -1,5 +1,5 @@
 /** The IPC protocol between the parent of `maceken run --parts` and its children. */
-import { MaceKenError } from "../../base/error.ts";
+import { blameApp, isAppBlamed, MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
 import type { HostPort } from "../../transport/transport.ts";
@@ -109,15 +109,19 @@ export interface ChildRefusal {
   readonly details: unknown;
   /** The stack trace of the error's cause in the program. */
   readonly stack: string | undefined;
+  readonly blamesApp?: boolean;
 }
 
-export function refusalOfError({ code, message, remedy, details, cause }: MaceKenError): ChildRefusal {
-  return { code, message, remedy, details, stack: cause instanceof Error ? cause.stack : undefined };
+export function refusalOfError(error: MaceKenError): ChildRefusal {
+  const { code, message, remedy, details, cause } = error;
+  const stack = cause instanceof Error ? cause.stack : undefined;
+  return { code, message, remedy, details, stack, blamesApp: isAppBlamed(error) };
 }
 
 /** `index` is the part that the message should name, if any. */
-export function errorOfRefusal({ code, message, remedy, details, stack }: ChildRefusal, index?: number): MaceKenError {
+export function errorOfRefusal(refusal: ChildRefusal, index?: number): MaceKenError {
+  const { code, message, remedy, details, stack, blamesApp = false } = refusal;
   const cause = stack === undefined ? undefined : Object.assign(new Error(), { stack });
   const text = index === undefined ? message : `part ${index}: ${message}`;
-  return new MaceKenError(code as ErrorCode, text, { remedy, details, cause });
+  return blameApp(new MaceKenError(code as ErrorCode, text, { remedy, details, cause }), blamesApp);
 }

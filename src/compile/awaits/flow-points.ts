@@ -4,6 +4,7 @@
  * there. Loops count as running once, so the order is partial: points in exclusive branches are unordered.
  */
 import type { FlowPoint } from "../../base/frame-class.ts";
+import { isDiagnostic } from "../actions/function-actions.ts";
 import { bare, forEachChild, isFunction, type Node, someChild } from "../text/ast.ts";
 import { isDurable } from "./async-storage.ts";
 import { awaitedBy, endOfPath } from "./await-calls.ts";
@@ -24,6 +25,8 @@ export class FlowPoints {
   readonly points: FlowPoint[] = [];
   /** The offset of each point in the source. */
   readonly offsets: number[] = [];
+  /** The code of each point. */
+  readonly nodes: Node[][] = [];
   /** The point of each await, and of the head of each loop. */
   readonly indexes = new Map<Node, number>();
   readonly #variables: Variables;
@@ -57,6 +60,7 @@ export class FlowPoints {
     });
     this.#beforePrevious = before;
     this.offsets.push(at.start);
+    this.nodes.push(pieces.filter((piece) => typeof piece !== "string"));
     this.#path = { ...this.#path, before: before | bit };
     this.#own |= bit;
     return index;
@@ -301,15 +305,9 @@ function rangesOf(bits: bigint): number[] {
 
 /** Whether a statement may change something. */
 function hasEffect(node: Node): boolean {
-  if (node.type === "CallExpression") return !isDiagnostic(node["callee"]);
-  return isWrite(node) || someChild(node, hasEffect);
-}
-
-/** Recognises log lines and assertions by their customary names. */
-function isDiagnostic(callee: Node): boolean {
-  const receiver = endOfPath(callee["object"]);
-  if (receiver === "console" || receiver === "assert" || callee["name"] === "assert") return true;
-  return /^log(ger)?$/.test(receiver) && /^(trace|debug|log|info|warn|error)$/.test(endOfPath(callee));
+  if (node.type !== "CallExpression") return isWrite(node) || someChild(node, hasEffect);
+  const { callee } = node;
+  return callee.name !== "assert" && !isDiagnostic(endOfPath(callee.object), endOfPath(callee));
 }
 
 function isWrite(node: Node): boolean {

@@ -12,6 +12,7 @@ import {
   functionHashOf,
   type InitialValue,
 } from "../../base/frame-class.ts";
+import { actionsOf } from "../actions/function-actions.ts";
 import { forEachChild, isFunction, isLoop, type Node, someChild } from "../text/ast.ts";
 import type { Variable } from "../text/scopes.ts";
 import { structureOf } from "../text/structure.ts";
@@ -44,6 +45,8 @@ export function frameHashOf(fn: Node): string {
 }
 
 export class FlowWriter {
+  readonly #outermost: Node;
+  readonly #constants: Constants;
   readonly #variables: Variables;
   readonly #sites: AwaitSites;
   readonly #terms: CodeTerms;
@@ -54,6 +57,8 @@ export class FlowWriter {
   readonly #hints: AwaitHints[] = [];
 
   constructor(outermost: Node, variables: Variables, sites: AwaitSites, constants: Constants) {
+    this.#outermost = outermost;
+    this.#constants = constants;
     this.#firstValues = new FirstValues(variables, constants);
     this.#variables = variables;
     this.#sites = sites;
@@ -106,6 +111,7 @@ export class FlowWriter {
       callees: Object.fromEntries(called.map(([each, method]) => [`${each}()`, namelessHashOf(method)])),
       siblings: siblings.map(([each]) => each).sort(),
       twins: siblings.flatMap(([each, method]) => (frameHashOf(method) === hash ? [each] : [])),
+      actions: actionsOf(this.#outermost, this.#points.nodes, { methods, functions, constants: this.#constants }),
     };
   }
 

@@ -57,6 +57,8 @@ export interface ClassMembers {
    * the class, for programs that no longer have it.
    */
   readonly notes?: () => readonly string[];
+  /** If this returns false, the objects that were stored with these notes are loaded with a stand-in. */
+  readonly fitsNotes?: (stored: readonly string[]) => boolean;
   /** Names that a minifier has chosen (lasting-names.ts). */
   readonly minified?: readonly string[];
   /** What earlier versions of MaceKen called the class and its private fields. */

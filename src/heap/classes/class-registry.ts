@@ -232,6 +232,10 @@ export class StandInRecord extends ClassRecord {
   readonly isConstant: boolean;
   /** The notes that the log has kept about the class, for programs that no longer have it. */
   notes: readonly string[] = [];
+  /** The program's class of the same name, if that does not fit the stored notes. */
+  successor: ClassRecord | undefined;
+  /** Whether the log has had the successor's notes first, so that the program has gone back to them. */
+  isSuccessorOlder = false;
   /** Whether its objects are the frames of an async function. */
   readonly isOfFrames: boolean;
   /** The shapes of its frames that are not in the heap, and so have no mark. Each shape has its own notes. */

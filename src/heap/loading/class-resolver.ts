@@ -12,11 +12,13 @@ import { staticsBeside } from "../classes/constants.ts";
 import { constantOfClasses } from "../objects/constant-definition.ts";
 import { matchPrivates } from "../objects/private-names.ts";
 import type { ClassResolver } from "../objects/shape-format.ts";
-import type { Shape, StoredClass } from "../objects/shapes.ts";
+import { type Shape, type StoredClass, sameKeys } from "../objects/shapes.ts";
 
 export class StoredClasses {
   readonly #standIns = new Map<string, StandInRecord>();
   readonly #names = new Set<string>();
+  /** The classes whose present notes the log has had so far. */
+  readonly #withEqualNotes = new Set<ClassRecord>();
   readonly #privates = new Map<Shape, PrivatesPlan>();
 
   /** Stand-ins for the classes that the program does not have. */
@@ -30,11 +32,15 @@ export class StoredClasses {
     const resolved = resolveClass(name);
     const found =
       resolved instanceof ClassRecord && isUnrelatedNamesake(resolved, name, classes, keys) ? none : resolved;
-    if (found instanceof ClassRecord) return found;
+    const successor = found instanceof ClassRecord ? found : undefined;
+    if (successor !== undefined && this.#fits(successor, classes[0]?.fields ?? [])) return successor;
     let standIn = this.#standIns.get(name);
     if (standIn === undefined) {
       const isConstant = constantOfClasses(classes)?.isStatic === true;
-      standIn = new StandInRecord(name, isConstant ? staticsBeside(name) : found.candidates, kind, isConstant);
+      const { candidates } = found instanceof ClassRecord ? none : found;
+      standIn = new StandInRecord(name, isConstant ? staticsBeside(name) : candidates, kind, isConstant);
+      standIn.successor = successor;
+      standIn.isSuccessorOlder = successor !== undefined && this.#withEqualNotes.has(successor);
       standIn.allMissing = this.#standIns;
       standIn.allNames = this.#names;
       this.#standIns.set(name, standIn);
@@ -46,6 +52,12 @@ export class StoredClasses {
     }
     return standIn;
   };
+
+  #fits(record: ClassRecord, notes: readonly string[]): boolean {
+    if (record.info?.fitsNotes === undefined) return true;
+    if (sameKeys(notes, record.info.notes!())) this.#withEqualNotes.add(record);
+    return record.info.fitsNotes(notes);
+  }
 
   privatesOf(shape: Shape): PrivatesPlan {
     let plan = this.#privates.get(shape);

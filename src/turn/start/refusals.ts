@@ -4,8 +4,10 @@ import { MaceKenError } from "../../base/error.ts";
 export class Refusals {
   readonly #errors: MaceKenError[] = [];
 
-  add(...error: ConstructorParameters<typeof MaceKenError>): void {
-    this.#errors.push(new MaceKenError(...error));
+  add(...given: ConstructorParameters<typeof MaceKenError>): MaceKenError {
+    const error = new MaceKenError(...given);
+    this.#errors.push(error);
+    return error;
   }
 
   /** Returns undefined if the check refuses the start. */

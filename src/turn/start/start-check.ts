@@ -2,6 +2,7 @@
  * Checks at a start whether the app fits the stored data, awake or asleep, and plans the restart turn. The loader calls the methods in the
  * order in which they stand here. It builds the heap after `lastCode`, and runs the restart turn after `requireFit`.
  */
+import { refuseChangedSteps } from "../../async/same-awaits.ts";
 import type { NodePart } from "../../base/part.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { HeapLoader } from "../../heap/heap-loader.ts";
@@ -132,6 +133,7 @@ export class StartCheck {
     // A commit need not raise the version, so it can also be taken back under the same one.
     const isRollback = app.version <= state.version && (takesBack === true || takesBack === state.version);
     this.#rolledBackFrames = exemptRolledBack(state, this.#loader.classes.missing, asleep, isRollback);
+    if (app.defaults.refusesChangedSteps) for (const record of this.#loader.classes.missing) refuseChangedSteps(record);
     const sleepers = new SleeperPlan(state, asleep, app.version, this.#last!);
     this.findings.sleeperPlan = sleepers;
     const constants = [...this.#loader.changedConstants, ...sleepers.changedConstants];

@@ -99,7 +99,11 @@ function becomes(
   if ("method" in fate) return { becomes: "resumed", where: fate.method, why: null };
   if ("why" in fate) return lost(fate.why);
   const { move } = fate;
-  const moved = { becomes: "moved", where: `${move.file}:${move.line}`, why: null } as const;
+  const moved = {
+    becomes: move.isInPlace ? "unchanged" : "moved",
+    where: `${move.file}:${move.line}`,
+    why: null,
+  } as const;
   return { ...moved, ...(move.hasOtherArguments && { keepsArguments: true }), ...(move.note && { note: move.note }) };
 }
 

@@ -26,8 +26,9 @@ export type FrameFate = { readonly method: string } | { readonly move: FrameMove
 
 export function fateOf(frame: object): FrameFate {
   const method = resumeMethodOf(frame);
-  if (method !== undefined) return { method };
   const move = findMove(frame);
+  // An entry of `static resume` applies to an unchanged function only if its call would otherwise be refused.
+  if (method !== undefined && (typeof move === "string" || !move.isInPlace)) return { method };
   if (typeof move !== "string") return { move };
   const remark = whyNotResumed(frame, false);
   return { why: remark === undefined ? move : `${move}; ${remark}` };

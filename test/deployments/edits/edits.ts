@@ -21,6 +21,8 @@ export interface Edit {
   readonly mustStart?: true;
   /** The same for a take-back. */
   readonly mustTakeBack?: true;
+  /** Whether no step moves, although calls may be refused for other reasons. */
+  readonly keepsOrder?: true;
   /** Whether frames as 0.5.0 stores them must continue too. */
   readonly fitsOlderFrames?: true;
   /** Beside another edit, the same texts could come from other edits, so the judge could not tell what is right. */
@@ -29,7 +31,7 @@ export interface Edit {
   apply(author: Author): void;
 }
 
-const harmless = { mustStart: true, mustTakeBack: true } as const;
+const harmless = { mustStart: true, mustTakeBack: true, keepsOrder: true } as const;
 
 const isLabelled = (statement: Statement): statement is Step => statement.kind === "step" && "label" in statement;
 const isTry = (statement: Statement) => statement.kind === "try";
@@ -62,6 +64,35 @@ function wrap({ random, workflow }: Author, maxLength: number, wrapper: (body: B
   for (const step of hoisted) step.isHoisted = true;
   const declarations = hoisted.map(({ result }): Statement => ({ kind: "let", variable: result! }));
   block.splice(start, body.length, ...declarations, wrapper(body));
+}
+
+function labelledSteps({ workflow }: Author): Step[] {
+  return allSteps(workflow.body).filter(isLabelled);
+}
+
+function moveWithinBlock({ random, workflow }: Author): Step | undefined {
+  const block = random.from(allBlocks(workflow.body));
+  const step = random.from(block.filter(isLabelled));
+  if (step === undefined) return undefined;
+  block.splice(block.indexOf(step), 1);
+  block.splice(random.below(block.length + 1), 0, step);
+  return step;
+}
+
+function moveAnywhere(author: Author): void {
+  const moved: Block = [];
+  replace(author, isLabelled, (step) => {
+    moved.push(step);
+    return [];
+  });
+  for (const step of moved) insert(author, step);
+}
+
+/** Changes the text of a step, but not what it does. */
+function rewrite({ random }: Author, step: Step | undefined): void {
+  if (step === undefined) return;
+  step.hasOptions = random.chance(50);
+  if (!step.hasOptions || random.chance(50)) step.wrapper = random.from(["helper", "race"] as const);
 }
 
 export const edits: readonly Edit[] = [
@@ -157,26 +188,19 @@ export const edits: readonly Edit[] = [
     apply: (author) => replace(author, isLabelled, (step) => [{ ...step, label: `${step.label}'` }]),
   },
   { name: "remove a step", ...harmless, comesAlone: true, apply: (author) => replace(author, isLabelled, () => []) },
+  { name: "move a step within its block", mustTakeBack: true, apply: moveWithinBlock },
+  { name: "move a step anywhere", apply: moveAnywhere },
   {
-    name: "move a step within its block",
-    mustTakeBack: true,
-    apply({ random, workflow }) {
-      const block = random.from(allBlocks(workflow.body));
-      const step = random.from(block.filter(isLabelled));
-      if (step === undefined) return;
-      block.splice(block.indexOf(step), 1);
-      block.splice(random.below(block.length + 1), 0, step);
-    },
+    name: "rewrite a step",
+    keepsOrder: true,
+    apply: (author) => rewrite(author, author.random.from(labelledSteps(author))),
   },
+  { name: "move and rewrite a step", apply: (author) => rewrite(author, moveWithinBlock(author)) },
   {
-    name: "move a step anywhere",
+    name: "move a step, and give all steps options",
     apply(author) {
-      const moved: Block = [];
-      replace(author, isLabelled, (step) => {
-        moved.push(step);
-        return [];
-      });
-      for (const step of moved) insert(author, step);
+      moveWithinBlock(author);
+      for (const step of labelledSteps(author)) step.hasOptions = true;
     },
   },
 ];

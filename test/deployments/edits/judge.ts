@@ -162,8 +162,14 @@ export class JudgedCall {
 export async function nativeLog(workflow: Workflow, { flags, failures }: Inputs): Promise<string[]> {
   const log: string[] = [];
   const note = (...words: unknown[]): void => void log.push(words.join(" "));
-  const service = new Function(`return { ${textOf(workflow)} }`)();
-  Object.assign(service, { flags, items, note, turn: { within: (_: string, promise: unknown) => promise } });
+  const service = new Function(`return new class { ${textOf(workflow)} }`)();
+  Object.assign(service, {
+    flags,
+    items,
+    options: [],
+    note,
+    turn: { within: (_: string, promise: unknown) => promise },
+  });
   let count = 0;
   for (const callee of callees)
     service[callee] = async (...values: unknown[]) => {

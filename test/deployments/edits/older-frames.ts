@@ -7,3 +7,10 @@ export function withoutFlows(code: string): string {
   assert.notEqual(changed, code);
   return changed;
 }
+
+/** Hides the actions in compiled code. Its frames then have the notes that 0.6.0 stores. */
+export function withoutActions(code: string): string {
+  const changed = code.replaceAll('\\"actions\\":', '\\"unknown\\":');
+  assert.notEqual(changed, code);
+  return changed;
+}

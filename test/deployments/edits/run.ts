@@ -6,7 +6,7 @@ import { drawWorkflow, flagCount } from "./draw.ts";
 import { type Edit, edited, edits } from "./edits.ts";
 import { type Inputs, JudgedCall, nativeLog } from "./judge.ts";
 import { withoutFlows } from "./older-frames.ts";
-import { allSteps, argument, callees, hasStep, items, textOf, type Workflow } from "./workflow.ts";
+import { allStatements, allSteps, argument, callees, hasStep, items, textOf, type Workflow } from "./workflow.ts";
 
 interface Commit {
   readonly before: Workflow;
@@ -26,10 +26,10 @@ interface Trial extends Inputs {
 
 export type Outcome = "continued" | "refused" | "taken back";
 
-/** Consecutive seeds go through all edits, and every third round adds further edits to each. */
+/** Consecutive seeds go through all edits, and two rounds of three combine each with one or two further edits. */
 function drawCommit(seed: number, random: Random): Commit {
   const first = edits[seed % edits.length]!;
-  const isMixed = Math.floor(seed / edits.length) % 3 === 2 && !first.comesAlone;
+  const isMixed = Math.floor(seed / edits.length) % 3 > 0 && !first.comesAlone;
   for (;;) {
     const others = Array.from({ length: isMixed ? 1 + random.below(2) : 0 }, () =>
       random.from(edits.filter(({ comesAlone }) => !comesAlone)),
@@ -46,6 +46,14 @@ function replacesStep(before: Workflow, after: Workflow): boolean {
   const onlyIn = (one: Workflow, other: Workflow): string[] =>
     allSteps(one.body).flatMap(({ id, callee }) => (hasStep(other.body, id) ? [] : [callee]));
   return onlyIn(before, after).some((callee) => onlyIn(after, before).includes(callee));
+}
+
+/** Other edits may hide the rename of a method, and the counter of a new loop may hide that of another counter. */
+function hidesRename({ before, after, edits }: Commit): boolean {
+  const renamesCounter = allStatements(before.body).some(
+    (each) => each.kind === "increment" && before.variableNames[each.variable] !== after.variableNames[each.variable],
+  );
+  return before.name !== after.name || (renamesCounter && edits.some(({ name }) => name === "add a retry loop"));
 }
 
 /** One trial for each await that some of the drawn inputs reach. */
@@ -72,7 +80,7 @@ function drawTrials(workflow: Workflow, random: Random): Trial[] {
 
 /** Each step waits for an event, which the message `use` settles. */
 function membersOf(workflow: Workflow): string {
-  return `items = ${JSON.stringify(items)}; flags; failures; event; count = 0;
+  return `items = ${JSON.stringify(items)}; options = []; flags; failures; event; count = 0;
     make(flags, failures) { this.flags = flags; this.failures = failures; void this.report(this.${workflow.name}("${argument}")); }
     async report(call) { try { await call; this.note("done"); } catch { this.note("failed"); } this.event = undefined; }
     note(...words) { this.log.push(words.join(" ")); }
@@ -89,13 +97,14 @@ function membersOf(workflow: Workflow): string {
 }
 
 const maxSteps = 500;
+const options = 'defaults: "0.7"';
 
 function runTrial(commit: Commit, trial: Trial): Outcome {
   const { before, after } = commit;
   const judged = new JudgedCall(before, trial);
   const isOlder = trial.isOlder && commit.edits.every(({ fitsOlderFrames }) => fitsOlderFrames);
   const node = new VersionedNode(
-    { order: membersOf(before), ...(isOlder && { compiled: withoutFlows }) },
+    { order: membersOf(before), options, ...(isOlder && { compiled: withoutFlows }) },
     trial.sleeps,
   );
   const advance = (count: number): void => {
@@ -104,15 +113,17 @@ function runTrial(commit: Commit, trial: Trial): Outcome {
   };
   const deploy = (workflow: Workflow, takesBack: boolean): boolean => {
     const what = takesBack ? "the take-back" : "the deployment";
-    const refusal = node.deploy({ order: membersOf(workflow), version: takesBack ? 1 : 2, takesBack });
+    const refusal = node.deploy({ order: membersOf(workflow), options, version: takesBack ? 1 : 2, takesBack });
     const hasPlace = hasStep(workflow.body, judged.waitsAt!);
+    if (commit.edits.every(({ keepsOrder }) => keepsOrder))
+      assert.doesNotMatch(refusal?.message ?? node.notes("warn").join(), /places with the (?:call|write)/);
     if (refusal === undefined) {
       assert.ok(hasPlace, `${what} has started, although step ${judged.waitsAt} is gone`);
       judged.continueIn(workflow);
       return true;
     }
     assert.equal(refusal.code, "MK_FRAMES_OUTDATED", refusal.message);
-    const isCombinable = !takesBack && commit.edits.every(({ name }) => name !== "rename the method");
+    const isCombinable = !takesBack && !hidesRename(commit);
     const isHarmless = commit.edits.every((edit) => edit[takesBack ? "mustTakeBack" : "mustStart"]);
     const mustStart = isHarmless && (commit.edits.length === 1 || isCombinable);
     assert.ok(!(mustStart && hasPlace), `${what} is refused at step ${judged.waitsAt}: ${refusal.message}`);

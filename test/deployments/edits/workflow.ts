@@ -13,6 +13,10 @@ export interface Step {
   /** Whether the result has a `let` of its own, further up. */
   isHoisted?: boolean;
   hasTimeout?: boolean;
+  /** Whether it has a last argument that does not show in the log. */
+  hasOptions?: boolean;
+  /** Another way to write the same call. */
+  wrapper?: "helper" | "race";
 }
 
 export type Statement =
@@ -79,11 +83,23 @@ export function textOf({ name, variableNames: names, body }: Workflow): string {
     `{${lines.map((line) => `\n${line}`.replaceAll("\n", "\n  ")).join("")}\n}`;
   const block = (statements: Block, ...last: string[]): string => braced(...statements.map(text), ...last);
 
-  function stepText({ id, callee, label, reads, result, isHoisted, hasTimeout }: Step): string {
-    const values = label === undefined ? [] : [`"${label}"`, ...reads.map((variable) => names[variable])];
+  const helpers: string[] = [];
+
+  function callText({ id, callee, label, reads, hasOptions, wrapper }: Step): string {
+    const variables = reads.map((variable) => names[variable]);
+    const values = label === undefined ? [] : [`"${label}"`, ...variables, ...(hasOptions ? ["...this.options"] : [])];
     const call = `this.${callee}(${values.join(", ")})`;
+    if (wrapper !== "helper") return wrapper === "race" ? `Promise.race([${call}])` : call;
+    const head = `helper${id}(${variables.join(", ")})`;
+    helpers.push(`${head} { return ${call}; }`);
+    return `this.${head}`;
+  }
+
+  function stepText(step: Step): string {
+    const { id, label, result, isHoisted, hasTimeout } = step;
+    const call = callText(step);
     const awaited = `await ${hasTimeout ? `this.turn.within("90 d", ${call})` : call};`;
-    if (label === undefined) return `${awaited}\nthis.note(${id});`;
+    if (label === undefined) return `${awaited}\nthis.note("${id}");`;
     return result === undefined ? awaited : `${isHoisted ? "" : "const "}${names[result]} = ${awaited}`;
   }
 
@@ -94,7 +110,7 @@ export function textOf({ name, variableNames: names, body }: Workflow): string {
         return stepText(statement);
       case "note": {
         const values = statement.reads.map((variable) => names[variable]);
-        const call = `this.note(${[statement.id, ...values].join(", ")})`;
+        const call = `this.note(${[`"${statement.id}"`, ...values].join(", ")})`;
         return statement.usesClosure ? `[0].forEach(() => ${call});` : `${call};`;
       }
       case "let":
@@ -132,5 +148,6 @@ export function textOf({ name, variableNames: names, body }: Workflow): string {
     }
   }
 
-  return `async ${name}(${names[0]}) ${block(body)}`;
+  const method = `async ${name}(${names[0]}) ${block(body)}`;
+  return [method, ...helpers].join("\n");
 }
