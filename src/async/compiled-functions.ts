@@ -11,7 +11,7 @@ import { classOf, registerClass } from "../heap/classes/class-registry.ts";
 import { successorOf } from "../heap/loading/retired-classes.ts";
 import { noteStart, throwIfInterrupted, unwindCaller } from "./aborted-calls.ts";
 import { CallFrame, run, suspend, type Step } from "./call-frame.ts";
-import { findMovesInHelpers } from "./changed-helpers.ts";
+import { findMovesInHelpers } from "./changed-callees.ts";
 import { unusedValue } from "./unused-values.ts";
 import { closeIterator, iterate, iterateAsync } from "./durable-iterators.ts";
 import { DurablePromise } from "./durable-promise.ts";

@@ -17,7 +17,7 @@ import { classOfInstance, StandInRecord } from "../heap/classes/class-registry.t
 import { lastName } from "../heap/loading/field-moves.ts";
 import { shapeIn } from "../heap/objects/mark.ts";
 import type { CallFrame } from "./call-frame.ts";
-import { findMovesInHelpers } from "./changed-helpers.ts";
+import { findMovesInHelpers } from "./changed-callees.ts";
 import { areSequential, type CodeAwait } from "./matching/code-version.ts";
 import { findByKey, inOtherBlocks, type SitePair } from "./matching/equal-keys.ts";
 import { type FrameChanges, FunctionEdit } from "./matching/function-edit.ts";

@@ -29,6 +29,7 @@ test("query: an expression over the services, as a table, CSV and JSON; with and
     query(poor, "--json"),
     query('bank.balance("ann")', "--app", "bank.ts"),
   ]);
+  assert.match(await query('["a", ""]', "--csv", "--quote-empty"), /\na\n""\n$/);
   assert.equal(table, "(key)  balance\nann         30\n=1+1       100\nbob        100\n3 items\n");
   assert.equal(page, "(key)  balance\n=1+1       100\n1 of 3 items; --skip 2 shows the next\n");
   assert.equal(csv, "(key),balance\nann,30\n'=1+1,100\nbob,100\n");

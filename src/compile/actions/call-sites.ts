@@ -2,7 +2,7 @@
 import { bare, keyName, type Node } from "../text/ast.ts";
 import { FunctionIndex } from "./activation.ts";
 
-export interface AwaitedCall {
+export interface CallerSite {
   readonly caller: Node;
   /** The `await` or `return` around the call. */
   readonly node: Node;
@@ -11,12 +11,12 @@ export interface AwaitedCall {
 /** A method that is awaited more often is a general helper, and is described without its callers. */
 const maxCallSites = 6;
 
-const knownSites = new WeakMap<object, ReadonlyMap<Node, readonly AwaitedCall[]>>();
+const knownSites = new WeakMap<object, ReadonlyMap<Node, readonly CallerSite[]>>();
 
 /** The awaited calls of the method, of its callers, and so on. */
-export function callSitesOf(method: Node, methods: ReadonlyMap<string, Node>): readonly AwaitedCall[] {
+export function callSitesOf(method: Node, methods: ReadonlyMap<string, Node>): readonly CallerSite[] {
   if (!knownSites.has(methods)) knownSites.set(methods, findCallSites(methods));
-  const sitesOf = (callee: Node): readonly AwaitedCall[] => knownSites.get(methods)!.get(callee) ?? [];
+  const sitesOf = (callee: Node): readonly CallerSite[] => knownSites.get(methods)!.get(callee) ?? [];
   const callees = new Set([method]);
   // The loop also visits the callers that it adds.
   for (const callee of callees) for (const { caller } of sitesOf(callee)) callees.add(caller);
@@ -24,8 +24,8 @@ export function callSitesOf(method: Node, methods: ReadonlyMap<string, Node>): r
   return sites.length > maxCallSites ? [] : sites;
 }
 
-function findCallSites(methods: ReadonlyMap<string, Node>): Map<Node, AwaitedCall[]> {
-  const sites = new Map<Node, AwaitedCall[]>();
+function findCallSites(methods: ReadonlyMap<string, Node>): Map<Node, CallerSite[]> {
+  const sites = new Map<Node, CallerSite[]>();
   for (const caller of methods.values()) {
     if (caller["async"] !== true) continue;
     const { parents } = FunctionIndex.of(caller);
@@ -43,7 +43,7 @@ function findCallSites(methods: ReadonlyMap<string, Node>): Map<Node, AwaitedCal
 }
 
 /** The other statements of the blocks around the call. */
-export function statementsAround({ caller, node }: AwaitedCall): Record<"before" | "after", readonly Node[]> {
+export function statementsAround({ caller, node }: CallerSite): Record<"before" | "after", readonly Node[]> {
   const { parents } = FunctionIndex.of(caller);
   const before: Node[] = [];
   const after: Node[] = [];
