@@ -102,6 +102,6 @@ async function measureRestart(): Promise<void> {
   readings.add("the ratio of their processor times", ratioOf("cpuMs"), "");
 }
 
-if (options.only !== "restart") await measureAuthenticate();
 if (options.only !== "authenticate") await measureRestart();
+if (options.only !== "restart") await measureAuthenticate();
 readings.save(options.save);

@@ -99,9 +99,16 @@ async function measure({ users, active, count, isFirst }: Requests): Promise<num
       : callOf(Math.floor((at * users) / active), ""),
   );
   if (!isFirst) for (const call of calls) await call();
-  const beganMs = cpuMs();
-  for (let done = 0; done < count; done++) await calls[done % active]!();
-  return (cpuMs() - beganMs) / count;
+  let spentMs = 0;
+  for (let done = 0; done < count; done += active) {
+    // Writes make later checks load records, so some happen in between.
+    const token = { identifier: String(Math.random()), value: "", expiresAt: new Date() };
+    await adapter.create({ model: "verification", data: token });
+    const beganMs = cpuMs();
+    for (const call of calls) await call();
+    spentMs += cpuMs() - beganMs;
+  }
+  return spentMs / count;
 }
 
 obey({ fill, measure, startCpuMs: () => startCpuMs, exit: () => node.stop() });

@@ -1,7 +1,7 @@
 /** Turns Better Auth's queries into steps, one for each page. Sorting by other fields than `createdAt` happens here, outside of turns. */
 import type { CustomAdapter } from "better-auth/adapters";
 import { isRejection } from "maceken";
-import type { AdapterHelpers } from "./schema.ts";
+import { type AdapterHelpers, emptyFieldsOf } from "./schema.ts";
 import { compareFields } from "./steps/matching.ts";
 import { expiryField } from "./steps/steps.ts";
 import type { LoginRecord, LoginResult, LoginSchema, LoginStep, StepCursor, StepRunner } from "./steps/steps.ts";
@@ -34,11 +34,17 @@ class Queries {
   readonly #run: StepRunner;
   readonly #schema: LoginSchema;
   readonly #helpers: AdapterHelpers;
+  /**
+   * Absent fields read as null, as in SQL. Better Auth answers a sign-up with a taken address with a made-up user of that
+   * shape, so any other would tell who has an account.
+   */
+  readonly #emptyFields: ReadonlyMap<string, object>;
 
   constructor(run: StepRunner, schema: LoginSchema, helpers: AdapterHelpers) {
     this.#run = run;
     this.#schema = schema;
     this.#helpers = helpers;
+    this.#emptyFields = emptyFieldsOf(helpers);
   }
 
   async first<T>(step: LoginStep): Promise<T | null> {
@@ -99,7 +105,7 @@ class Queries {
     let after: StepCursor | undefined;
     do {
       const page = await this.#run(this.#schema, { ...step, limit, after, expiresBefore }).catch(markDuplicate);
-      yield page;
+      yield { ...page, records: page.records.map((record) => ({ ...this.#emptyFields.get(step.model), ...record })) };
       if (limit !== undefined) limit -= page.count;
       after = page.next;
     } while (after !== undefined);

@@ -16,6 +16,8 @@ const maxRecords = 200;
 interface Entry {
   readonly value: unknown;
   readonly reads: ReadSet;
+  /** What the store has answered at the last validation. */
+  stamp?: string | undefined;
 }
 
 export class ResultCache {
@@ -29,7 +31,10 @@ export class ResultCache {
   async get<T>(given: string, work: ScopedWork<T>): Promise<T> {
     const key = given.length > maxKeyLength ? contentDigest(given) : given;
     const entry = this.#entries.get(key);
-    if (entry?.reads.isUsable && (await this.#outside.store().unchanged(entry.reads.versions))) return entry.value as T;
+    if (entry?.reads.isUsable) {
+      entry.stamp = await this.#outside.store().unchanged(entry.reads.versions, entry.stamp);
+      if (entry.stamp !== undefined) return entry.value as T;
+    }
     this.#entries.delete(key);
     const reads = new ReadSet(this.#outside);
     const value = await work(reads);

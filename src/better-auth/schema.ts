@@ -16,6 +16,15 @@ export function loginSchemaOf(helpers: AdapterHelpers): LoginSchema {
   };
 }
 
+/** For each model, an object in which all its fields are null. */
+export function emptyFieldsOf({ schema, getModelName }: AdapterHelpers): Map<string, object> {
+  const entries = Object.entries(schema).map(([table, { fields }]): [string, object] => {
+    const nulls = Object.entries(fields).map(([field, { fieldName }]) => [fieldName || field, null]);
+    return [getModelName(table), Object.fromEntries(nulls)];
+  });
+  return new Map(entries);
+}
+
 function uniqueFieldsOf({ schema, getModelName, getFieldName }: AdapterHelpers, table: string): LoginSchema["unique"] {
   const { fields, indexes = [] } = schema[table]!;
   const single = Object.keys(fields).filter((field) => field !== "id" && fields[field]!.unique);

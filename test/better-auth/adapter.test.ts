@@ -25,6 +25,7 @@ const ann = { model: "user", where: where({ id: "ann" }) };
 test("unique fields and foreign keys hold, and `changed` can refuse a write", async (t) => {
   const { db } = await start(t);
   await insertUser(db, "ann");
+  assert.equal((await db.findOne<{ image: unknown }>(ann))?.image, null);
   await insertUser(db, "bob");
   await assert.rejects(insertUser(db, "ann", { email: "new@example.org" }), isUniqueViolation);
   await assert.rejects(db.update({ ...ann, update: { email: "bob@example.org" } }), { code: "MK_NOT_UNIQUE" });
@@ -136,6 +137,7 @@ test("`remember` reuses a result only while its records are unchanged, and have 
   assert.equal(await runsAfterTwoUses(() => findAnn().then(() => idsOf(db, "user")), "list"), 2);
   await insert(other, "session", "1", { userId: "ann", token: "1", expiresAt: inHours(-1) });
   assert.equal(await runsAfterTwoUses(() => db.findOne({ model: "session", where: where({ token: "1" }) }), "old"), 2);
+  assert.equal(await runsAfterTwoUses(findAnn), 0);
   await other.delete(ann);
   assert.equal(await runsAfterTwoUses(findAnn), 2);
 });

@@ -67,7 +67,11 @@ test("parts in separate processes", async (t) => {
 
   await t.test("one address gives one user, and its hook runs once", async () => {
     const email = "twin@example.org";
-    await atOnce(20, (at) => either(at).succeed("auth/sign-up/email", { name: "Twin", email, password }));
+    const answers = await atOnce(20, (at) =>
+      either(at).succeed("auth/sign-up/email", { name: "Twin", email, password }),
+    );
+    const shapes = new Set(answers.map(({ body }) => Object.keys(body.user).join()));
+    assert.equal(shapes.size, 1, "no answer tells that the address was taken");
     assert.deepEqual([(await first.records("user")).length, (await first.records("account")).length], [2, 2]);
     const greeted = await atOnce(2, (at) => either(at).succeed("greeted"));
     assert.deepEqual(greeted.flatMap(({ body }) => body).sort(), [owner.email, email]);

@@ -3,7 +3,7 @@
  * deployment need not compare them with their keys.
  */
 import { list, type Messages, Service } from "maceken";
-import { contentDigest, type LoginRecord } from "../steps/steps.ts";
+import type { LoginRecord } from "../steps/steps.ts";
 
 const maxIndexedLength = 80;
 
@@ -36,7 +36,6 @@ export class LoginRow extends Service {
   static readonly messages: Messages<LoginRow> = {
     put: { creates: true, from: "peers", guard: isFromOwnNode },
     get: { readOnly: true, from: "peers", guard: isFromOwnNode },
-    hasDigest: { readOnly: true, from: "peers", guard: isFromOwnNode },
     remove: { from: "peers", guard: isFromOwnNode },
   };
   /** The indexes that `Logins` reads. */
@@ -61,7 +60,6 @@ export class LoginRow extends Service {
   /** The fields, as Better Auth has written them. */
   record: LoginRecord = { id: "" };
   private expiresAt: number | null = null;
-  private digest = "";
 
   constructor(_realm: string, _id: string) {
     super();
@@ -72,17 +70,11 @@ export class LoginRow extends Service {
     this.model = model;
     this.record = record;
     this.expiresAt = expiresAt;
-    this.digest = contentDigest(record);
   }
 
   /** For `Logins`: returns the record. */
   get(): LoginRecord {
     return this.record;
-  }
-
-  /** For `Logins`: compares the record without copying it. */
-  hasDigest(digest: string): boolean {
-    return this.digest === digest;
   }
 
   /** For `Logins`: erases the record. */

@@ -2,6 +2,7 @@
 import { type Messages, Rejection, Service } from "maceken";
 import { trialCode } from "../steps/steps.ts";
 import type { LoginBatch, LoginChange, LoginResult, LoginSchema, LoginStep, RecordVersion } from "../steps/steps.ts";
+import { type ChangeStamps, renewStamp, stampOfRecords } from "./change-stamps.ts";
 import { findRecords, isCurrentVersion } from "./reading.ts";
 import { type RecordOwner, RecordWriter } from "./record-writer.ts";
 
@@ -32,6 +33,7 @@ export class Logins extends Service {
   private lastSerial = 0;
   /** The schema of the latest write as JSON, for the timer. */
   private schemaText = "";
+  private readonly changeStamps: ChangeStamps = new Map();
 
   constructor(realm: string) {
     super();
@@ -50,9 +52,14 @@ export class Logins extends Service {
     return findRecords(this.realm, step);
   }
 
-  /** For the adapter: whether all these records still exist with the same content. */
-  unchanged(versions: readonly RecordVersion[]): boolean {
-    return versions.every((version) => isCurrentVersion(this.realm, version));
+  /**
+   * For the adapter: returns a stamp if all these records still exist with the same content, and otherwise undefined. With the
+   * stamp of the previous call, it seldom has to load them.
+   */
+  unchanged(versions: readonly RecordVersion[], previous: string | undefined): string | undefined {
+    const ids = versions.map(([, id]) => id);
+    const stamp = stampOfRecords(this.changeStamps, ids);
+    return stamp === previous || versions.every((version) => isCurrentVersion(this.realm, version)) ? stamp : undefined;
   }
 
   /** For the adapter: runs the steps in one turn, and answers when their cascades and the replies of `changed` are done. */
@@ -68,7 +75,10 @@ export class Logins extends Service {
     const owner: RecordOwner = {
       realm: this.realm,
       nextSerial: () => ++this.lastSerial,
-      changed: (change) => this.changed(change),
+      changed: (change) => {
+        renewStamp(this.changeStamps, change);
+        return this.changed(change);
+      },
     };
     return new RecordWriter(owner, schema);
   }

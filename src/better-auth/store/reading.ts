@@ -1,6 +1,7 @@
 /** Reads the records of a realm inside a turn: chooses the most selective index for a step, and filters one page of its candidates. */
 import { type Direct, direct, isRejection } from "maceken";
 import { matchesWhere } from "../steps/matching.ts";
+import { contentDigest } from "../steps/steps.ts";
 import type { LoginRecord, LoginResult, LoginStep, RecordVersion, StepCursor, WhereClause } from "../steps/steps.ts";
 import { indexTerm, isIndexable, LoginRow } from "./login-row.ts";
 
@@ -31,20 +32,17 @@ export function loginRow(realm: string, model: string, id: RecordId): Direct<Log
 
 export function loadRecord(realm: string, model: string, id: RecordId): LoginRecord | undefined {
   if (String(id).length > maxRecordIdLength) return undefined;
-  return unlessMissing(() => loginRow(realm, model, id).get());
-}
-
-export function isCurrentVersion(realm: string, [model, id, digest]: RecordVersion): boolean {
-  return unlessMissing(() => loginRow(realm, model, id).hasDigest(digest)) === true;
-}
-
-function unlessMissing<T>(read: () => T): T | undefined {
   try {
-    return read();
+    return loginRow(realm, model, id).get();
   } catch (error) {
     if (isRejection(error, "MK_NO_SUCH_KEY")) return undefined;
     throw error;
   }
+}
+
+export function isCurrentVersion(realm: string, [model, id, digest]: RecordVersion): boolean {
+  const record = loadRecord(realm, model, id);
+  return record !== undefined && contentDigest(record) === digest;
 }
 
 /** Only for conditions that an index serves, because it reads all pages in this turn. */
