@@ -1,12 +1,14 @@
 /**
  * Goal: a project that `new --with product` of 0.6.0 has made keeps working, and the changelog's edits repair its login. Method: the kept
- * package makes the project and its data, and the newest build takes over.
+ * project writes data with the kept package, and the newest build takes over.
  */
 import assert from "node:assert/strict";
-import { cpSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { followSection, productPackages, productProject } from "../docs/product-project.ts";
+import { brotliDecompressSync } from "node:zlib";
+import { followSection, productPackages } from "../docs/product-project.ts";
 import { releasesSince } from "../fixtures/releases.ts";
 import { installedProject, packInto, removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
@@ -14,10 +16,18 @@ import { password, Site, Visitor } from "../template/site.ts";
 
 const root = temporaryDirectory("old-product");
 const [port] = await freePorts(1);
-const old = new Site(productProject(root, releasesSince("0.6.0")[0]!.packageInto(root)), port!);
-const site = new Site(join(root, "newest"), port!);
-installedProject(site.project, packInto(root), productPackages);
-cpSync(old.project, site.project, { recursive: true, filter: (path) => !path.endsWith("node_modules") });
+const release = releasesSince("0.6.0")[0]!;
+const sources = brotliDecompressSync(readFileSync(release.path("sources.tar.br")));
+
+function keptProject(name: string, tarball: { readonly file: string }): Site {
+  const project = join(root, name);
+  installedProject(project, tarball, productPackages.filter((each) => each !== "better-auth"));
+  execFileSync("tar", ["-x", "-C", project, "--strip-components=3", "./projects/product"], { input: sources });
+  return new Site(project, port!);
+}
+
+const old = keptProject("released", release.packageInto(root));
+const site = keptProject("newest", packInto(root));
 site.env["DATA"] = join(old.project, "data");
 after(async () => {
   await Promise.all([old.stop(), site.stop()]);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
-import { installedProject, packInto, type Tarball, writeFiles } from "../lib/consumer-project.ts";
+import { installedProject, packInto, writeFiles } from "../lib/consumer-project.ts";
 import { codeBlocks, modules, readDocument } from "../lib/markdown.ts";
 
 export const productPackages: readonly string[] = [
@@ -17,8 +17,8 @@ export const productPackages: readonly string[] = [
 ];
 
 /** Returns the project's folder, which is below `root`. */
-export function productProject(root: string, tarball: Pick<Tarball, "file"> = packInto(root)): string {
-  installedProject(root, tarball, productPackages);
+export function productProject(root: string): string {
+  installedProject(root, packInto(root), productPackages);
   const command = ["node_modules/maceken/bin/maceken.js", "new", "lending", "--with", "product"];
   execFileSync(process.execPath, command, { cwd: root });
   renameSync(join(root, "node_modules"), join(root, "lending/node_modules"));

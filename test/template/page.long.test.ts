@@ -38,7 +38,7 @@ function startProxy(root: string, site: Site, port: number): Promise<ReverseProx
   return startNginxWith(root, http, port);
 }
 
-for (const mode of ["dev", "nginx"]) {
+for (const mode of ["nginx", "dev"]) {
   const skip = chromium === undefined ? "no browser" : mode === "nginx" && !isInstalled("nginx") && "no nginx";
   describe(mode, { skip }, () => {
     let root: string;
@@ -60,7 +60,9 @@ for (const mode of ["dev", "nginx"]) {
     /** Undefined while the browser changes pages. */
     const evaluate = <T>(expression: string): Promise<T | undefined> =>
       browser.evaluate<T>(expression).catch(() => undefined);
-    const report = (): string => [text, ...browser.errors.slice(-3), site.server.stderr].join("\n");
+    /** Without those that a busy machine causes. */
+    const warnings = (): string => site.server.stderr.replace(/.*slow.*\n(?: .*\n)*/gi, "");
+    const report = (): string => [text, ...browser.errors.slice(-3), warnings()].join("\n");
 
     async function shows(pattern: RegExp, picture?: string): Promise<RegExpExecArray> {
       const has = async (): Promise<boolean> => {
@@ -79,12 +81,12 @@ for (const mode of ["dev", "nginx"]) {
       return pattern.exec(text)!;
     }
 
-    /** Fills in the form of a button, and presses it. `typed` answers a prompt. */
-    async function press(label: string, fields: object = {}, typed = ""): Promise<void> {
+    /** Fills in the form of a button, and presses it. */
+    async function press(label: string, fields: object = {}): Promise<void> {
       const act = `{
         const button = [...document.querySelectorAll("a, button:enabled")].find((each) => each.textContent === "${label}");
         for (const [name, value] of Object.entries(${JSON.stringify(fields)})) button.form.elements[name].value = value;
-        Object.assign(window, { confirm: () => true, prompt: () => "${typed}" });
+        window.confirm = () => true;
         button.closest("details")?.setAttribute("open", "");
         button.scrollIntoView({ block: "center" });
         button.click();
@@ -105,9 +107,9 @@ for (const mode of ["dev", "nginx"]) {
       await press("Log in", { email, password });
     }
 
-    async function switchTo(email: string, given = password, code?: string): Promise<void> {
+    async function switchTo(email: string, code?: string): Promise<void> {
       await press("Log out");
-      await press("Log in", { email, password: given }, code);
+      await press("Log in", { email, password, code });
       await shows(/Log out/);
     }
 
@@ -151,8 +153,7 @@ for (const mode of ["dev", "nginx"]) {
       await shows(/1 free\s+Maßband/);
       assert.equal(await browser.evaluate("window.wasEmpty"), false);
       assert.deepEqual(browser.errors, []);
-      // Only a busy machine may cause a warning.
-      assert.equal(site.server.stderr.replace(/.*slow.*\n(?: .*\n)*/gi, ""), "");
+      assert.equal(warnings(), "");
       await press("Add", { name: " " });
       await press("Make member");
       await shows(/\nEnter 1 to 100 characters\.\n[^]*Make somebody else an admin/, "search-and-refusals");
@@ -197,8 +198,9 @@ for (const mode of ["dev", "nginx"]) {
       await shows(/link has expired/);
       await press("Log in", { email: ben, password: `new ${password}` });
       await press("Change password", { currentPassword: `new ${password}`, newPassword: password });
+      await shows(/other logins have ended/);
       await press("Delete account", { password });
-      await shows(/other logins have ended[^]*only admin/, "account");
+      await shows(/only admin/, "account");
     });
 
     test("the page outlives a restart with another order of its list, and the end of its login", async () => {
@@ -210,10 +212,6 @@ for (const mode of ["dev", "nginx"]) {
       await press("Next");
       await shows(/21 free\s+Maßband/);
       await site.stop();
-      await press("Borrow");
-      await start();
-      await shows(/20 free[^]*2 lent/);
-      await site.stop();
       edit(site.project, "item.ts", "name.toLowerCase()", "[name.length, name]");
       for (const heading of ["OAuth", "A second factor"])
         followSection(site.project, "docs/recipes/product-login.md", heading);
@@ -221,9 +219,12 @@ for (const mode of ["dev", "nginx"]) {
       await start();
       await shows(/The list has changed/, "cursor");
       await press("First");
-      await shows(/20 free\s+Drill/);
-      await elsewhere.ok("/auth/revoke-other-sessions", {});
+      await shows(/21 free\s+Drill/);
       await press("Borrow");
+      await shows(/20 free[^]*2 lent/);
+      await elsewhere.ok("/auth/revoke-other-sessions", {});
+      // The live queries may have noticed it already.
+      await browser.evaluate('document.querySelector("article button")?.click()');
       await shows(/Log in[^]*Sign up/);
     });
 
@@ -231,15 +232,15 @@ for (const mode of ["dev", "nginx"]) {
       await browser.visit(site.url);
       await press("Log in", { email: ann, password });
       await press("Add a second factor", { password });
-      const [, key, backupCode] = await shows(/Key: (\w+)[^]*codes: (\S+)/);
+      const [, key, backupCode] = await shows(/Key: (\w+)[^]*codes:\s(\S+)/);
       await press("Confirm", { code: totp(key!) });
       await shows(/factor is on/, "second-factor");
       await press("Log out");
-      await press("Log in", { email: ann, password }, totp(key!, 10));
+      await press("Log in", { email: ann, password, code: totp(key!, 10) });
       await shows(/Invalid code/, "wrong-code");
       assert.equal(await browser.evaluate('fetch("/auth/get-session").then((answer) => answer.json())'), null);
-      await press("Log in", { email: ann, password }, totp(key!, 1));
-      await switchTo(ann, password, backupCode);
+      await press("Log in", { email: ann, password, code: totp(key!, 1) });
+      await switchTo(ann, backupCode);
     });
 
     test("an admin removes a member, and deletes the organisation and their account", async () => {

@@ -6,7 +6,7 @@ const email = <label>Email <input name="email" type="email" autoComplete="userna
 const password = (name: string) =>
   <label>Password <input name={name} type="password" autoComplete="current-password" required /></label>;
 const newPassword = (name: string) =>
-  <label>New password (15+ characters) <input name={name} type="password" autoComplete="new-password" minLength={15} required /></label>;
+  <label>New password <input name={name} type="password" autoComplete="new-password" placeholder="15+ characters" minLength={15} required /></label>;
 
 /** Calls a route that begins or ends a login. */
 export async function changeLogin(route: string, fields: object) {
@@ -57,16 +57,17 @@ export function NewPassword({ token }: { token: string }) {
   );
 }
 
-export function Account() {
+export function Account({ address }: { address: string }) {
+  const forPasswordManagers = <input hidden readOnly autoComplete="username" value={address} />;
   return (
     <details>
       <summary>Your account</summary>
       <Form label="Change password" done="Your password is changed, and your other logins have ended."
         send={(fields) => auth("change-password", { ...fields, revokeOtherSessions: true })}>
-        {password("currentPassword")}{newPassword("newPassword")}
+        {forPasswordManagers}{password("currentPassword")}{newPassword("newPassword")}
       </Form>
       <Form label="Delete account" send={(fields) => confirm("Delete your account for good?") && changeLogin("delete-user", fields)}>
-        {password("password")}
+        {forPasswordManagers}{password("password")}
       </Form>
     </details>
   );

@@ -47,7 +47,8 @@ function refreshIfDenied(error: unknown) {
 
 export function Problem({ error }: { error: unknown }) {
   useEffect(() => refreshIfDenied(error), [String(error)]);
-  return error ? <p role="alert">{inWords(error)}</p> : null;
+  const isLoggedOut = error instanceof CallError && error.status === 401;
+  return error && !isLoggedOut ? <p role="alert">{inWords(error)}</p> : null;
 }
 
 type FormProps = {

@@ -23,7 +23,7 @@ const slowRoutes = /\/(sign-up|request-password-reset)\b/;
 const cookieName = manifest.name.replace(/\W/g, "-");
 const wrongLogin = "The address or password is wrong. If you have just signed up, open the link in our mail first.";
 const isName = (name: unknown) => name === undefined || (typeof name === "string" && /^(?=.*\S).{1,100}$/.test(name));
-const refusal = (message: string) => new APIError("BAD_REQUEST", { message });
+const refusal = (message: string) => new APIError("BAD_REQUEST", { code: "REFUSED", message });
 const membersWith = (fields: Partial<Member>) =>
   ({ model: "member", where: Object.entries(fields).map(([field, value]) => ({ field, value })) });
 
@@ -41,6 +41,7 @@ export async function createLogin(node: () => ProductNode, siteUrl: string, secr
     secret,
     appName: manifest.name,
     baseURL: siteUrl,
+    trustedOrigins: [siteUrl.replace("//localhost:", "//127.0.0.1:")],
     basePath: "/auth",
     telemetry: { enabled: false },
     onAPIError: { errorURL: "/" },

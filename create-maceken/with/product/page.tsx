@@ -42,7 +42,7 @@ async function load(): Promise<ReactNode> {
       <Organisations orgs={orgs} invitations={invitations} />
       {org && <Home org={org} isAdmin={isAdmin} />}
       {org && <Members org={org} userId={user.id} isAdmin={isAdmin} />}
-      <Account />
+      <Account address={user.email} />
     </div>
   );
 }
