@@ -4,15 +4,20 @@
 // `pm2 start` succeeds even if a version does not load. So delete the old
 // process only when it has ended by itself, which it does after a take-over:
 //
-//   runs() { test "$(pm2 pid "bank $1")" != 0; }
 //   deploy() {
-//     pm2 start "$2/pm2.config.cjs" || return
-//     for try in $(seq 600); do runs "$1" && runs "$2" && sleep 1 || break; done
-//     ! runs "$1" && pm2 delete "bank $1" && pm2 save
+//     pm2 start "$2/pm2.config.cjs" && new=$(pm2 pid "bank $2") || return
+//     for try in $(seq 600); do
+//       test "$new" != 0 && test "$(pm2 pid "bank $2")" = "$new" || break
+//       if test "$(pm2 pid "bank $1")" = 0; then
+//         pm2 delete "bank $1" && pm2 save; return
+//       fi
+//       sleep 1
+//     done
+//     echo "The deployment has failed: see pm2 logs 'bank $2'"; false
 //   }
 //   deploy 6 7
 //
-// If that fails, read `pm2 logs 'bank 7'`, and run `pm2 delete 'bank 7'`.
+// If version 7 does not start, `pm2 delete 'bank 7'` ends further tries.
 //
 // `pm2 reload` and `pm2 restart` stop the old process first, which leaves a
 // gap. To go back to a version, add --take-back-from VERSION to its args.

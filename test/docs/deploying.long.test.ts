@@ -19,7 +19,7 @@ import { createPair, findPostgres } from "../lib/postgres.ts";
 import { noSystemd, SystemdMachine } from "../lib/systemd-machine.ts";
 
 const textOf = (name: string): string => readDocument(`docs/deploy/${name}`);
-/** The shell functions in the comments of a recipe, followed by a deployment. */
+/** The shell function in the comments of a recipe, followed by a deployment. */
 function deployScript(name: string, from: number, to: number): string {
   const commands = textOf(name).replace(/^(?:#|\/\/) {3}/gm, "");
   return `${/^\w+\(\) \{[^]*?^\}$/m.exec(commands)![0]}\ndeploy ${from} ${to}`;
