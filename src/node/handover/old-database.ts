@@ -4,6 +4,8 @@
  * this process acts as a proxy until the load balancer has stopped using it.
  */
 import type { Socket } from "node:net";
+import { performance } from "node:perf_hooks";
+import { delay } from "../../base/timers-node.ts";
 import { nameOfProcess } from "../../database/claim.ts";
 import { connectDirectly, canConnect } from "./direct-connection.ts";
 import { HandOver, type NewProcess, reserve, type OldNode } from "./old-process.ts";
@@ -11,7 +13,6 @@ import { isLoopback, showHostPort } from "../../transport/addresses.ts";
 import { LineChannel } from "./line-channel.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
-import { waitUntil } from "../process/node-time.ts";
 import type { FromNew, FromOld } from "./conversation.ts";
 
 /**
@@ -93,7 +94,9 @@ class NewProcessElsewhere implements NewProcess {
   async serveOn(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
     if (http === undefined) return;
     http.forward(this.#seenFromHere(successor));
-    await waitUntil(() => this.#node.isStopWaiting, forwardingMs, stopPollMs);
+    const untilMs = performance.now() + forwardingMs;
+    // This wait must not keep a process alive whose node has stopped.
+    while (performance.now() < untilMs && !this.#node.isStopWaiting) await delay(stopPollMs, undefined, { ref: false });
   }
 
   async give(http: NodeHttp | undefined): Promise<void> {

@@ -393,8 +393,10 @@ export class HandOver {
     const { driver, server, options } = this.#node;
     const work = this.#work;
     this.#channel.onClose(() => this.#failCallers());
+    const movedAtMs = performance.now();
     await this.#other.serveOn(http, successor);
-    const untilMs = performance.now() + options.takeOverGraceMs;
+    // A program may have begun new work until now.
+    const untilMs = (work === undefined ? movedAtMs : performance.now()) + options.takeOverGraceMs;
     const leftMs = (): number => untilMs - performance.now();
     const given = this.#other.give(http, successor);
     let unfinished: CutOff = {};
