@@ -69,7 +69,7 @@ test("the warning and the status of a node show how long an effect is throttled"
     app: post.outside({ send }),
     name: "post",
     data,
-    onNote: ({ fields }) => remedies.push(fields?.["remedy"]),
+    onNote: ({ fields }) => remedies.push((fields as { remedy?: string } | undefined)?.remedy),
   });
   await node.client("offices")("a").send("busy");
   const command = await nodeInternals(node).commands();
