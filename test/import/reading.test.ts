@@ -190,6 +190,8 @@ test("--columns and --first-row neither send a header nor drop a row unasked", (
   assert.throws(() => read("1;x;y\n", { columns }), /3 cells, but --columns has 2/);
   assert.throws(() => read("a,b\n1,x\n", { firstRow: 1 }), /not above/);
   assert.throws(() => read('a,b\n"1,x\n2,y\n', { firstRow: 3 }), /line 2: a quote/);
+  assert.throws(() => read("Stock\n1,x\n", { columns }), { remedy: /--first-row/ });
+  for (const text of ["1,x,\n", "1, x\n"]) assert.deepEqual(read(text, { columns }).values, [{ id: "1", tag: "x" }]);
   const long = `id;tag\n${"1;a long text in every row\n".repeat(20_000)}2;y\n`;
   for (const options of [{ columns }, {}])
     assert.deepEqual(read(long, { ...options, firstRow: 20_002 }).values, [{ id: "2", tag: "y" }]);

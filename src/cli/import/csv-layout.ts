@@ -170,7 +170,9 @@ class Sample {
       const remedy = `Add --header-line ${line} if it is the header, and otherwise --first-row ${line}.`;
       throw this.#source.invalid(line, "the first row has a name of --columns, and may be a header", remedy);
     }
-    return { ...best!, names, width: names.length, hasTitle: false, hasSpaces: false };
+    const endsWithDelimiter = rows.every(({ cells }) => cells.length === names.length + 1 && cells.at(-1) === "");
+    const hasSpaces = 2 * rows.filter(isProse).length > rows.length;
+    return { ...best!, names, width: names.length + Number(endsWithDelimiter), hasTitle: false, hasSpaces };
   }
 
   #twoDelimiters(...readings: readonly Pick<CsvLayout, "delimiter" | "firstLine">[]): Error {

@@ -46,7 +46,9 @@ export function csvSource(source: SourceText, required: readonly string[], optio
       throw source.invalid(
         line,
         `the row has ${cells.length} ${cells.length === 1 ? "cell" : "cells"}, but ${options.columns ? "--columns" : `the header in line ${header.line}`} has ${names.length}`,
-        widthRemedy(cells),
+        options.columns !== undefined && line === layout.rows[0]?.line
+          ? "Give one name for each column. If the rows begin in a later line, add --first-row N."
+          : widthRemedy(cells),
       );
     // pandas and R write the numbers of the rows in a first column without a name.
     const unnamed = cells.findIndex((cell, i) => i > 0 && labels[i] === undefined && isFilled(cell));
