@@ -113,8 +113,8 @@ export function judgeHistory(seed: number): void {
   assert.equal(bills.at(-1), current.times.at(-1), message);
   for (const [n, time] of bills.entries()) {
     const times = choices.map((choice) => choice.times[n]!);
-    // After several edits, both the first and the newest time of a bill may have passed. It then comes at once.
-    const isMadeUp = edits.length > 1 && time > Math.min(...times) && time < Math.max(...times);
+    // A bill whose old time would be out of order comes earlier, which needs several bills in a cycle.
+    const isMadeUp = family === "twice a month" && time > Math.min(...times) && time < Math.max(...times);
     assert.ok(times.includes(time) || isMadeUp, `bill ${n} of ${message}`);
   }
 }

@@ -26,12 +26,13 @@ function printed(language: string): string {
   return codeBlocks(readDocument("docs/recipes/gateway.md")).find((block) => block.language === language)!.text;
 }
 
-/** `folder`: for its files. `port`: of the server behind it. */
-export async function startNginx(folder: string, port: number): Promise<ReverseProxy> {
+/** `folder`: for its files. `port`: of the server behind it. `locations` are added to those of the guide. */
+export async function startNginx(folder: string, port: number, locations = ""): Promise<ReverseProxy> {
   const [own] = await freePorts(1);
   const http = printed("nginx")
     .replace("127.0.0.1:8080", `127.0.0.1:${port}`)
     .replace("listen 443 ssl", `listen 127.0.0.1:${own}`)
+    .replace("location /api/", (first) => `${locations}\n${first}`)
     .replaceAll(/ssl_\w+ .*;/g, "");
   return startNginxWith(folder, http, own!);
 }

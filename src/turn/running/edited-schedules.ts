@@ -26,7 +26,7 @@ export function continueSchedule(old: TimerState, planned: Planned, now: number)
   const last = from.cron === undefined ? slot - old.periodMs : previousTime(from, slot);
   if (to.cron === undefined)
     return { dueAt: position.hasFired ? Math.max(now, Math.min(last, now) + planned.periodMs) : planned.dueAt };
-  const edit: Edit = { position, to, last, now, next: planned.dueAt, isOverdue: old.dueAt <= now };
+  const edit: Edit = { position, to, last, now, next: planned.dueAt, oldDueAt: old.dueAt };
   const partner = from.cron === undefined ? undefined : partnerByRank(from, to, last);
   if (partner === undefined) return changeFrequency(edit);
   return isOtherDate(edit, partner) ? { dueAt: planned.dueAt } : moveFirings(edit, partner);
@@ -53,7 +53,8 @@ interface Edit {
   readonly now: number;
   /** The first time of the new schedule after `now`. */
   readonly next: number;
-  readonly isOverdue: boolean;
+  /** When the replaced timer would have fired. */
+  readonly oldDueAt: number;
 }
 
 /** The periods that an overdue timer has missed count as one, as they do without an edit. */
@@ -77,27 +78,28 @@ function isOtherDate({ position, to, last, next }: Edit, partner: number): boole
 }
 
 /** `partner` is the time of the new schedule that stands for `last`. The position is kept, so that several edits in a row count as one. */
-function moveFirings({ position, to, now, next }: Edit, partner: number): FirstFiring {
+function moveFirings({ position, to, now, next, oldDueAt }: Edit, partner: number): FirstFiring {
   const owed: OwedFiring[] = [];
-  let oldTime = position.slot;
+  let oldSlot = position.slot;
   for (const slot of timesBetween(to, partner + 1, next)) {
+    const oldTime = owed.length === 0 ? oldDueAt : oldSlot;
     const earliest = owed.length === 0 ? now : owed.at(-1)!.dueAt + 1;
     owed.push({ slot, dueAt: oldTime < next ? Math.max(oldTime, earliest) : earliest });
-    oldTime = nextTime(position.timetable, oldTime);
+    oldSlot = nextTime(position.timetable, oldSlot);
   }
   if (owed.length > 0) return { dueAt: owed[0]!.dueAt, position, owed: owed.slice(1) };
   return { dueAt: position.hasFired ? nextTime(to, partner) : next, position };
 }
 
 /** Not every time has a partner, so at most one is skipped or owed. */
-function changeFrequency({ position, to, last, now, next, isOverdue }: Edit): FirstFiring {
+function changeFrequency({ position, to, last, now, next, oldDueAt }: Edit): FirstFiring {
   const { timetable: from, slot, hasFired } = position;
   const partnerOf = (time: number): number | undefined =>
     (from.cron === undefined ? undefined : partnerByRank(from, to, time, "day")) ??
     partnerByDistance(to, time, slot - last);
   const done = hasFired ? partnerOf(last) : undefined;
   const pending = partnerOf(slot);
-  const isOwed = pending === undefined ? isOverdue : pending <= now && pending !== done;
+  const isOwed = pending === undefined ? oldDueAt <= now : pending <= now && pending !== done;
   if (isOwed) {
     const dueAt = slot < next ? Math.max(slot, now) : now;
     return { dueAt, position: { timetable: to, slot: pending ?? next, hasFired } };
