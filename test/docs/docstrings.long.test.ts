@@ -67,6 +67,7 @@ describe("the examples in docstrings and on the pages of error codes", () => {
   let node: AsyncDisposable | undefined;
   before(async () => {
     const packages = [
+      "better-auth",
       "@types/node",
       "undici-types",
       "pg",

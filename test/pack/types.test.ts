@@ -22,7 +22,8 @@ const project = temporaryDirectory("types");
 before(() => {
   linkedProject(project, packInto(project), ["@standard-schema", "magic-string", "@jridgewell", "oxc-parser"]);
   const { exports } = JSON.parse(readFileSync(join(repository, "package.json"), "utf8")) as { exports: object };
-  const parts = Object.keys(exports).filter((name) => !name.endsWith(".json"));
+  // The adapter needs the types of Better Auth, and those need Node's. test/docs/snippets.test.ts compiles its use.
+  const parts = Object.keys(exports).filter((name) => !name.endsWith(".json") && name !== "./better-auth");
   assert.ok(parts.length >= 8);
   writeFiles(project, {
     "main.ts": `${parts.map((part, i) => `import * as part${i} from "maceken${part.slice(1)}";`).join("\n")}
