@@ -21,7 +21,11 @@ const sources = brotliDecompressSync(readFileSync(release.path("sources.tar.br")
 
 function keptProject(name: string, tarball: { readonly file: string }): Site {
   const project = join(root, name);
-  installedProject(project, tarball, productPackages.filter((each) => each !== "better-auth"));
+  installedProject(
+    project,
+    tarball,
+    productPackages.filter((each) => each !== "better-auth"),
+  );
   execFileSync("tar", ["-x", "-C", project, "--strip-components=3", "./projects/product"], { input: sources });
   return new Site(project, port!);
 }

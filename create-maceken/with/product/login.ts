@@ -66,12 +66,8 @@ export async function createLogin(node: () => ProductNode, siteUrl: string, secr
       sendOnSignIn: true,
       sendVerificationEmail: ({ user, url }) => mail(user, `Only if you have signed up yourself, confirm your address: ${url}`),
     },
-    databaseHooks: { user: { create: { async before(user, call) {
-      // Invitations trust the address, so an OAuth provider must have confirmed it.
-      if (!user.emailVerified && call?.path !== "/sign-up/email") return false;
-      // A sign-up with a taken address is answered with `image: null`, and a new one must look the same.
-      return { data: { ...user, image: user.image ?? null } };
-    } } } },
+    // Invitations trust the address, so an OAuth provider must have confirmed it.
+    databaseHooks: { user: { create: { before: async (user, call) => user.emailVerified || call?.path === "/sign-up/email" } } },
     user: { deleteUser: { enabled: true, beforeDelete: refuseLastAdmin } },
     plugins: [
       organization({

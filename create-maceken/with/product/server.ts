@@ -31,7 +31,7 @@ export const node: ProductNode = await startNode({
   app: product.http({ basePath: "/api", authenticate }),
   name: "product",
   data: DATA || "data",
-  awakeMemoryBytes: "16 MB", // Further keys sleep on disk. More memory gives faster requests and slower restarts.
+  awakeMemoryBytes: "16 MB", // Further keys sleep on disk. More memory gives faster requests and rebuilds, but slower restarts.
   server,
   http: `${HOST.includes(":") ? `[${HOST}]` : HOST}:${PORT}`,
   admin: ADMIN_PORT ? `127.0.0.1:${ADMIN_PORT}` : undefined,
