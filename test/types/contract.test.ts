@@ -48,9 +48,11 @@ before(() => {
     "kind-mistakes.ts": kindClients.replaceAll("@ts-expect-error", "refused:"),
     "wrong.ts":
       'import { Service, type Messages } from "maceken";\nexport class Open extends Service { static readonly messages: Messages<Open> = {}; open() {} }\n',
-    "wrong-fake.ts": `import { app, effect } from "maceken";
+    "wrong-fake.ts": `import { app, effect, Service } from "maceken";
       import { startSystem } from "maceken/testing";
-      const shop = app({ version: 1 }).outside({ pay: effect(async () => "receipt") });
+      const effects = { pay: effect(async () => "receipt") };
+      class Till extends Service<typeof effects> {}
+      const shop = app({ version: 1 }).service("till", () => new Till()).outside(effects);
       await startSystem({ shop }, { effects: { shop: { pay: () => 1 } } });`,
     "signal.ts":
       'import type { EffectContext } from "maceken";\nexport const read = async ({ signal }: EffectContext) => fetch("http://localhost", { signal });\n',
