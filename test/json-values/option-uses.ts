@@ -37,7 +37,10 @@ async function startWith(root: string, options: object): Promise<void> {
 const nodeOptions =
   `app name part parts listen http httpKeepAliveMs admin adminToken keepAnswers peers accept insecurePlaintext durable audit
 awakeMemoryBytes outboxQuotaBytes answersQuotaBytes historyQuotaBytes maxMessageBytes slowTurnMs waitForDirectoryMs takeOver takeBack standbyReads
-onTakenOver onMoved takeOverGraceMs serverReady signal followEdits drainFrames onNote onFatal keepArchive repeatUpgrade`.replaceAll("\n", " ");
+onTakenOver onMoved takeOverGraceMs serverReady signal followEdits drainFrames onNote onFatal keepArchive repeatUpgrade`.replaceAll(
+    "\n",
+    " ",
+  );
 
 export const startUses: Uses<string> = {
   "the options of startNode": (value) => startNode(value),
