@@ -49,6 +49,7 @@ export const quick = {
       "archive/stores",
       "base/errors-documented",
       "base/queue",
+      "better-auth/adapter",
       "check/apps",
       "codec/coded-error",
       "codec/text",
