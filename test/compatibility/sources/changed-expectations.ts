@@ -155,11 +155,13 @@ export const unpromisedExpectations: readonly {
   },
   {
     about: "the absence of a later feature",
-    why: "Since 0.5.0, the dashboard shows more, and its page is larger than the limit that these releases set for theirs.",
+    why: "The dashboard shows more than it did, and its page is larger than the limit that these releases set for theirs.",
     at: {
       "0.2.0": inFile("dashboard/page", 48),
       "0.3.0": inFile("dashboard/page", 38),
       "0.4.0": inFile("dashboard/page", 38),
+      "0.5.0": inFile("dashboard/page", 38),
+      "0.6.0": inFile("dashboard/page", 38),
     },
   },
   {
