@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 /**
  * A record of Better Auth, such as a user or a session. Its fields have the names that columns would have.
  * @example
- * const user: LoginRecord = { id: "17", email: "ann@example.org" };
+ * const user: LoginRecord = { id: "17", name: "Ann" };
  */
 export type LoginRecord = { id: string | number } & Record<string, unknown>;
 
