@@ -179,4 +179,15 @@ export const unpromisedExpectations: readonly {
       "0.6.0": inFile("pack/next", 73),
     },
   },
+  {
+    about: "the absence of a later feature",
+    why: "The test imports all that the package exports. Since 0.7.0 that includes maceken/better-auth, whose types need those of Better Auth.",
+    at: {
+      "0.2.0": inFile("pack/types", 56, 62),
+      "0.3.0": inFile("pack/types", 45, 58),
+      "0.4.0": inFile("pack/types", 45, 58),
+      "0.5.0": inFile("pack/types", 45, 58),
+      "0.6.0": inFile("pack/types", 45, 58),
+    },
+  },
 ];
