@@ -93,7 +93,11 @@ for (const { name, method, key, stateMegabytes = 0, readsAtOnce, hasParts } of b
     const carriedOut = errors.filter(({ message }) => message.includes("was carried out"));
     for (const error of errors) {
       const mustNotRepeat = key === undefined && carriedOut.includes(error);
-      assert.match(error.code, mustNotRepeat ? /MK_HTTP_NOT_ACCEPTABLE/ : /MK_HELD_BACK|MK_KEYS_FULL/);
+      assert.match(
+        error.code,
+        mustNotRepeat ? /MK_HTTP_NOT_ACCEPTABLE/ : /MK_HELD_BACK|MK_KEYS_FULL/,
+        `${error.message} ${node.stderr}`,
+      );
     }
     await until("requests are accepted again", async () => (await node.ask("reports/count", [])).status === 200);
     if (method !== "read" && key === undefined && !hasParts)

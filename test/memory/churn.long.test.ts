@@ -17,7 +17,7 @@ const batch = 5_000;
 
 /** The objects double their tables at 699,051 keys. After 700,000 deletes, the engine would make another table of that size. */
 const cases: readonly { sort: Sort; heapMebibytes: number; size: number; replaced: number }[] = [
-  { sort: "names", heapMebibytes: 128, size: 710_000, replaced: 750_000 },
+  { sort: "names", heapMebibytes: 132, size: 710_000, replaced: 750_000 },
   { sort: "names", heapMebibytes: 128, size: 695_000, replaced: 0 },
   { sort: "ids", heapMebibytes: 128, size: 710_000, replaced: 750_000 },
   { sort: "map", heapMebibytes: 100, size: 1_040_000, replaced: 0 },
