@@ -31,6 +31,7 @@ const tables: Readonly<Record<string, readonly RunName[]>> = {
   "## Sleeping keys": ["sleep"],
   "## Changing a list": ["rebuild"],
   "## Pauses": ["pause"],
+  "## Logins": ["login"],
   "## A backlog": ["backlog"],
   "## Export and SQL": ["export"],
   "## Import": ["import"],

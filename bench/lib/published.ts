@@ -21,6 +21,7 @@ export const publishedRuns = {
   lists: { args: "lists" },
   "lists-million": { args: "lists --keys 1000000" },
   select: { args: "select" },
+  login: { args: "login" },
   backlog: { args: "backlog" },
   export: { args: "export --keys 1000000" },
   import: { args: "import --rows 400000" },
