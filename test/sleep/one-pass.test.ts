@@ -10,6 +10,7 @@ import { keyFigures } from "#maceken/observe/state/key-figures.js";
 import { keyMetricsText } from "#maceken/observe/state/metrics.js";
 import { sampleSizes } from "#maceken/turn/rebuild/list-samples.js";
 import { sampleSleepers } from "#maceken/turn/rebuild/sleeper-sample.js";
+import { countDueKeys } from "#maceken/turn/sorted/code-tags.js";
 import { limitBatches } from "../lib/batch-size.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { KernelOnFiles, shown } from "./kernel-on-files.ts";
@@ -207,6 +208,18 @@ test("during a rebuild for a new order, a group is rebuilt when it is first read
   const loads = t.mock.method(node.kernel.executor.sleepers, "load");
   assert.deepEqual([call("lowest", true), states()[2]], [[299], "rebuilt"]);
   assert.ok(loads.mock.calls.every(({ arguments: [{ name }] }) => name < bill(250)));
+});
+
+test("the upgrades of another kind pause while a reader waits for a rebuild", (t) => {
+  const emptyFirms = Object.fromEntries(Array.from({ length: 40 }, (_, index) => [`f${index}`, 0]));
+  const { node, deploy, states } = sleepingFirms(t, { a: 60, ...emptyFirms });
+  deploy(["version: 1", "version: 2"], ["decide() {", "upgraded() { this.plan = 1; } decide() {"], ["[0]", "[1]"]);
+  const outcome = node.ask("firms.--a.lowest", [1]);
+  while (states().includes("rebuilt")) node.step(1);
+  const dueCount = countDueKeys(node.kernel.state);
+  assert.ok(dueCount >= 30, `only ${dueCount} firms are left`);
+  node.pass(1_000);
+  assert.deepEqual([shown(outcome()), countDueKeys(node.kernel.state)], [[100], 0]);
 });
 
 test("a sample has keys of the owners in the middle, and all keys of a small kind", (t) => {

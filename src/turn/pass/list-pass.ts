@@ -57,6 +57,11 @@ export class ListPass {
       if (list.rebuild !== undefined || list.comparison?.awaitsSample === true) return true;
       if (list.partsToAsk !== undefined || isSearching(list)) return true;
     }
+    return this.hasWaitingTurns;
+  }
+
+  /** Whether a turn has had to wait for keys that the pass has yet to reach. */
+  get hasWaitingTurns(): boolean {
     return this.#passes.wantedOwners.size > 0;
   }
 

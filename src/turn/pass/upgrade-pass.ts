@@ -26,6 +26,8 @@ export function continueUpgrade(turn: ActiveTurn, indexes: PassIndexes, listPass
   notePace(pass, pass.woken, turn.now);
   const range = nextRange(state, pass.after, pass.tags);
   if (range === undefined) return finish(turn, pass);
+  // Nobody waits for these upgrades, because a key is also upgraded when it is used.
+  if (listPass?.hasWaitingTurns === true) return;
   const kind = [...kinds.all.values()].find((each) => spacesOf(each).includes(range.space));
   if (kind !== undefined && listPass?.covers(state, kind) === true) {
     // Urgent work has a message of its own. A comparison is driven from here, so that it keeps the order of the kinds.
