@@ -29,6 +29,7 @@ class Item extends Service {
 export default app({ version: 1 }).keyed("shops/:shop", Shop).keyed("shops/:shop/items/:id", Item);`;
 desk.write("first.ts", shopApp("item.n", "item.n"));
 desk.write("next.ts", shopApp("-item.n", "-item.n"));
+desk.write("row.ts", shopApp("item.n", "item.n").replace("row: item.n", "row: -item.n"));
 desk.write("twice.ts", shopApp("item.n", "item.n % 1000"));
 
 for (const parts of [1, 2])
@@ -46,7 +47,7 @@ for (const parts of [1, 2])
 
     const { listWaits } = await desk.json("upgrade", "--dry-run", "--strict", data, "next.ts");
     assert.deepEqual(
-      new Set(listWaits),
+      new Set(listWaits.map(({ seconds: _, ...wait }: { seconds?: number }) => wait)),
       new Set([
         { list: "items.large", cause: "largeGroups", includesWriters: false, keysOfOwner: 1_001 },
         { list: "items.unique", cause: "groups", includesWriters: true, keysOfOwner: 1_001 },
@@ -58,6 +59,10 @@ for (const parts of [1, 2])
     assert.match(text, /items\.unique {2}its readers, and writers .* up to 1,001 keys/);
     assert.match(text, parts === 1 ? /items\.all {2}nobody/ : /items\.all .* in parts, wait .* 1,010 keys/);
     assert.match(text, /under a new name/);
+
+    const ofRow = await desk.text("upgrade", "--dry-run", data, "row.ts");
+    assert.match(ofRow, /who waits +items\.rows {2}readers that use `select` wait .* up to 1,001 keys/);
+    assert.match(ofRow, /The longest wait .* gets 503.* under a new name/s);
 
     const { code, stdout } = await desk.run("upgrade", "--dry-run", "--json", data, "twice.ts");
     const examples = [{ group: [0], keys: ["shops/b/items/0", "shops/b/items/1000"] }];

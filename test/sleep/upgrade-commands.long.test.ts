@@ -87,6 +87,28 @@ for (const parts of [1, 2])
     await stop(node);
   });
 
+test("a dry run reports neither the fields of an earlier deployment as changes, nor a waiting call twice", async () => {
+  folder.write("shop.ts", program(1));
+  const [first, url] = await start("earlier", 0, true);
+  for (const id of ids) await call(url, `/orders/${id}/place`);
+  await untilAsleep("earlier");
+  await stop(first);
+  const item = "tax = 0; tags = [];";
+  folder.write("shop.ts", program(1, { item }));
+  const [second] = await start("earlier", 0, true);
+  await stop(second);
+  const reportOf = async (source: string): Promise<string> => {
+    folder.write("shop.ts", source);
+    return (await folder.run("upgrade", "--dry-run", "earlier", "shop.ts")).stdout;
+  };
+  const rollback = await reportOf(program(1));
+  assert.match(rollback, /~ tax /);
+  assert.doesNotMatch(rollback, /^ {2}changes/m);
+  const upgrade = await reportOf(program(2, { item, order: "upgraded() { this.items[0].tax = 7; }" }));
+  assert.match(upgrade, /changes +Item {2}6 objects\n.*tax: 0 -> 7/);
+  assert.equal(upgrade.match(/goes on in/g)?.length, 1, upgrade);
+});
+
 test("a take-over is refused if a sleeping key could not wake, and retired code finishes the calls of sleepers", async () => {
   const [port] = await freePorts(1);
   folder.write("shop.ts", program(1));

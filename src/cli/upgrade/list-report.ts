@@ -4,7 +4,10 @@ import type { UpgradeTrial } from "./try-upgrade.ts";
 
 const maxGroupLength = 100;
 
-const readersByCause: Readonly<Record<ListWait["cause"], string>> = {
+type RebuildWait = ListWait | ListWait<"selection">;
+
+const readersByCause: Readonly<Record<RebuildWait["cause"], string>> = {
+  selection: "readers that use `select`",
   groups: "its readers",
   parts: "its readers, because it is global in a node in parts,",
   largeGroups: "the readers of pages in groups of more than 1,000 keys",
@@ -17,24 +20,25 @@ export function duplicateRows({ list, keys, examples }: ListDuplicates): string[
   ];
 }
 
-export function listWaitRows({ rebuiltLists, listWaits, comparisonWaits = [] }: UpgradeTrial): string[] {
-  const rows = rebuiltLists.map(({ name, keys }) => {
-    const wait = listWaits.find(({ list }) => list === name);
-    return `${name}  ${wait === undefined ? "nobody: its pages are computed from their keys" : formatWait(wait, keys)}`;
+export function listWaitRows(trial: UpgradeTrial): string[] {
+  const { rebuiltLists, listWaits, selectionWaits = [], comparisonWaits = [] } = trial;
+  const rebuildWaits = [...selectionWaits, ...listWaits];
+  const rows = rebuiltLists.flatMap(({ name, keys }) => {
+    const waits = rebuildWaits.filter(({ list }) => list === name).map((wait) => formatWait(wait, keys));
+    if (!listWaits.some(({ list }) => list === name)) waits.push("nobody else: its pages are computed from their keys");
+    return waits.map((wait) => `${name}  ${wait}`);
   });
-  if (rows.length > 0)
-    rows.push("Selections (`select`) always wait until the rows of their owner, or of a global list, are rebuilt.");
   rows.push(...comparisonWaits.map((wait) => `${wait.list}  ${formatComparisonWait(wait)}`));
-  if (listWaits.length + comparisonWaits.length === 0) return rows;
-  const seconds = Math.max(...[...listWaits, ...comparisonWaits].map((wait) => wait.seconds ?? 0));
+  if (rebuildWaits.length + comparisonWaits.length === 0) return rows;
+  const seconds = Math.max(...[...rebuildWaits, ...comparisonWaits].map((wait) => wait.seconds ?? 0));
   rows.push(`The longest wait will be ${formatEstimate(seconds)}, and more on a busy node.`);
-  if (listWaits.length === 0 && comparisonWaits.every(({ cause }) => cause !== "groups")) return rows;
+  if (rebuildWaits.length === 0 && comparisonWaits.every(({ cause }) => cause !== "groups")) return rows;
   rows.push(
     "A request that has waited for 10 seconds gets 503.",
     "To avoid the wait, add the list under a new name first, and switch its readers in the next deployment.",
   );
   const reasons = rebuiltLists.flatMap(({ name, reason }) =>
-    listWaits.some(({ list }) => list === name) ? reason : [],
+    rebuildWaits.some(({ list }) => list === name) ? reason : [],
   );
   if (reasons.some((reason) => reason.includes("`upgraded`")))
     rows.push("Let `upgraded` set new fields for that list, and pass its key to no other code.");
@@ -43,7 +47,7 @@ export function listWaitRows({ rebuiltLists, listWaits, comparisonWaits = [] }: 
   return rows;
 }
 
-function formatWait({ cause, includesWriters, keysOfOwner }: ListWait, keys: number): string {
+function formatWait({ cause, includesWriters, keysOfOwner }: RebuildWait, keys: number): string {
   const who = `${readersByCause[cause]}${includesWriters ? ", and writers that enter a group," : ""}`;
   if (keysOfOwner === undefined) return `${who} wait for the rebuild of ${formatKeys(keys)}`;
   return `${who} wait for the rebuild of their owner, which has up to ${formatKeys(keysOfOwner)}`;
@@ -53,7 +57,7 @@ function formatComparisonWait({ cause, keysOfOwner }: ComparisonWait): string {
   const keys = keysOfOwner === undefined ? "all its keys" : `their owner, which has up to ${formatKeys(keysOfOwner)}`;
   if (cause === "groups")
     return `its readers may have to wait for the rebuild of ${keys}, as soon as \`upgraded\` changes a row`;
-  const who = cause === "writers" ? "only turns that may write" : "only turns that enter a group";
+  const who = cause === "writers" ? "turns that may write" : "turns that enter a group";
   return `${who} wait for the comparison of ${keys}`;
 }
 

@@ -28,6 +28,7 @@ export function mergeTrialFindings(findings: readonly [UpgradeTrial, ...Partial<
     rebuiltLists: joinedBy(({ name }) => name),
     comparedLists: joinedBy(({ name }) => name),
     listWaits: mergeWaits,
+    selectionWaits: mergeWaits,
     comparisonWaits: mergeWaits,
     duplicates: joinedBy(({ list }) => list, { examples: (lists) => lists.flat().slice(0, maxDuplicateExamples) }),
     heldLists: joinedBy((held) => `${held.function} ${held.list}`),

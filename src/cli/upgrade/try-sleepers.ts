@@ -94,7 +94,9 @@ export class SleeperFindings {
       loaded: (group) => {
         this.heldLists.addSleeper(group);
         const hasChangedClass = this.#countObjects(sleeper, group);
-        if (isDue || hasChangedClass) changes = new KeyChanges(sleeper.name, group);
+        if (!isDue && !hasChangedClass) return;
+        this.#trials.addEarlierFields(sleeper, group);
+        changes = new KeyChanges(sleeper.name, group);
       },
       done: (_, outputs) => {
         if (changes !== undefined) this.#addChanges(changes.take());

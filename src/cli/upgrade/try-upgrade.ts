@@ -81,6 +81,8 @@ export interface UpgradeTrial {
   readonly rebuiltLists: readonly { readonly name: string; readonly keys: number; readonly reason: string }[];
   /** Those among them for which somebody would wait. Empty in a quick trial. */
   readonly listWaits: readonly ListWait[];
+  /** Those for which `select` would wait, although some or all pages would not. Absent if there are none. */
+  readonly selectionWaits?: readonly ListWait<"selection">[];
   /** The other lists that would be compared with their keys, and who would wait for a comparison. Absent if there are none. */
   readonly comparedLists?: UpgradeTrial["rebuiltLists"];
   readonly comparisonWaits?: readonly ComparisonWait[];
@@ -323,10 +325,12 @@ function trySleepers(
 }
 
 function findingsOf(census: GroupCensus, msPerKey: number): Partial<UpgradeTrial> {
+  const selectionWaits = census.selectionWaits(msPerKey);
   const comparisonWaits = census.comparisonWaits(msPerKey);
   return {
     duplicates: census.duplicates(),
     listWaits: census.waits(msPerKey),
+    ...(selectionWaits.length > 0 && { selectionWaits }),
     ...(comparisonWaits.length > 0 && { comparisonWaits }),
   };
 }

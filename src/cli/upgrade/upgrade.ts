@@ -148,7 +148,10 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
         : changedBefore.flatMap(changeRows),
     );
   if (isRollback)
-    section("later", [`when a newer version is deployed again, upgraded(${toVersion}) runs a second time`]);
+    section("later", [
+      `when a newer version is deployed again, upgraded(${toVersion}) runs a second time`,
+      'with defaults: "0.7", a start that would repeat its steps needs --repeat-upgrade',
+    ]);
   section("sleeping", sleepingRows(trial));
   section("waiting", waitingRows(trial.waiting));
   section("dead letters", trial.deadLetters);
@@ -324,7 +327,8 @@ function isAlreadyReported(message: string, { classes, fromVersion, toVersion }:
     message === `upgraded from version ${fromVersion} to ${toVersion}` ||
     message === `taken back from version ${fromVersion} to ${toVersion}` ||
     message.startsWith("the upgrade wakes up to ") ||
-    /^the list \S+ is rebuilt from /.test(message) ||
+    /^the list \S+ is (rebuilt from|compared with) /.test(message) ||
+    (/, waiting at its await \d+, goes on in /.test(message) && !message.includes("`resume`")) ||
     /^the service \S+ of version \d+ is deleted$/.test(message) ||
     classes.some(({ name }) => message.startsWith(`${name}: `) || message.startsWith(`${name}.`))
   );

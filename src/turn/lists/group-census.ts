@@ -127,6 +127,15 @@ export class GroupCensus {
     return this.#waitsBy((list) => this.#causeOfWait(list), msPerKey);
   }
 
+  /** A selection waits for every rebuild. Leaves out the lists for which `waits` names all readers. */
+  selectionWaits(msPerKey: number): ListWait<"selection">[] {
+    return this.#waitsBy((list) => {
+      if (storedList(this.#state, list.id).rebuild === undefined) return undefined;
+      const cause = this.#causeOfWait(list);
+      return cause === undefined || cause === "largeGroups" ? "selection" : undefined;
+    }, msPerKey).map((wait) => ({ ...wait, includesWriters: false }));
+  }
+
   /** Leaves out the lists whose readers wait for a rebuild anyway. */
   comparisonWaits(msPerKey: number): ComparisonWait[] {
     return this.#waitsBy((list) => {

@@ -93,6 +93,15 @@ export class SleeperTrials {
     return error;
   }
 
+  /** Gives a loaded key the fields that earlier starts have added while it slept, so that they do not count as changes of this start. */
+  addEarlierFields(sleeper: Sleeper, { objects, shapes }: StoredGroup): void {
+    const { era } = serviceTagOf(sleeper);
+    for (const entry of this.plan.shapes) {
+      if (entry.era !== era || entry.carried.size === 0) continue;
+      for (const [at, object] of objects.entries()) if (shapes[at] === entry.shape) addCarried(object, entry);
+    }
+  }
+
   #isPending(work: object): boolean {
     const { timers, calls, effects } = this.#ports.executor.state;
     if (work instanceof EffectState) return effects.has(work.key);
@@ -208,9 +217,13 @@ function unreportedPartOf(risk: FieldRisk, entries: readonly PlannedShape[]): Fi
 function seeObjects(checks: FieldRisks, entry: PlannedShape, { objects, shapes }: StoredGroup): void {
   for (const [at, object] of objects.entries()) {
     if (shapes[at] !== entry.shape) continue;
-    for (const [name, value] of entry.carried) setOwn(object, name, copyOfUniform(value));
+    addCarried(object, entry);
     checks.see(object, entry.grownShape);
   }
+}
+
+function addCarried(object: object, entry: PlannedShape): void {
+  for (const [name, value] of entry.carried) setOwn(object, name, copyOfUniform(value));
 }
 
 function workTagOf(work: object, group: StoredGroup): string | undefined {
