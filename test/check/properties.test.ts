@@ -17,7 +17,7 @@ import {
   type Property,
   type SequentialModel,
 } from "#maceken/check/check.js";
-import { app, ref, Service, type Messages, type Ref } from "#maceken/index.js";
+import { app, direct, ref, Service, type Messages, type Ref } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
 import { appOf, Clock, Counter, declaring, Recorder, Relay, script, Scripted } from "../lib/services.ts";
 
@@ -52,6 +52,35 @@ test("what must be reachable is reported when nothing leads there, with the hand
 
   const simulated = await simulate(shopWorld(shipped(2), shipped(3)), { seeds: 2 });
   assert.deepEqual([simulated.violation, simulated.unreached, simulated.neverRan], [undefined, ["3 shipped"], never]);
+});
+
+test("a handler that was only called directly has run", async () => {
+  class Locker extends Service {
+    static readonly messages: Messages<Locker> = { rent: { creates: true }, peek: { readOnly: true }, clear: true };
+    constructor(_station: string, _id: string) {
+      super();
+    }
+    rent(): void {}
+    peek(): void {}
+    clear(): void {}
+  }
+  class Station extends Service {
+    static readonly messages: Messages<Station> = { open: { creates: true } };
+    constructor(_id: string) {
+      super();
+    }
+    open(): void {
+      direct(Locker, "north", "1").rent();
+      direct(Locker, "north", "1").peek();
+    }
+  }
+  const rail = app({ version: 1 }).keyed("stations/:station", Station).keyed("stations/:station/lockers/:id", Locker);
+  const stations = world({
+    nodes: { rail },
+    clients: { ann: [call<typeof Station>("rail/stations")("north").open()] },
+  });
+  assert.deepEqual((await check(stations)).neverRan, ["lockers.clear"]);
+  assert.deepEqual((await simulate(stations, { seeds: 1 })).neverRan, ["lockers.clear"]);
 });
 
 test("a client's calls can depend on the answers that it got", async () => {

@@ -37,6 +37,7 @@ import { runTrapped } from "../../sim/time/turn-traps.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { methodOf } from "../../service/service-class.ts";
 import { setRunningTurn } from "../../service/turn-context.ts";
+import { listedHandler } from "../../sim/world/handlers.ts";
 import { TurnExecutor } from "../../turn/executor.ts";
 import { callOfInput, type TurnInput } from "../../turn/contract/turn-input.ts";
 import { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
@@ -170,6 +171,7 @@ export class LoadedNode {
       random: () => turn.random(),
       choose: (options) => chance.choose(options),
       watchMember: (facade, key) => turn.readMember(facade, key),
+      onDirectCall: (handler) => ports.notes.ran.add(listedHandler(handler, app)),
       awake: {
         has: (service) => this.#asleep.length === 0 || !this.#asleep.includes(nameOf(service)),
         add: (service) => {

@@ -98,6 +98,10 @@ export class InvariantWatch implements TapListener {
       if (acknowledged > 0) this.acknowledged(peer, acknowledged);
   }
 
+  calledDirectly(handler: string): void {
+    this.#ports.ran?.add(listedHandler(handler, this.#machine.kernel!.view.options.app));
+  }
+
   begins(input: TurnInput, consumed: Consumed, clock: TurnClock): void {
     const { name } = this.#machine;
     this.#ports.begins(input, consumed, clock);

@@ -98,6 +98,9 @@ export function listenToLatest(
     begins(input, consumed, clock) {
       if (isLatest()) listener.begins(input, consumed, clock);
     },
+    calledDirectly(handler) {
+      if (isLatest()) listener.calledDirectly?.(handler);
+    },
     ran(turn) {
       if (isLatest()) listener.ran(turn);
     },
