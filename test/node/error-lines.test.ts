@@ -110,6 +110,7 @@ test("each failed try has its line in the notes, the lists and the dead letter",
     await until("all but the plain one have failed", async () => (await failed()).length === 9);
     const tried = () => notes.find(({ message }) => message.startsWith("effect plain failed"));
     await until("the plain one was tried", tried);
+    assert.match(text(tried()), /\(try 1\): .* idempotencyKey=\S+\n/);
     const [{ stack = [] }] = (await reports(node)).filter(({ effect }) => effect === "plain") as unknown as [
       { stack?: string[] },
     ];

@@ -33,6 +33,15 @@ test("time, level, code, service, message, fields", () => {
   );
 });
 
+test("a stack keeps its causes, and shows the frames inside Node only if it has no others", () => {
+  const ofNode = "    at node:internal/deps/undici/undici:1:2\n    at Socket.emit (node:events:5:3)\n";
+  const own = "    at async pay (/app/effects.ts:5:28)\n    caused by SocketError: closed\n";
+  const textOf = (frames: string): string =>
+    printed({ level: "warn", message: "failed", fields: { stack: `Error: failed\n${frames}` } });
+  assert.equal(textOf(ofNode + own + ofNode), `03:04:05.006 warn  failed\n${own}`);
+  assert.equal(textOf(ofNode), `03:04:05.006 warn  failed\n${ofNode}`);
+});
+
 test("stacks with errors and warnings, without the message that was told and without our own frames", () => {
   const here = import.meta.resolve("#maceken/observe/format/notes.js");
   const stack = `Error: boom\n    at Bank.bad (/app/bank.ts:3:9)\n    at callHandler (${here}:1:2)\n    at more (/x.js:1:1)`;

@@ -15,14 +15,13 @@ import type { Abandonment, EffectPorts, FailedTry, Pitfall } from "./outside-eff
 export function effectNotes(onNote: (note: Note) => void): FailedTry {
   /** By effect and cause, so that a new cause is noted at once. */
   const outages = new Map<string, (note: Note) => void>();
-  return (effect, attempt, error, stack) => {
+  return (effect, attempt, error, stack, idempotencyKey) => {
     const remedy = remedyFor(error, attempt);
     if (attempt > 0) {
-      const fields = { ...(stack !== undefined && { stack }), ...(remedy !== undefined && { remedy }) };
       return onNote({
         level: "warn",
         message: `effect ${effect} failed (try ${attempt}): ${messageOf(error)}`,
-        ...(Object.keys(fields).length > 0 && { fields }),
+        fields: { idempotencyKey, ...(stack !== undefined && { stack }), ...(remedy !== undefined && { remedy }) },
       });
     }
     const code = error instanceof MaceKenError ? error.code : undefined;

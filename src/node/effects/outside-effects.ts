@@ -75,7 +75,13 @@ const nodeTimers: EffectTimers = {
 };
 
 /** `attempt`: 0 if the try does not count. `stack`: the program's own lines, if any are known. */
-export type FailedTry = (name: string, attempt: number, error: unknown, stack: string | undefined) => void;
+export type FailedTry = (
+  name: string,
+  attempt: number,
+  error: unknown,
+  stack: string | undefined,
+  idempotencyKey: string,
+) => void;
 
 /** An effect while a try of it runs, or while values that it has yielded wait for their loop. */
 interface Run {
@@ -269,7 +275,7 @@ export class OutsideEffects {
     const stack = programStack(error, policy.defined?.stack);
     const verdict = error instanceof Throttled ? undefined : policy.judge?.(error);
     const counts = verdict !== "outage" && !(error instanceof Throttled);
-    this.#failedTry(run.name, counts ? tries : 0, error, stack);
+    this.#failedTry(run.name, counts ? tries : 0, error, stack, run.idempotencyKey);
     const certainlyDidNotRun = error instanceof Throttled && error.certainlyDidNotRun === true;
     const retry = (cause: TryFailure["cause"], afterMs: number): void =>
       this.#retry(run, { cause, afterMs, error: messageOf(error), stack, certainlyDidNotRun });

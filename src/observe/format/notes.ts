@@ -8,7 +8,7 @@ import { formatName } from "../../base/service-key.ts";
 import { asText, visibleLine, visibleText } from "../../base/visible-text.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { formatNames } from "./format-names.ts";
-import { programFrames } from "./program-frames.ts";
+import { programFrames, withoutNodeFrames } from "./program-frames.ts";
 
 export interface NoteOutput {
   write(text: string): unknown;
@@ -89,7 +89,7 @@ function textLine(
   // An error that has a remedy explains itself: where MaceKen noticed it is of no interest.
   const frames =
     level !== "info" && stack !== undefined
-      ? visibleText(programFrames(stack, remedy === undefined ? undefined : ""))
+      ? visibleText(withoutNodeFrames(programFrames(stack, remedy === undefined ? undefined : "")))
       : "";
   const advice = remedy === undefined ? "" : `    remedy: ${remedy}`;
   return [line, frames, advice, ""].filter((piece, i) => piece !== "" || i === 3).join("\n");

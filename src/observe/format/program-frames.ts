@@ -27,6 +27,12 @@ export function programFrames(stack: string, otherwise?: ""): string {
   return found.length > 0 ? found.join("\n") : (otherwise ?? pieces[0]!.join("\n"));
 }
 
+/** Drops the frames inside Node, unless there are no others. They are most of the stack of a failed `fetch`. */
+export function withoutNodeFrames(frames: string): string {
+  const lines = frames.split("\n").filter((line) => !/^ {4}at (.*[ (])?node:/.test(line));
+  return lines.some((line) => line.startsWith("    at ")) ? lines.join("\n") : frames;
+}
+
 function withoutOurs(frames: readonly string[]): readonly string[] {
   const isOurs = (line: string): boolean => line.includes(ownBuild) || line.includes(ownSources);
   const first = frames.findIndex((line) => !isOurs(line));
