@@ -65,10 +65,11 @@ test("a version with a bug, its fix and their rollback take over without a faile
   const check = ["upgrade-check.js", "DATA", "data", "app.ts"];
   const [app, org] = ["app.ts", "org.ts"].map((name) => readFileSync(join(project, name), "utf8")) as [string, string];
   try {
-    writeFiles(project, {
+    const second = {
       "app.ts": app.replace("version: 1", "version: 2"),
       "org.ts": `import type { effects } from "./effects.ts";\n${org.replace("<{}", "<typeof effects").replace("close() {", additions)}`,
-    });
+    };
+    writeFiles(project, second);
     await site.succeed(["node_modules/typescript/bin/tsc"]);
     await site.succeed(check);
     await site.takeOver({ HAS_BUG: "1" });
@@ -79,6 +80,16 @@ test("a version with a bug, its fix and their rollback take over without a faile
     writeFiles(project, { "app.ts": app, "org.ts": org });
     await site.succeed(check, { TAKE_BACK_FROM: "2" });
     await site.takeOver({ TAKE_BACK_FROM: "2" });
+
+    // The options that a refusal names work as they are printed.
+    writeFiles(project, second);
+    const { stderr } = await site.run(check).ended;
+    const consent = /--repeat-upgrade \S+Z/.exec(stderr)![0].split(" ");
+    await site.succeed([...check, ...consent]);
+    await site.takeOver({}, consent);
+    await site.server.until(/Mail to BUSY: true/);
+    writeFiles(project, { "app.ts": app, "org.ts": org });
+    await site.takeOver({}, ["--take-back-from", "2"]);
   } finally {
     isBusy = false;
     await Promise.all(load);

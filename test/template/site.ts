@@ -41,14 +41,14 @@ export class Site {
     return stdout;
   }
 
-  async start(env?: NodeJS.ProcessEnv): Promise<void> {
-    this.server = this.run(serverCommand, env);
+  async start(env?: NodeJS.ProcessEnv, flags: readonly string[] = []): Promise<void> {
+    this.server = this.run([...serverCommand, ...flags], env);
     await this.server.until(/Open http/);
   }
 
-  async takeOver(env?: NodeJS.ProcessEnv): Promise<void> {
+  async takeOver(env?: NodeJS.ProcessEnv, flags: readonly string[] = []): Promise<void> {
     const old = this.server;
-    await this.start(env);
+    await this.start(env, flags);
     assert.equal((await old.ended).code, 0, old.stderr);
   }
 

@@ -1,13 +1,22 @@
 // The web server: the node at /api, the login at /auth, and the page.
 import { existsSync, readFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { parseArgs } from "node:util";
 import { build } from "esbuild";
 import { startNode } from "maceken";
 import product from "./app.ts";
 import { createLogin, type ProductNode } from "./login.ts";
 
 if (existsSync(".env")) process.loadEnvFile();
-const { DATA, HOST = "127.0.0.1", PORT = "3000", ADMIN_PORT, NODE_ENV, TAKE_BACK_FROM, SITE_URL, LOGIN_SECRET } = process.env;
+const { DATA, HOST = "127.0.0.1", PORT = "3000", ADMIN_PORT, NODE_ENV, SITE_URL, LOGIN_SECRET } = process.env;
+// A refused deployment says when you need one of these.
+const { values: flags } = parseArgs({
+  options: {
+    "take-back": { type: "boolean" },
+    "take-back-from": { type: "string", default: process.env["TAKE_BACK_FROM"] },
+    "repeat-upgrade": { type: "string", default: process.env["REPEAT_UPGRADE"] },
+  },
+});
 const isDevelopment = NODE_ENV === "development";
 const siteUrl = SITE_URL || (isDevelopment ? `http://localhost:${PORT}` : "");
 const secret = LOGIN_SECRET || (isDevelopment ? "Everybody knows this secret, so it is only for development." : "");
@@ -37,8 +46,9 @@ export const node: ProductNode = await startNode({
   admin: ADMIN_PORT ? `127.0.0.1:${ADMIN_PORT}` : undefined,
   httpKeepAliveMs: "620 s", // longer than a proxy keeps idle connections
   takeOver: process.platform !== "win32" && !isDevelopment,
-  takeBackFrom: TAKE_BACK_FROM ? Number(TAKE_BACK_FROM) : undefined,
-  repeatUpgrade: process.env["REPEAT_UPGRADE"],
+  takeBack: flags["take-back"],
+  takeBackFrom: flags["take-back-from"] ? Number(flags["take-back-from"]) : undefined,
+  repeatUpgrade: flags["repeat-upgrade"],
 });
 
 server.on("request", (request, response) => {
