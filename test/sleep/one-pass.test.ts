@@ -119,6 +119,62 @@ test("a key with a timer, an encoded value and a frozen object is upgraded witho
   assert.deepEqual(call(`${bill(108)}.peek`), [11, 108, true, true, true]);
 });
 
+const values = `class Day { constructor(n) { this.n = n; } }
+  persistent(Day, { encode: ({ n }) => [n], decode: ([n]) => new Day(n) });
+  class Stage { static open = new Stage(1); static paid = new Stage(2); constructor(n) { this.n = n; } }
+  class Sum { constructor(n) { this.n = n; Object.freeze(this); } }
+  class Overdue extends Error { days = 3; }
+  const terms = Object.freeze({ steps: Object.freeze([14, 30]) });
+  const epoch = new Day(0);
+  const office = { rate: 5 };
+  let codeOf`;
+const holding = (made: string, check: string): Edit[] => [
+  ["let codeOf", values],
+  ["this.rank = code;", `this.rank = code; this.held = ${made};`],
+  ["return this.spare;", `const { held } = this; return [this.spare, ${check}];`],
+];
+
+for (const [what, made, upgrade, check] of [
+  ["a static constant", "Stage.open", "", "held === Stage.open"],
+  ["a new static constant", "Stage.open", "this.held = Stage.paid;", "held === Stage.paid"],
+  ["a frozen constant", "[terms, terms.steps]", "", "held[0] === terms && held[1] === terms.steps"],
+  ["a new frozen constant", "null", "this.held = terms;", "held === terms"],
+  ["an error", "new Overdue('late')", "", "held instanceof Overdue && held.message + held.days === 'late3'"],
+  ["a frozen instance", "new Sum(1)", "this.held = new Sum(this.held.n + 1);", "Object.isFrozen(held) && held.n === 2"],
+  ["new encoded values", "7", "this.held = [new Day(7), epoch, epoch];", "held[0].n === 7 && held[1] === held[2]"],
+  ["a shared object", "office", "", "held.rate === 5"],
+  ["300 KB", "String(code).repeat(100_000)", "", "held.length === 300_000"],
+] as const)
+  test(`keys with ${what} sleep through an upgrade and a rebuild`, (t) => {
+    const { node, deploy, call } = sleepingFirms(t, { a: 9 }, ...holding(made, check));
+    const edits = upgraded(`this.spare++; ${upgrade}`);
+    deploy(...edits);
+    node.pass(1_000);
+    deploy(...edits, ["order: bill.rank", "order: -bill.rank"]);
+    node.pass(1_000);
+    // The first key may have to bring a shape or a constant into the log.
+    assert.ok([...node.kernel.state.keyed!.keys()].every((name) => name === bill(100)));
+    assert.deepEqual([node.kernel.state.sleep!.pass, call("lowest", 0)], [undefined, [108]]);
+    node.restart();
+    for (const id of [100, 101, 108]) assert.deepEqual(call(`${bill(id)}.peek`), [1, true]);
+  });
+
+test("upgraded sleepers see changes of the object that they share, which goes with its last holder", (t) => {
+  const { node, deploy, call } = sleepingFirms(t, { a: 9 }, ...holding("office", "held?.rate"));
+  const holders = () => [...node.kernel.state.sleep!.shared!.holders.values()];
+  deploy(...upgraded("if (this.code === 101) this.held = null; if (this.code === 107) this.held.rate++;"));
+  node.pass(1_000);
+  node.restart();
+  assert.deepEqual([holders(), [...node.kernel.state.keyed!.keys()]], [[7], [bill(107)]]);
+  assert.deepEqual(
+    [100, 101, 107, 108].map((id) => call(`${bill(id)}.peek`)[1]),
+    [6, undefined, 6, 6],
+  );
+  deploy(...upgraded("this.held = null;"), ["version: 2", "version: 3"]);
+  node.pass(1_000);
+  assert.deepEqual([holders(), node.kernel.state.sleep!.shared!.objects.size], [[], 0]);
+});
+
 test("a comparison is paced and visible, holds up nobody, keeps the cache, and ends the cursors of what it moves", (t) => {
   const { node, deploy, call, states, lists } = sleepingFirms(t);
   deploy(newHelper);

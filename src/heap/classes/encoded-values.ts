@@ -68,6 +68,15 @@ installCodecNames((contentName) => {
   }
 });
 
+/** Undefined if the value is not of a class that is encoded. Throws CodecFailure. */
+export function makeContent(value: object): Content | undefined {
+  // Inspecting a proxy would run code of the program.
+  const codec = (unusualness(value) ?? "") === "" ? codecOf(value) : undefined;
+  if (codec === undefined) return undefined;
+  if (codec.isBuiltIn) registerBuiltIn(codec);
+  return new (contentClasses.get(codec)!)(encodeValue(codec, value));
+}
+
 const errorCopies = new WeakMap<object, Error>();
 
 /** The log has `copy` in place of the error (images/error-copies.ts). */
@@ -94,12 +103,8 @@ export class EncodedValues {
 
   /** Encodes a value that is about to persist. Undefined if it is not of a class for that. Throws CodecFailure. */
   encode(value: object): Content | undefined {
-    // Inspecting a proxy would run code of the program.
-    const codec = (unusualness(value) ?? "") === "" ? codecOf(value) : undefined;
-    if (codec === undefined) return undefined;
-    if (codec.isBuiltIn) registerBuiltIn(codec);
-    const content = new (contentClasses.get(codec)!)(encodeValue(codec, value));
-    this.#contents.set(value, content);
+    const content = makeContent(value);
+    if (content !== undefined) this.#contents.set(value, content);
     return content;
   }
 

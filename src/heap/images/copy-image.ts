@@ -31,11 +31,12 @@ export interface CopyImage extends CopyObjects {
   readonly hasNewObjects: boolean;
 }
 
+const maxKeptBytes = 128 * 1024;
+
 export class CopyImageWriter extends ImageWriter {
   readonly #ofModules = new ModuleObjects();
   #members = new GroupMembers();
   #hasNewObjects = false;
-  #unwatched: CopyObjects | undefined;
   /** The new objects in the images of the running turn. No two images may have the same one. */
   #taken: Set<object> | undefined;
 
@@ -46,15 +47,12 @@ export class CopyImageWriter extends ImageWriter {
   /**
    * Undefined if the image would exceed `maxBytes`, or needs a shape that the log lacks. Also if the group has an object of the heap
    * or of a module, a constant, an encoded value, an error, or a value that cannot be stored.
-   *
-   * `unwatched`: the objects as they were loaded, if they have no marks yet. Their encoded values and frozen objects are kept as they are.
    */
-  write(roots: readonly object[], maxBytes: number, unwatched?: CopyObjects): CopyImage | undefined {
+  write(roots: readonly object[], maxBytes: number): CopyImage | undefined {
     const { writer, shapes: table } = this;
     const { objects, shapes } = this.#members;
     const shapeCount = table.size;
     this.#hasNewObjects = false;
-    this.#unwatched = unwatched;
     writer.reset();
     try {
       this.writeRoots(roots);
@@ -69,10 +67,9 @@ export class CopyImageWriter extends ImageWriter {
       return undefined;
     } finally {
       this.#members = new GroupMembers();
-      this.#unwatched = undefined;
       table.truncate(shapeCount);
       // One large value must not hold memory for ever.
-      if (writer.length > maxBytes) this.writer = new Writer(4096);
+      if (writer.length > maxKeptBytes) this.writer = new Writer(4096);
     }
   }
 
@@ -83,6 +80,13 @@ export class CopyImageWriter extends ImageWriter {
   #announce(object: object, shape: Shape): void {
     const id = this.#members.add(object, shape);
     this.announceNew(object, id, shape);
+  }
+
+  /** Writes an object of which every image may have its own copy. */
+  protected writeMember(object: object, shape: Shape): void {
+    const id = this.#members.idOf(object);
+    if (id === undefined) this.#announce(object, shape);
+    else this.writeId(id);
   }
 
   protected override writeReference(object: object, heapId: number): void {
@@ -100,25 +104,8 @@ export class CopyImageWriter extends ImageWriter {
     if (loaded !== undefined && stateOf(object) >= 0 && !loaded.isRetired) return this.#announce(object, loaded);
     const usual = usualShapeOf(this.shapes, object);
     if (usual === undefined && refAddress(object) !== undefined) return super.writeNew(object);
-    if (usual === undefined && this.#unwatched !== undefined && this.#writeImmutable(object, this.#unwatched)) return;
     if (loaded === undefined) this.#take(object);
-    this.#announce(object, usual ?? this.#unusualShapeOf(object, loaded === undefined));
-  }
-
-  /** Returns false unless the object is an encoded value or a frozen plain object or array that came from the earlier image. */
-  #writeImmutable(object: object, { objects, shapes }: CopyObjects): boolean {
-    const content = this.heap.encoded.contentOf(object);
-    if (content === undefined && !Object.isFrozen(object)) return false;
-    const stored = content ?? object;
-    const shape = shapes[objects.indexOf(stored)];
-    if (shape === undefined || !shape.isCurrent || shape.isRetired || shape.constant !== undefined) return false;
-    // The instance of a class may have got new fields before it was frozen again.
-    if (content === undefined && (shape.record !== undefined || shapeOf(this.heap, object, true) !== shape))
-      return false;
-    const id = this.#members.idOf(stored);
-    if (id === undefined) this.#announce(stored, shape);
-    else this.writeId(id);
-    return true;
+    this.#announce(object, usual ?? this.unusualShapeOf(object, loaded === undefined));
   }
 
   #take(object: object): void {
@@ -130,7 +117,7 @@ export class CopyImageWriter extends ImageWriter {
     this.#hasNewObjects = true;
   }
 
-  #unusualShapeOf(object: object, isNew: boolean): Shape {
+  protected unusualShapeOf(object: object, isNew: boolean): Shape {
     const shape = shapeOf(this.heap, object, true);
     const mayBeConstant = shape.integrity !== 0 && (isNew || shapeIn(object)!.integrity === 0);
     if (mayBeConstant || isError(object) || codecOf(object) !== undefined) throw new Refused(object);

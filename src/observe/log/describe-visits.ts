@@ -29,7 +29,7 @@ function bufferedImage({ sorted }: NodeState, name: string): Uint8Array | undefi
   return entry === undefined ? undefined : decodeSleeper(name, bytesOfText(entry)).image;
 }
 
-/** A key that shares objects has neither an earlier image nor one in the buffer. */
+/** A key that shares objects has no earlier image, and is not born into the buffer. */
 function groupIn(heap: HeapView, name: string, image: Uint8Array): StoredGroup {
   return new GroupReader(heapToMeasure(heap), () => undefined).read(new Reader(image), name);
 }

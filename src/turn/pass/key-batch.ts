@@ -24,7 +24,7 @@ import { awaitsUpgrade } from "../sorted/code-tags.ts";
 import { isSharedTag } from "../sorted/shared-objects.ts";
 import type { Sleeper, StoredRows } from "../state/key-tables.ts";
 import { LeftOutKeys } from "./left-out-keys.ts";
-import { maxRewrittenBytes, type SleeperUpgrades } from "./sleeper-upgrades.ts";
+import type { SleeperUpgrades } from "./sleeper-upgrades.ts";
 
 /** A batch also ends when the encoded objects of its sleepers have this size. */
 const maxImageBytes = 512 * 1024;
@@ -132,7 +132,7 @@ export class KeyBatch {
       return true;
     }
     const computed = this.#compute(key, lists);
-    const canRewrite = sleeper.image.length <= maxRewrittenBytes && !sleeper.tags.some(isSharedTag);
+    const canRewrite = sleeper.image.length <= this.#lists.sleepers.store.maxRewrittenBytes;
     if (canRewrite || !differs(computed, stored)) {
       this.#writes.push(() => this.#writeSleeper(key, sleeper, sleeper, stored, computed));
       return true;
@@ -247,6 +247,8 @@ export class KeyBatch {
     }
     sleepers.rewrite(sleeper, { ...next, rows });
     this.#indexes.cache.replaceRows(key.name, rows);
+    // The shared objects of an earlier image may be gone after the turn, and a large one would double the record.
+    if (sleeper.tags.some(isSharedTag) || sleeper.image.length > maxImageBytes) return;
     const earlier = encodeEarlierImage(key.name, sleeper.image, next.image);
     turn.outputs.earlierImages = appended(turn.outputs.earlierImages, earlier);
   }

@@ -7,7 +7,7 @@
 import { hasAsyncWork } from "../../async/ready-jobs.ts";
 import { MaceKenError, stackOf } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import type { CopyImage } from "../../heap/images/copy-image.ts";
+import type { UpgradedImage } from "../../heap/images/upgraded-image.ts";
 import { watchGroup } from "../../heap/loading/group-reader.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { KeyCopy } from "../current/entered-keys.ts";
@@ -16,13 +16,12 @@ import { hasWork, isOfWork, needsTables, type Visits } from "../sleep/visits.ts"
 import { adoptKey, finishWaking, type WakingPorts } from "../sleep/waking.ts";
 import { describeFailure, upgradeWoken } from "../sleep/woken-upgrade.ts";
 import { countDueKeys, isCodeTag, isShapeTag, methodTagOf, shapeTagsOf } from "../sorted/code-tags.ts";
+import { isSharedTag, sharedObjectsOf, sharedTag } from "../sorted/shared-objects.ts";
 import { type Sleeper, sleeperTag, spaceOf } from "../sorted/sleeper-format.ts";
 import type { NodeState } from "../state/node-state.ts";
 import { noteKeyed } from "../state/service-table.ts";
 import type { KeyWork } from "../work/key-work.ts";
 
-/** A larger key wakes to be changed, because its whole image would have to fit into the write buffer. */
-export const maxRewrittenBytes = 128 * 1024;
 /** The first failures of a pass get a note each. */
 const maxNotedFailures = 10;
 const maxFailedNames = 1_000;
@@ -53,6 +52,7 @@ export class SleeperUpgrades {
   /** Whether the upgrade of a due key can begin on a copy. */
   fitsCopy(state: NodeState, sleeper: Sleeper): boolean {
     const { name, image, tags } = sleeper;
+    const { maxRewrittenBytes } = this.#ports.sleepers.store;
     // A key without a kind may share objects through its factory.
     if (image.length > maxRewrittenBytes || this.#indexes.kinds.keyOf(name)?.kind.sleeps !== true) return false;
     const hasLostTimer = tags.some((tag) => !isShapeTag(tag) && state.sleep!.pass!.tags.includes(tag));
@@ -75,7 +75,7 @@ export class SleeperUpgrades {
     upgradeWoken(turn, this.#ports, sleeper, group);
     const hasStartedWork = turn.changeCount !== changeCount || turn.hasWork || hasAsyncWork();
     const maySleepOn = !hasStartedWork && key.state === "asleep" && key.fate === "kept";
-    const image = maySleepOn ? this.#indexes.visits.images.write(group.roots, maxRewrittenBytes, group) : undefined;
+    const image = maySleepOn ? this.#writeImage(state, copy) : undefined;
     if (image === undefined || image.shapes.some(isOfWork)) {
       if (key.state === "asleep") adoptKey(turn, this.#ports, key);
       finishWaking(turn, this.#ports.sleepers, key);
@@ -86,6 +86,11 @@ export class SleeperUpgrades {
     this.#suspect = undefined;
     watchGroup(group);
     return { ...copy, sleeper: withImage(state, copy, image) };
+  }
+
+  #writeImage({ sleep }: NodeState, { sleeper, group }: KeyCopy): UpgradedImage | undefined {
+    const shared = sharedObjectsOf(sleep!, sleeper.tags);
+    return this.#indexes.visits.upgradedImages.writeUpgraded(group, shared, this.#ports.sleepers.store.maxRewrittenBytes);
   }
 
   /** Upgrades a due key in the heap. No other code may run in the turn. */
@@ -153,10 +158,11 @@ export function noteFailedUpgrade({ state, outputs }: ActiveTurn, error: MaceKen
 function withImage(
   { version, sleep }: NodeState,
   { sleeper, group }: KeyCopy,
-  { bytes, objects, shapes }: CopyImage,
+  { bytes, objects, shapes, sharedNumbers }: UpgradedImage,
 ): Sleeper {
   const formerVersion = sleeperTag.version(sleeper.version);
-  const tags = sleeper.tags.filter((tag) => tag !== formerVersion && !isCodeTag(tag));
+  const tags = sleeper.tags.filter((tag) => tag !== formerVersion && !isCodeTag(tag) && !isSharedTag(tag));
+  for (const number of sharedNumbers) tags.push(sharedTag(number));
   tags.push(sleeperTag.version(version), ...shapeTagsOf(sleep!.era ?? 0, spaceOf(sleeper.name), shapes[0]!, shapes));
   for (const timer of group.roots.slice(1))
     tags.push(methodTagOf(timer, (service) => shapes[objects.indexOf(service)]!.number)!);

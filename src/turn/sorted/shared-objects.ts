@@ -27,6 +27,12 @@ function numberInTag(tag: string): number | undefined {
   return isSharedTag(tag) ? Number(tag.slice(tagPrefix.length)) : undefined;
 }
 
+/** The shared objects of the sleeper with these tags, and their numbers. */
+export function sharedObjectsOf({ shared }: SleepState, tags: readonly string[]): Map<object, number> {
+  const numbers = tags.filter(isSharedTag).map((tag) => numberInTag(tag)!);
+  return new Map(numbers.map((number) => [shared!.objects.get(number)!, number]));
+}
+
 /** Gives numbers to the shared objects during one sweep. */
 export class SharedNumbers {
   readonly #numbers = new Map<object, number>();
