@@ -106,6 +106,7 @@ onDelete((collection, isOne, key) => {
 // The volatile field is initialised at each start. That is when a loop that was loaded is registered with its
 // collection.
 registerClass(CollectionCursor, "maceken#CollectionCursor", {
+  literalVolatiles: true,
   volatiles: {
     place(this: object) {
       return watch(this as CollectionCursor);

@@ -18,6 +18,7 @@ import { noteUnusual } from "./classes/unusual-objects.ts";
 import type { Heap } from "./heap.ts";
 import type { StoredClasses } from "./loading/class-resolver.ts";
 import { type DecodedValues, decodeLoaded, undecodable } from "./loading/decode-loaded.ts";
+import { EarlyCompletion } from "./loading/early-completion.ts";
 import { copyMoved } from "./loading/field-moves.ts";
 import { FieldRisks, type LastCode } from "./loading/field-risks.ts";
 import type { StoredGrowth } from "./loading/growth.ts";
@@ -25,7 +26,7 @@ import { isProgramConstant } from "./loading/content-reader.ts";
 import { ImageReader } from "./loading/image-reader.ts";
 import type { LastUses } from "./loading/last-uses.ts";
 import { LoadedGrowths } from "./loading/loaded-growths.ts";
-import type { LoadedObjects } from "./loading/loaded-objects.ts";
+import { empty, type LoadedObjects } from "./loading/loaded-objects.ts";
 import type { LoaderWatch } from "./loading/loader-watch.ts";
 import { OutdatedObjects } from "./loading/outdated-objects.ts";
 import { ReachableObjects } from "./loading/reachable-objects.ts";
@@ -53,10 +54,12 @@ interface FinishOptions {
    * no initialisers run for any other object, and it gets no volatile fields.
    */
   readonly liveRoots?: (wanted: readonly object[]) => Iterable<unknown>;
+  /** Says without a search whether `liveRoots` reach an object with volatile fields. Undefined if that is not known. */
+  readonly isLive?: (object: object) => boolean | undefined;
   /** Leaves out the volatile fields of such objects even if no class has changed, which may cost a walk of the heap. */
   readonly skipsDroppedVolatiles?: boolean;
-  /** Only objects of exactly this class are passed to `each`. */
-  readonly type?: Type;
+  /** Only objects of exactly this class are passed to `each`, and none if it is null. */
+  readonly type?: Type | null;
   /** Called from time to time while objects get their marks, which may make the engine copy their properties. */
   readonly onProgress?: () => void;
   /** Called when all objects are complete, and the loader still holds the unreachable ones. */
@@ -81,6 +84,10 @@ export class HeapLoader {
   readonly #growths: LoadedGrowths;
   /** Whether the state may have values that cannot be decoded. */
   #hasUndecoded = false;
+  /** While this is set, it has seen all prepared objects. */
+  #early: EarlyCompletion | undefined;
+  /** Whether reads of a standby may have changed volatile fields. */
+  #hasUsedVolatiles = false;
 
   /** `beforeGrowth` is called before a large Map or Set allocates its next table. It may throw. */
   constructor(heap: Heap, beforeGrowth: (bytes: number) => void = () => {}) {
@@ -191,6 +198,39 @@ export class HeapLoader {
     growth?.give(object);
     copyMoved(object, shape);
     mark(object, ids.at(index), growth?.to ?? shape);
+    if (this.#early !== undefined) this.#completeAt(index, shape);
+  }
+
+  /** Call it after `resolveReferences`. Completes the objects that allow it (loading/early-completion.ts). From now on, `prepare` does that too. */
+  completeEarly(): void {
+    if (this.#early !== undefined || this.#hasUndecoded) return;
+    const early = new EarlyCompletion();
+    this.#early = early;
+    this.#images.loaded.eachWhere(
+      (shape) => early.stepOf(shape) !== "none",
+      (index, shape) => this.#completeAt(index, shape),
+    );
+  }
+
+  #completeAt(index: number, shape: Shape): void {
+    const { objects, imageTurns } = this.#images.loaded;
+    if (imageTurns.at(index) > empty) this.#early!.complete(objects.at(index), shape);
+  }
+
+  #isComplete(shape: Shape): boolean {
+    const step = this.#early?.stepOf(shape);
+    return step === "freeze" || (step === "volatiles" && !this.#hasUsedVolatiles);
+  }
+
+  /** The loaded objects of exactly this class. */
+  instancesOf(type: Type): object[] {
+    const { loaded } = this.#images;
+    const found: object[] = [];
+    loaded.eachWhere(
+      ({ prototype }) => prototype === type.prototype,
+      (index) => found.push(loaded.objects.at(index)),
+    );
+    return found;
   }
 
   /** Puts decoded values and replaced objects where they belong. From now on, `prepare` does that too. */
@@ -220,6 +260,8 @@ export class HeapLoader {
     if (!this.#images.hasEncoded) return undefined;
     const failures = decodeLoaded(this.#heap.encoded, this.#images.loaded, which, values);
     this.#hasUndecoded ||= failures.size > 0;
+    // A later try may still decode the value, and has to put it into its place.
+    if (this.#hasUndecoded) this.#early = undefined;
     return failures;
   }
 
@@ -229,6 +271,7 @@ export class HeapLoader {
    */
   renewVolatiles(skipsDropped: boolean): void {
     if (!this.#images.hasVolatiles) return;
+    this.#hasUsedVolatiles = true;
     const volatile: Unfinished["volatile"] = [];
     this.#images.loaded.each("all", (object, shape) => {
       if (shape.record !== undefined && shape.record.volatiles.size > 0) volatile.push([object, shape]);
@@ -260,6 +303,7 @@ export class HeapLoader {
     this.#images.keepRoot();
     const { root, loaded, highestId } = this.#images;
     assert(root !== undefined, "a recovered heap has a root");
+    if (this.#early !== undefined) this.prepare();
     this.#decodeAll(root);
     const last = options.lastCode?.(root);
     const outdated = new OutdatedObjects(this.#heap.shapes, { constructed: last?.constructed });
@@ -323,17 +367,22 @@ export class HeapLoader {
     root: object,
     unfinished: Unfinished,
     outdated: OutdatedObjects,
-    { liveRoots, onProgress }: FinishOptions,
+    { liveRoots, isLive, onProgress }: FinishOptions,
     hasMarks: boolean,
   ): void {
     const { loaded } = this.#images;
-    const withVolatiles = unfinished.volatile.map(([object]) => object);
-    const wanted = [outdated.objects, withVolatiles, [...(this.risks?.objects() ?? [])]].flat();
+    const inDoubt = new Set<object>();
+    unfinished.volatile = unfinished.volatile.filter(([object]) => {
+      const verdict = isLive?.(object);
+      if (verdict === undefined) inDoubt.add(object);
+      return verdict !== false;
+    });
+    const wanted = [outdated.objects, [...inDoubt], [...(this.risks?.objects() ?? [])]].flat();
     if (wanted.length === 0) return;
     markUnprepared(loaded, onProgress);
     const reachable = this.#reachable(wanted);
     reachable.search(liveRoots?.(wanted) ?? [root]);
-    unfinished.volatile = unfinished.volatile.filter(([object]) => reachable.has(object));
+    unfinished.volatile = unfinished.volatile.filter(([object]) => reachable.has(object) || !inDoubt.has(object));
     this.risks?.keepOnly(reachable.has);
     const notLive = outdated.objects.filter((object) => object !== root && !reachable.has(object));
     if (notLive.length > 0) {
@@ -375,12 +424,13 @@ export class HeapLoader {
       if (shape.attributes !== "") noteUnusual(object);
       if (shape.record !== undefined) {
         if (!asItIs) outdated.see(object, shape);
-        if (shape.record.volatiles.size > 0 && volatiles) volatile.push([object, shape]);
+        if (shape.record.volatiles.size > 0 && volatiles && !this.#isComplete(shape)) volatile.push([object, shape]);
       }
       if (shape.integrity !== 0) frozen.push([object, shape]);
-      if (type === Object || shape.prototype === type.prototype) each(object);
+      if (type === Object || shape.prototype === type?.prototype) each(object);
     };
-    const needsVisit = (shape: Shape): boolean => !isReady(shape, type) || outdated.concerns(shape);
+    const needsVisit = (shape: Shape): boolean =>
+      !isReady(shape, type, this.#isComplete(shape)) || outdated.concerns(shape);
     // An object that is not prepared may also need its tracking methods.
     loaded.eachWhere((shape) => needsVisit(shape) || (isTracked(shape.kind) && loaded.prepared < loaded.size), visit);
     return { volatile, frozen };
@@ -396,9 +446,9 @@ function markUnprepared({ ids, objects, shapes, prepared }: LoadedObjects, onPro
 }
 
 /** Whether `prepare` does everything that objects of this shape need, if they are not of `type`. */
-function isReady(shape: Shape, type: Type): boolean {
+function isReady(shape: Shape, type: Type | null, isComplete: boolean): boolean {
   const { record, prototype } = shape;
-  if (shape.constant !== undefined || shape.attributes !== "" || shape.integrity !== 0) return false;
-  if (record !== undefined && (!shape.isCurrent || record.assignsFields || record.volatiles.size > 0)) return false;
-  return type !== Object && prototype !== type.prototype;
+  if (shape.constant !== undefined || shape.attributes !== "" || !shape.isCurrent) return false;
+  if (!isComplete && (shape.integrity !== 0 || (record?.volatiles.size ?? 0) > 0)) return false;
+  return type !== Object && prototype !== type?.prototype;
 }

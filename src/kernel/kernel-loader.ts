@@ -9,6 +9,7 @@ import { HeapLoader, type LastUses } from "../heap/heap-loader.ts";
 import type { TurnClock } from "../turn/contract/turn-ports.ts";
 import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
 import { AdvanceStart } from "./start/advance-start.ts";
+import { livenessOfKeys, watchFormerKeys } from "../turn/start/live-roots.ts";
 import { StartCheck, type StartFindings } from "../turn/start/start-check.ts";
 import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
 import { callOf } from "../turn/state/payload.ts";
@@ -85,6 +86,7 @@ export class KernelLoader {
   #watch: LogWatch | undefined;
   #onState: ((state: NodeState) => void) | undefined;
   #advance: AdvanceStart | undefined;
+  readonly #formerKeys: LoaderWatch | undefined;
   #now = 0;
   #skew = 0;
   readonly #names = new RecordNames();
@@ -109,6 +111,8 @@ export class KernelLoader {
     this.#gauge = kernel.options.watchLoad?.();
     this.#heap = new HeapLoader(kernel.heap, this.#gauge?.beforeGrowth.bind(this.#gauge));
     this.#check = new StartCheck(this.#heap, kernel.executor, kernel.options, (note) => kernel.note(note));
+    this.#formerKeys = watchFormerKeys(kernel.options.app, () => this.state);
+    this.#updateWatches();
   }
 
   /** What the new code means for the data. `finish` finds that out, and what it has found stays if it throws. */
@@ -124,7 +128,7 @@ export class KernelLoader {
   }
 
   #updateWatches(): void {
-    this.#heap.watches = [this.#watch, this.#advance].filter((watch) => watch !== undefined);
+    this.#heap.watches = [this.#watch, this.#advance, this.#formerKeys].filter((watch) => watch !== undefined);
   }
 
   /** `onState` sees the loaded state before the app is checked against it, for tools that say what will become of it. */
@@ -269,7 +273,9 @@ export class KernelLoader {
     if (this.#advance !== undefined || this.#heap.root === undefined) return;
     if (this.#kernel.executed < this.#heap.progress.lastImageTurn) return;
     this.#heap.resolveReferences();
-    this.#advance = new AdvanceStart(this.state, this.#kernel.executor.indexInAdvance(this.state));
+    this.#heap.completeEarly();
+    const indexes = this.#kernel.executor.indexInAdvance(this.state);
+    this.#advance = new AdvanceStart(this.state, indexes, this.#heap.instancesOf(ReplyState));
     this.#updateWatches();
   }
 
@@ -319,11 +325,13 @@ export class KernelLoader {
     const { app, memory, tracer, restoredAs } = kernel.options;
     const check = this.#check;
     const last = check.lastCode();
+    const { indexes, timers, replies } = this.#advance ?? {};
     const waiting: ReplyState[] = [];
     const outdated = this.#heap.finish((reply) => waiting.push(reply as ReplyState), {
-      type: ReplyState,
+      type: replies?.hasUnclaimed === false ? null : ReplyState,
       grows: true,
       liveRoots: (wanted) => check.liveRoots(wanted),
+      isLive: livenessOfKeys(this.state, app),
       skipsDroppedVolatiles: app.hasKeys,
       onProgress: () => this.#gauge?.loading(this.#readBytes),
       onComplete: () => memory?.loaded(this.#heap.transientBytes),
@@ -331,7 +339,6 @@ export class KernelLoader {
     });
     check.compare(outdated);
     this.#onState?.(kernel.state);
-    const { indexes, timers } = this.#advance ?? {};
     const work = check.requireFit(outdated, indexes?.survey);
     const { size: letters } = kernel.state.dead;
     if (letters > 0)
@@ -339,7 +346,8 @@ export class KernelLoader {
         level: "warn",
         message: `${letters === 1 ? "1 dead letter waits" : `${letters} dead letters wait`} for an operator: \`maceken dead ls DIR\``,
       });
-    this.#noteReplies(waiting);
+    if (replies !== undefined) kernel.executor.replies.adopt(replies.claimed);
+    this.#noteReplies(replies === undefined ? waiting : waiting.filter(({ claimed }) => !claimed));
     if (tracer !== undefined) restoreTraces(kernel);
     const adoptIncarnation = (): void => {
       if (restoredAs !== undefined) kernel.restarts.restoredAs(restoredAs);

@@ -86,7 +86,9 @@ class Booth extends Service<typeof effects> {
     this.moves++;
   }
   async ask() {
-    await ref(Hall, this.hall).answer();
+    const answer = ref(Hall, this.hall).answer();
+    if (this.moves % 2 === 0) await this.turn.sleep(100);
+    await answer;
   }
   print() {
     void this.turn.outside("print");
@@ -188,6 +190,9 @@ function start({ kernel, loader }: Loaded): Record<string, unknown> {
     names: Array.from(kinds.all.values(), (kind) => [...names.all(kind)]),
     recent: recent.beginSweep().sort(),
     work: [...halls, ...booths].map(workOf),
+    replies: Array.from({ length: kernel.lastId }, (_, call) => executor.replies.to(call)?.what),
+    replyCount: executor.replies.size,
+    effects: Array.from(state.effects.values(), ({ key, isLast }) => [key, isLast]),
     paths: [...work.namesWith("halls")],
     timers: new Set(timers.map(({ id }) => id)),
     rows: Array.from(state.lists?.values() ?? [], ({ rows }) => {

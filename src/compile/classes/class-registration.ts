@@ -24,7 +24,7 @@ import { type ClassNote, noteOf } from "./restore-names.ts";
 import { type SideTable, SideTables } from "./side-tables.ts";
 import { isUniform } from "./uniform-values.ts";
 import { valueKindOf } from "./value-kinds.ts";
-import { mentionsSuper, misplaced, type VolatileField, volatileFields } from "./volatile-fields.ts";
+import { isLiteralVolatile, mentionsSuper, misplaced, type VolatileField, volatileFields } from "./volatile-fields.ts";
 
 /** What the heap learns about a class. */
 interface ClassContents {
@@ -153,6 +153,7 @@ function infoPieces(state: ModuleState, contents: ClassContents, repeat: Repeat,
     pieces.push(
       `volatiles:{${volatiles.map((field, i) => `${JSON.stringify(field.key)}:function(){return ${assigned(state, field, texts[i]!)}}`).join(",")}}`,
     );
+    if (volatiles.every(isLiteralVolatile)) pieces.push("literalVolatiles:true");
     const privates = volatiles
       .filter(({ isPrivate, table }) => isPrivate && table === undefined)
       .map(({ key }) => `${JSON.stringify(key)}:{get:(o)=>o.${key},set(o,v){o.${key}=v}}`);

@@ -26,6 +26,13 @@ export function isUniform(value: Node): boolean {
   }
 }
 
+/** Like `isUniform`, but without variables, so that it does not matter when the expression is evaluated. */
+export function isLiteral(value: Node): boolean {
+  const node = bare(value);
+  if (node.type === "Identifier") return node["name"] === "undefined";
+  return operandsOf(node)?.every(isLiteral) ?? (node.type !== "MemberExpression" && isUniform(node));
+}
+
 /**
  * The operands of a literal or an operation, whose value depends on nothing else; undefined for any other expression.
  */

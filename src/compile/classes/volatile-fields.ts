@@ -11,6 +11,7 @@ import { freeNames, localNames } from "../text/scopes.ts";
 import { fieldStatement } from "./constructor-fields.ts";
 import type { LoweredModule } from "./lowered-module.ts";
 import type { SideTable, SideTables } from "./side-tables.ts";
+import { isLiteral } from "./uniform-values.ts";
 
 export interface VolatileField {
   /** The field's name, with the "#" if it is private. */
@@ -83,6 +84,13 @@ function localUse(makers: readonly Node[], owner: Node): string | undefined {
     for (const name of freeNames(maker)) if (local.has(name)) return `\`${name}\``;
   }
   return undefined;
+}
+
+/** Whether the field's function is an arrow that only returns a literal or an empty collection. */
+export function isLiteralVolatile({ value }: VolatileField): boolean {
+  const [maker] = (bare(value)["arguments"] as readonly Node[]).map(bare);
+  if (maker?.type !== "ArrowFunctionExpression" || maker["async"] === true) return false;
+  return maker["params"].length === 0 && isLiteral(maker["body"]);
 }
 
 export function mentionsSuper(node: Node): boolean {

@@ -44,6 +44,8 @@ export interface ClassMembers {
     | undefined;
   readonly methods?: Readonly<Record<string, (object: object) => (...args: never[]) => unknown>>;
   readonly volatiles?: Readonly<Record<string, Initialiser>>;
+  /** Each volatile field of the class begins with a value that depends on nothing, such as a literal or an empty collection. */
+  readonly literalVolatiles?: true;
   /** Accessors for the private volatile fields, for the model checker. */
   readonly volatilePrivates?: Readonly<
     Record<string, { get(object: object): unknown; set(object: object, value: unknown): void }>

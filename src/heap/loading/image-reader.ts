@@ -25,6 +25,7 @@ import {
 } from "./change-reader.ts";
 import { ContentReader, isProgramConstant } from "./content-reader.ts";
 import type { DecodedValues } from "./decode-loaded.ts";
+import { frozenObjectChanged, isFrozenEarly } from "./early-completion.ts";
 import { EmptyObjects } from "./empty-objects.ts";
 import type { Growth } from "./growth.ts";
 import { LastUses } from "./last-uses.ts";
@@ -232,9 +233,9 @@ export class ImageReader extends ContentReader {
 
   /** Reads one object's content. The content is dropped unless it is newer than the object's (`isNewer`). */
   #readImage(reader: Reader, index: number, shape: Shape, isNewer: boolean): void {
-    // The program has the content of its constants.
-    const applies = isNewer && !isProgramConstant(shape);
     const current = this.loaded.shapes.at(index);
+    // The program has the content of its constants.
+    const applies = isNewer && !isProgramConstant(shape) && !this.#staysFrozen(index, current, shape);
     if (applies && shape.kind === "instance" && current.record !== shape.record) this.classChanges++;
     if (applies && (isProgramConstant(current) || missesPrivates(current, shape))) this.#release(index, shape);
     const object = this.loaded.objects.at(index);
@@ -255,6 +256,13 @@ export class ImageReader extends ContentReader {
     this.readContent(reader, object, shape, applies);
   }
 
+  /** Whether the object was frozen early (early-completion.ts). A turn may log it again, but only the upgrade of another process changes it. */
+  #staysFrozen(index: number, current: Shape, next: Shape): boolean {
+    if (!isFrozenEarly(this.loaded.objects.at(index), current)) return false;
+    if (next.kind === "instance" && next !== current) throw frozenObjectChanged();
+    return true;
+  }
+
   /** Replaces the object at this index by a new one. */
   #release(index: number, shape: Shape): void {
     const before = this.loaded.objects.at(index);
@@ -271,6 +279,10 @@ export class ImageReader extends ContentReader {
       for (let next = this.#released.get(last); next !== undefined; next = this.#released.get(next)) last = next;
       if (last !== object) this.#released.set(before, last);
     }
+    this.loaded.each("all", (object, shape) => {
+      const values = isFrozenEarly(object, shape) ? Object.values(Object.getOwnPropertyDescriptors(object)) : [];
+      if (values.some(({ value }) => this.#released.has(value))) throw frozenObjectChanged();
+    });
     replaceReferences(this.loaded, this.#released, "all");
     this.#released.clear();
   }

@@ -37,6 +37,8 @@ import { BusyRuns } from "./busy-runs.ts";
 const maxReleasesInRow = 256;
 /** As many steps of the cursor through the sleeping lanes come before a round of the event loop. */
 const maxSeeksInRow = 64;
+/** A start queues this many of the effects that it has found in each step, so that requests need not wait for a large backlog. */
+const restoredPerStep = 1_024;
 /** The backoff during an outage can be short, because only effects that have a slot retry. */
 const maxOutageBackoffMs = 1_000;
 /** This many sleeping effects keep their asynchronous context in memory. Further ones run without it. */
@@ -82,6 +84,8 @@ export class EffectQueues implements QueuedEffectsView {
   #found: LogAtStart = { beganAt: 0, lastId: 0 };
   /** Effects that a start has found wait until this turn is durable. */
   #firstTurn = 0;
+  /** The keys of the effects that a start has not queued yet, the next one last. No run starts before all are queued, so their order holds. */
+  #unqueued: string[] = [];
   /** Whether something has happened that may let a run start. */
   #hasChanged = false;
   readonly #budget: RoundBudget = { releases: maxReleasesInRow, seeks: maxSeeksInRow };
@@ -128,7 +132,7 @@ export class EffectQueues implements QueuedEffectsView {
   // ---- the start
 
   /**
-   * Queues all effects of the state. Call it before the first turn of a start, which is `turn`. Like turns, effects wait
+   * Begins to queue the effects of the state. Call it before the first turn of a start, which is `turn`. Like turns, effects wait
    * for its record. Otherwise an effect that crashes the process at once would never be counted.
    */
   restore(turn: number): void {
@@ -137,10 +141,19 @@ export class EffectQueues implements QueuedEffectsView {
     this.#found = { beganAt: ledger.beganAt, lastId };
     this.beginRates();
     this.#throttling.restore((name) => this.#queueOf(name));
-    // The sleeping effects of earlier processes are due from 0 on too.
-    for (const effect of state.effects.values()) this.#queueOf(effect.name).enqueue(this.#add(effect), 0);
+    this.#unqueued = [...state.effects.keys()].reverse();
+    this.#queueFound(restoredPerStep);
     for (const { name } of sleepingEffectGroups(state)) this.#queueOf(name).sleeping.searchAgain(false);
     this.#hasChanged = true;
+  }
+
+  #queueFound(maxCount: number): void {
+    for (let count = 0; count < maxCount && this.#unqueued.length > 0; count++) {
+      const key = this.#unqueued.pop()!;
+      const effect = this.#runs.has(key) ? undefined : this.#kernel.state.effects.get(key);
+      // The sleeping effects of earlier processes are due from 0 on too.
+      if (effect !== undefined) this.#queueOf(effect.name).enqueue(this.#add(effect), 0);
+    }
   }
 
   /** Call it after each record that says that the process has begun. */
@@ -394,6 +407,7 @@ export class EffectQueues implements QueuedEffectsView {
       this.#budget.seeks = maxSeeksInRow;
     }
     this.#isReport = false;
+    this.#queueFound(restoredPerStep);
     if (this.#loops.dueAt <= this.#kernel.clock.processMs)
       for (const run of this.#loops.takeDue()) this.#unsynced.push({ kind: "ask", turn: this.#kernel.executed, run });
     if (this.#unsynced.length > 0) this.#passDurable();
@@ -409,7 +423,7 @@ export class EffectQueues implements QueuedEffectsView {
   #releaseRuns(): void {
     this.#dueAt = Infinity;
     this.#hasChanged = true;
-    if (this.#limit === "none" || this.#durable < this.#firstTurn) return;
+    if (this.#limit === "none" || this.#durable < this.#firstTurn || this.#unqueued.length > 0) return;
     this.#hasChanged = !this.#fillAll();
     if (!this.#marks.hasAdded) return;
     for (const run of this.#marks.writeAdded())
@@ -449,6 +463,7 @@ export class EffectQueues implements QueuedEffectsView {
 
   /** Whether another step would start more runs. */
   get hasReady(): boolean {
+    if (this.#unqueued.length > 0) return true;
     return (this.#hasChanged && this.#isExhausted) || this.rates?.hasReady === true;
   }
 
@@ -633,7 +648,12 @@ export class EffectQueues implements QueuedEffectsView {
     return this.rates !== undefined;
   }
 
-  progressOf: QueuedEffectsView["progressOf"] = (key, call) => this.#figures.progressOf(key, call);
+  #wholeFigures(): EffectFigures {
+    this.#queueFound(Infinity);
+    return this.#figures;
+  }
+
+  progressOf: QueuedEffectsView["progressOf"] = (key, call) => this.#wholeFigures().progressOf(key, call);
   pauses: QueuedEffectsView["pauses"] = () => this.#figures.pauses();
-  backlog: QueuedEffectsView["backlog"] = () => this.#figures.backlog();
+  backlog: QueuedEffectsView["backlog"] = () => this.#wholeFigures().backlog();
 }

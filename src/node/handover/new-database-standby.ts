@@ -193,7 +193,12 @@ export class Standby implements Predecessor {
     this.#owner = undefined;
     this.#reads = undefined;
     const found = openLog(this.#known);
-    follower.catchUp();
+    try {
+      follower.catchUp();
+      follower.loader.prepare();
+    } catch (error) {
+      throw isOutdated(error) ? this.#again() : error;
+    }
     if (kernel.view.executed !== found.lastTurn) throw this.#again();
     return { found, effects: follower.finish(found, atStart()) };
   }

@@ -38,7 +38,7 @@ export function adoptLastEffects(state: NodeState, { work, sleepers }: KeyIndexe
     return !services.has(name) && !keyed.has(name) && !ended.has(name) && !sleepers.mayHave(name);
   };
   // The index follows the entries of the tables, and would not notice the mark.
-  for (const [key, effect] of state.effects) {
+  for (const [key, effect] of suspects.effects ?? state.effects) {
     if (!isLeftBehind(effect)) continue;
     work.effects.remove(key, effect);
     touch(effect).isLast = true;

@@ -90,7 +90,11 @@ export class SleeperUpgrades {
 
   #writeImage({ sleep }: NodeState, { sleeper, group }: KeyCopy): UpgradedImage | undefined {
     const shared = sharedObjectsOf(sleep!, sleeper.tags);
-    return this.#indexes.visits.upgradedImages.writeUpgraded(group, shared, this.#ports.sleepers.store.maxRewrittenBytes);
+    return this.#indexes.visits.upgradedImages.writeUpgraded(
+      group,
+      shared,
+      this.#ports.sleepers.store.maxRewrittenBytes,
+    );
   }
 
   /** Upgrades a due key in the heap. No other code may run in the turn. */

@@ -41,6 +41,7 @@ function volatileWriter(level: Level): (this: object) => unknown {
 }
 
 registerClass(ServiceLogger, "maceken#ServiceLogger", {
+  literalVolatiles: true,
   volatiles: { info: volatileWriter("info"), warn: volatileWriter("warn"), error: volatileWriter("error") },
 });
 describeAs(ServiceLogger, "this.turn.log");

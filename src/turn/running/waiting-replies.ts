@@ -12,7 +12,7 @@ import { noteDelete } from "../../heap/changes/hash-tables.ts";
 export class WaitingReplies {
   readonly #stateNow: () => NodeState;
   /** Not stored: collected from the loaded objects after a recovery. */
-  readonly #open = new Map<number, ReplyState>();
+  #open = new Map<number, ReplyState>();
 
   constructor(stateNow: () => NodeState) {
     this.#stateNow = stateNow;
@@ -31,6 +31,11 @@ export class WaitingReplies {
   loaded(reply: ReplyState): void {
     if (!reply.isOpen || reply instanceof EventState) return;
     if (!reply.claimed || this.#stateNow().calls.get(reply.call) === reply) this.#open.set(reply.call, reply);
+  }
+
+  /** Takes the place of `loaded` for all claimed replies. Call it first. */
+  adopt(claimed: Map<number, ReplyState>): void {
+    this.#open = claimed;
   }
 
   /** The model checker is about to load the replies of another state. */

@@ -4,12 +4,46 @@
  * while a timer refers to them. A start runs no initialisers and makes no volatile fields for these.
  */
 import { splitHandler } from "../../base/service-key.ts";
+import { classOf } from "../../heap/classes/class-registry.ts";
+import type { LoaderWatch } from "../../heap/loading/loader-watch.ts";
+import type { AppDefinition } from "../../service/app.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { erasureOf } from "../state/erasures.ts";
 import type { NodeState } from "../state/node-state.ts";
-import { indexServiceNames, lastNameOf, nameOfService } from "../state/service-table.ts";
+import { indexServiceNames, lastNameOf, nameOfService, noteKeyed } from "../state/service-table.ts";
 import { isUnlisted } from "../keys/ending.ts";
 import { serviceOfWork } from "../work/key-of-work.ts";
+
+/**
+ * Returns a function that tells from the tables whether the service of a key is live. It returns undefined for any other object, and in
+ * doubtful cases. One dropped object that is left to the search makes it walk the whole heap.
+ */
+export function livenessOfKeys(state: NodeState, app: AppDefinition): (object: object) => boolean | undefined {
+  return (object) => {
+    indexServiceNames(state);
+    const name = lastNameOf(object);
+    if (name === undefined) return undefined;
+    const isListed = state.keyed?.get(name) === object || state.ended?.has(object) === true;
+    const isErased = state.erasing !== undefined && erasureOf(state, app.kinds, name) !== undefined;
+    if (isListed && !isErased) return true;
+    // In older programs, and through a factory, another service may have kept the object of a key that is gone.
+    return app.defaults.renewsVolatiles && app.kinds.kindOf(name)?.sleeps === true ? false : undefined;
+  };
+}
+
+/** Notes the names of the services that leave the table of keys while a log is loaded. Undefined if `livenessOfKeys` would not use them. */
+export function watchFormerKeys(app: AppDefinition, state: () => NodeState | undefined): LoaderWatch | undefined {
+  const classes = Array.from(app.kinds.all.values(), ({ type }) => classOf(type));
+  if (!app.defaults.renewsVolatiles || !classes.some((record) => (record?.volatiles.size ?? 0) > 0)) return undefined;
+  return {
+    image() {},
+    entry(collection, _kind, key) {
+      const keyed = state()?.keyed;
+      const service = collection === keyed ? keyed.get(key as string) : undefined;
+      if (service !== undefined) noteKeyed(service, key as string);
+    },
+  };
+}
 
 /** `kinds` is undefined if the app has no keys. Services come first, and among them the `wanted` ones, so that a search ends early. */
 export function* liveRoots(state: NodeState, kinds: Kinds | undefined, wanted: readonly object[]): Iterable<unknown> {

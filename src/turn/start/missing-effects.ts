@@ -5,9 +5,13 @@ import type { NodeState } from "../state/node-state.ts";
 import type { StartNote } from "./upgrade-facts.ts";
 
 /** These are no warnings of an upgrade, because `--strict` has always let a program remove an effect. */
-export function missingEffectNotes(state: NodeState, { effects }: AppDefinition): StartNote[] {
+export function missingEffectNotes(
+  state: NodeState,
+  { effects }: AppDefinition,
+  suspects: NodeState["effects"],
+): StartNote[] {
   const pending = new Set<string>();
-  for (const { name } of state.effects.values()) pending.add(name);
+  for (const [key, { name }] of suspects) if (state.effects.has(key)) pending.add(name);
   for (const { name } of sleepingEffectGroups(state)) if (countSleepingEffects(state, name) > 0) pending.add(name);
   const missing = [...pending].filter((name) => effects[name] === undefined);
   return missing.sort().map((name) => ({

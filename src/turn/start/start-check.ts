@@ -211,7 +211,7 @@ export class StartCheck {
       left: risks.left,
       checkHarm: () => {
         for (const note of this.#addWarnings(judgeHarm(state, risks.find(), work))) this.#note(note);
-        for (const note of missingEffectNotes(state, app)) this.#note(note);
+        for (const note of missingEffectNotes(state, app, survey.suspects.effects)) this.#note(note);
         if (keepsOutline !== false) noteOutline(state, app);
       },
       bringUpToDate() {

@@ -8,7 +8,7 @@ import { splitHandler } from "../../base/service-key.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { findMethod } from "../../service/service-class.ts";
 import { hasSameOutline, LastOutline } from "../state/code-outline.ts";
-import type { DeadLetter, NodeState, ReplyState, TimerState } from "../state/node-state.ts";
+import type { DeadLetter, EffectState, NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { indexServiceNames, nameOfService, noteKeyed } from "../state/service-table.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
 import type { LoadedChanges, WatchedTable } from "../state/table-watcher.ts";
@@ -16,7 +16,7 @@ import type { KeyWork } from "../work/key-work.ts";
 import { isHeldLetter, promiseOfLetter, unawaitedEffectOf } from "../work/letter-view.ts";
 import { argumentsCheck, type StoredMethodCall } from "../work/outdated-arguments.ts";
 
-const workTables = ["timers", "calls", "suspended", "dead"] as const;
+const workTables = ["timers", "calls", "suspended", "dead", "effects"] as const;
 
 export class StateSurvey {
   /** Each is a part of the state's table of that name. */
@@ -25,6 +25,7 @@ export class StateSurvey {
     calls: new Map<number, ReplyState>(),
     suspended: new Set<SuspendedCall>(),
     dead: new Map<number, DeadLetter>(),
+    effects: new Map<string, EffectState>(),
   };
   /** The names in the heap under which the app would find no key. */
   readonly strayNames = new Set<string>();
@@ -98,11 +99,11 @@ export class StateSurvey {
 
   #examine(table: (typeof workTables)[number], key: unknown): void {
     if (table === "suspended") return this.#examineSuspended(key as SuspendedCall);
-    const id = key as number;
-    const entry = this.#state[table].get(id);
-    const suspects: Map<number, unknown> = this.suspects[table];
-    if (entry === undefined || this.#isOrdinary[table](entry as never)) suspects.delete(id);
-    else suspects.set(id, entry);
+    const entries: ReadonlyMap<unknown, unknown> = this.#state[table];
+    const entry = entries.get(key);
+    const suspects: Map<unknown, unknown> = this.suspects[table];
+    if (entry === undefined || this.#isOrdinary[table](entry as never)) suspects.delete(key);
+    else suspects.set(key, entry);
   }
 
   #examineSuspended(call: SuspendedCall): void {
@@ -120,10 +121,14 @@ export class StateSurvey {
       this.#knowsOwner(promise) && (service === null || this.#canRun({ kind: "callback", service, method, args })),
     dead: (letter: DeadLetter): boolean => {
       if (isHeldLetter(letter) || promiseOfLetter(letter) !== undefined) return false;
-      const { service, isLast } = unawaitedEffectOf(letter) ?? {};
-      return service === undefined || isLast !== undefined || this.#keepsName(service);
+      return this.#keepsAsker(unawaitedEffectOf(letter) ?? {});
     },
+    effects: (effect: EffectState): boolean => this.#app.effects[effect.name] !== undefined && this.#keepsAsker(effect),
   };
+
+  #keepsAsker({ service, isLast }: Pick<EffectState, "service" | "isLast">): boolean {
+    return service === undefined || isLast !== undefined || this.#keepsName(service);
+  }
 
   #keepsName(name: string): boolean {
     const { services, keyed } = this.#state;

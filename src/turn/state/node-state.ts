@@ -142,7 +142,8 @@ export class NodeState {
 }
 
 /** The tables of stored work that a start checks and repairs, or only their suspect entries (start/state-survey.ts). */
-export type WorkTables = Pick<NodeState, "timers" | "calls" | "suspended" | "dead">;
+export type WorkTables = Pick<NodeState, "timers" | "calls" | "suspended" | "dead"> &
+  Partial<Pick<NodeState, "effects">>;
 
 /** What the node knows of the versions that its data have had (start/repeated-upgrade.ts). A version of 0 stands for none. */
 export interface VersionHistory {
