@@ -315,8 +315,10 @@ export class Driver {
    * group.
    */
   frames(connection: number, frames: readonly Uint8Array[]): void {
-    if (this.#forwarded !== undefined) frames = this.#withoutForwarded(connection, frames);
-    if (frames.length > 0) this.step({ kind: "frames", connection, frames }, isLongRead(frames));
+    const others = this.#forwarded === undefined ? frames : this.#withoutForwarded(connection, frames);
+    // The answer to a ping may wait behind large forwarded frames, so the kernel has to learn that the connection is alive.
+    if (others.length > 0 || isLongRead(frames))
+      this.step({ kind: "frames", connection, frames: others }, isLongRead(others));
   }
 
   #withoutForwarded(connection: number, frames: readonly Uint8Array[]): readonly Uint8Array[] {

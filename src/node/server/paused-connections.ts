@@ -20,6 +20,8 @@ export class PausedConnections {
   readonly #fresh = new Set<Socket>();
   /** The idle connections, with the timeouts that they had. */
   readonly #idle = new Map<Socket, number>();
+  /** The connections that have been idle in any pause. Each needs only one listener. */
+  readonly #watched = new WeakSet<Socket>();
   readonly #given = new WeakSet<Socket>();
   readonly #withoutRequest: () => readonly Socket[];
   /** Set while the server is paused. */
@@ -57,7 +59,8 @@ export class PausedConnections {
       this.#idle.set(socket, socket.timeout ?? 0);
       // The keep-alive timeout would close the connection although a request waits in it.
       socket.setTimeout(0);
-      socket.once("close", () => this.#idle.delete(socket));
+      if (!this.#watched.has(socket)) socket.once("close", () => this.#idle.delete(socket));
+      this.#watched.add(socket);
     }
   }
 
