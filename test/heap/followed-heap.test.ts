@@ -69,6 +69,7 @@ function change(state: World, random: Draw): void {
     () => void byName.set(`name ${random(20)}`, value),
     () => void byName.set(value, account.total),
     () => void byName.delete(keys[random(keys.length + 1)]),
+    () => void (state.one = Object.freeze({ value, both: Object.freeze([value, account]) })),
     () => void seen.add(value),
     () => void seen.delete([...seen][random(seen.size + 1)]),
     () => void list.push(value, state.one),
@@ -92,6 +93,7 @@ test("a heap that is followed has each value in its place, and can take over at 
       if (what < 10) follower.catchUp();
       if (what < 8) {
         assert.ok(follower.loader.show());
+        follower.loader.completeEarly();
         assert.equal(exactText(follower.harness.root), exactText(harness.root), `round ${round}, turn ${turn}`);
       }
       if (what === 0) {

@@ -63,7 +63,15 @@ export class MemoryLog {
       new MemoryLog(copy.patches, []).#load(start, (scanner) => {
         uses ??= scanner.noteUsesOnly();
       });
-    const loader = copy.#load(start, (loading, turn) => uses && loading.dropGarbage(uses, turn));
+    const loader = copy.#load(start, (loading, turn) => {
+      if (uses !== undefined) loading.dropGarbage(uses, turn);
+      // Another third follows the log turn by turn, as a standby does.
+      else if (turns % 3 === 1 && turn >= start.until) {
+        loading.prepare();
+        loading.resolveReferences();
+        loading.completeEarly();
+      }
+    });
     loader.finish(() => {});
     return copy;
   }

@@ -28,6 +28,17 @@ export function sourceOf({ helper, constant, row, order, group, steps }: Edition
       const { groupOf, raise } = require("./helpers");
       const first = ${constant};
       const rowsOf = (rows) => [0, 1, 2, 3].map((group) => rows(group).count() + ": " + rows(group).page().rows.join(" "));
+      class Stage { static open = new Stage(); }
+      const terms = Object.freeze({ days: 14 });
+      const office = { rate: 5 };
+      const keepsakes = [
+        [() => null, (kept) => kept === null],
+        [() => Stage.open, (kept) => kept === Stage.open],
+        [() => terms, (kept) => kept === terms],
+        [() => new RangeError("late"), (kept) => kept instanceof RangeError && kept.message === "late"],
+        [() => office, (kept) => kept.rate === 5],
+        [() => Object.freeze([1]), (kept) => Object.isFrozen(kept) && kept[0] === 1],
+      ];
       class Item extends Service {
         static messages = { set: { creates: true }, erase: true, peek: { readOnly: true } };
         static lists = {
@@ -36,10 +47,11 @@ export function sourceOf({ helper, constant, row, order, group, steps }: Edition
           plain: list((item) => ({ group: [item.id % 4], order: item.id, row: item.value })),
           single: list((item) => ({ group: [item.id, groupOf(item, 0)], row: item.id }), { unique: true }),
         };
-        id = 0; value = 0; spare = 0; upgrades = 0; marks = []; alias;
+        id = 0; value = 0; spare = 0; upgrades = 0; marks = []; alias; kept;
         ${steps.map((_, at) => `added${at} = 0;`).join(" ")}
         constructor(_owner, id) { super(); this.id = Number(id); this.alias = this.marks; }
         born() {
+          this.kept = keepsakes[this.id % 6][0]();
           if (this.id % 7 === 3) this.turn.schedule(this.tick, 1e9);
           if (this.id % 11 === 5) void this.wait();
         }
@@ -47,7 +59,7 @@ export function sourceOf({ helper, constant, row, order, group, steps }: Edition
         tick() {}
         set(value) { this.value = value; }
         erase() { this.turn.erase(); }
-        peek() { return [this.value, this.marks.length, this.upgrades].join(); }
+        peek() { return keepsakes[this.id % 6][1](this.kept) && [this.value, this.marks.length, this.upgrades].join(); }
         ${steps.length === 0 ? "" : `upgraded(from) { ${upgraded.join("\n")} }`}
       }
       class Owner extends Service {
