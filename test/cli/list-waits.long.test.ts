@@ -62,7 +62,7 @@ for (const parts of [1, 2])
 
     const ofRow = await desk.text("upgrade", "--dry-run", data, "row.ts");
     assert.match(ofRow, /who waits +items\.rows {2}readers that use `select` wait .* up to 1,001 keys/);
-    assert.match(ofRow, /The longest wait .* gets 503.* under a new name/s);
+    assert.match(ofRow, /The longest wait .* add up.* gets 503.* under a new name/s);
 
     const { code, stdout } = await desk.run("upgrade", "--dry-run", "--json", data, "twice.ts");
     const examples = [{ group: [0], keys: ["shops/b/items/0", "shops/b/items/1000"] }];

@@ -29,9 +29,12 @@ export function listWaitRows(trial: UpgradeTrial): string[] {
     return waits.map((wait) => `${name}  ${wait}`);
   });
   rows.push(...comparisonWaits.map((wait) => `${wait.list}  ${formatComparisonWait(wait)}`));
-  if (rebuildWaits.length + comparisonWaits.length === 0) return rows;
-  const seconds = Math.max(...[...rebuildWaits, ...comparisonWaits].map((wait) => wait.seconds ?? 0));
+  const allWaits = [...rebuildWaits, ...comparisonWaits];
+  if (allWaits.length === 0) return rows;
+  const seconds = Math.max(...allWaits.map((wait) => wait.seconds ?? 0));
   rows.push(`The longest wait will be ${formatEstimate(seconds)}, and more on a busy node.`);
+  if (allWaits.some(({ keysOfOwner }) => keysOfOwner !== undefined))
+    rows.push("If several owners wait at the same time, their waits add up.");
   if (rebuildWaits.length === 0 && comparisonWaits.every(({ cause }) => cause !== "groups")) return rows;
   rows.push(
     "A request that has waited for 10 seconds gets 503.",
