@@ -109,10 +109,13 @@ describe("sorted files in PostgreSQL", { skip: findPostgres() === undefined && !
     await first.kill("SIGTERM");
     const [path] = shop.sortedFiles("machine") as [string];
     const content = readFileSync(path);
-    // The changed byte shows that the first half is not fetched again.
-    const at = Math.floor(content.length / 4);
+    // The changed byte shows that the beginning is not fetched again. A start checks the first and the last 512 KiB of
+    // what it keeps, and fetches the commit with the cut again, which has up to 3.5 MiB in a busy process.
+    const at = 600 * 1024;
+    const cut = 5 * 1024 * 1024;
+    assert.ok(content.length > cut);
     const expected = Buffer.from(content).fill(content[at]! ^ 1, at, at + 1);
-    writeFileSync(path, expected.subarray(0, Math.floor(content.length / 2)));
+    writeFileSync(path, expected.subarray(0, cut));
     await (await shop.up(log, { ...env, NODE_ENV: "production" })).kill("SIGTERM");
     assert.ok(readFileSync(path).equals(expected));
 
