@@ -97,11 +97,12 @@ describe("from git", () => {
   });
   after(() => server.stop());
 
-  test("npm 11 builds from git", async () => {
-    const project = newProject(managers.npm11);
-    await project.succeed("install", server.url);
-    await assertWorks(project);
-  });
+  for (const manager of [managers.npm10, managers.npm11])
+    test(`${manager.title} builds from git`, async () => {
+      const project = newProject(manager);
+      await project.succeed("install", server.url);
+      await assertWorks(project);
+    });
 
   test("npm 11 with --ignore-scripts installs from git a command that names the cause", async () => {
     const project = newProject(managers.npm11);

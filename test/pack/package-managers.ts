@@ -26,6 +26,7 @@ const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
 const runsNpm12 = major >= 26 || (major === 24 && minor >= 15) || (major === 22 && minor >= 23);
 
 export const managers = {
+  npm10: { title: "npm 10", source: "npm@10", command: "npm" },
   npm11: { title: "npm 11", source: "npm@11", command: "npm" },
   npm12: {
     title: "npm 12",
