@@ -8,7 +8,6 @@ import { CodecFailure } from "../../codec/value-codec.ts";
 import { isTracked } from "../changes/tracked-collections.ts";
 import { frozenNameOf } from "../classes/constants.ts";
 import { makeContent } from "../classes/encoded-values.ts";
-import type { StoredGroup } from "../loading/group-reader.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { type CopyImage, CopyImageWriter } from "./copy-image.ts";
 import { hasAmbiguousClass, isError } from "./error-copies.ts";
@@ -20,8 +19,14 @@ export interface UpgradedImage extends CopyImage {
   readonly sharedNumbers: ReadonlySet<number>;
 }
 
+/** The objects of the earlier image, as they were loaded. */
+interface LoadedGroup {
+  readonly roots: readonly object[];
+  readonly objects: readonly object[];
+}
+
 interface OpenImage {
-  readonly group: StoredGroup;
+  readonly group: LoadedGroup;
   readonly shared: ReadonlyMap<object, number>;
   readonly sharedNumbers: Set<number>;
   /** The objects of `group`. They are listed when the first encoded value is met. */
@@ -37,7 +42,7 @@ export class UpgradedImageWriter extends CopyImageWriter {
    * `shared` has the numbers of the heap's objects that the earlier image refers to. Returns undefined if the image would exceed `maxBytes`,
    * or needs a shape or a constant that the log lacks. Also if the group has come to share an object, or cannot be stored as it is.
    */
-  writeUpgraded(group: StoredGroup, shared: ReadonlyMap<object, number>, maxBytes: number): UpgradedImage | undefined {
+  writeUpgraded(group: LoadedGroup, shared: ReadonlyMap<object, number>, maxBytes: number): UpgradedImage | undefined {
     const sharedNumbers = new Set<number>();
     this.#open = { group, shared, sharedNumbers };
     try {
