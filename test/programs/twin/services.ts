@@ -93,7 +93,7 @@ class Member extends Service<typeof effects> {
   version = outside.stage.version;
   asked: { resolve(result: Result): void }[] = [];
   timer: Timer | undefined;
-  alarm: { readonly tick: number; readonly timer: Timer } | undefined;
+  alarm: { readonly tick: number; readonly timer: Timer; readonly periodMs: number } | undefined;
   job: { readonly promise: Promise<void>; readonly event: Deferred<void> | undefined } | undefined;
 
   constructor(path: string) {
@@ -232,8 +232,10 @@ class Member extends Service<typeof effects> {
       }
       case "alarm": {
         const tick = this.alarm?.tick ?? alarmTickAfter(this.tick);
-        const timer = this.turn.every(this.ring, { name: "alarm", periodMs: this.msUntil(tick, moments.alarms) });
-        this.alarm = { tick, timer };
+        // With "0.7", another period counts from when the timer was first set, so it may differ only by a millisecond.
+        const continued = outside.stage.program.defaults === "0.7" ? this.alarm : undefined;
+        const periodMs = continued === undefined ? this.msUntil(tick, moments.alarms) : continued.periodMs ^ 1;
+        this.alarm = { tick, periodMs, timer: this.turn.every(this.ring, { name: "alarm", periodMs }) };
         return;
       }
       case "stop":
