@@ -33,8 +33,9 @@ export function livenessOfKeys(state: NodeState, app: AppDefinition): (object: o
 
 /** Notes the names of the services that leave the table of keys while a log is loaded. Undefined if `livenessOfKeys` would not use them. */
 export function watchFormerKeys(app: AppDefinition, state: () => NodeState | undefined): LoaderWatch | undefined {
+  if (!app.hasKeys || !app.defaults.renewsVolatiles) return undefined;
   const classes = Array.from(app.kinds.all.values(), ({ type }) => classOf(type));
-  if (!app.defaults.renewsVolatiles || !classes.some((record) => (record?.volatiles.size ?? 0) > 0)) return undefined;
+  if (!classes.some((record) => (record?.volatiles.size ?? 0) > 0)) return undefined;
   return {
     image() {},
     entry(collection, _kind, key) {
