@@ -12,7 +12,7 @@ import type { Shape } from "../objects/shapes.ts";
 import { type CopyImage, CopyImageWriter } from "./copy-image.ts";
 import { hasAmbiguousClass, isError } from "./error-copies.ts";
 import { Refused } from "./image-writer.ts";
-import { shapeOf, usualShapeOf } from "./storable-shape.ts";
+import { shapeOf } from "./storable-shape.ts";
 
 export interface UpgradedImage extends CopyImage {
   /** The numbers of the shared objects that the key still has. */
@@ -62,8 +62,7 @@ export class UpgradedImageWriter extends CopyImageWriter {
   }
 
   protected override writeNew(object: object): void {
-    const isOrdinary = usualShapeOf(this.shapes, object) !== undefined || refAddress(object) !== undefined;
-    if (isOrdinary) return super.writeNew(object);
+    if (refAddress(object) !== undefined) return super.writeNew(object);
     const constant = this.heap.constants.get(object);
     if (constant !== undefined) return this.writeMember(object, constant.shape);
     super.writeNew(this.#contentOf(object) ?? object);
