@@ -142,6 +142,7 @@ for (const [what, made, upgrade, check] of [
   ["an error", "new Overdue('late')", "", "held instanceof Overdue && held.message + held.days === 'late3'"],
   ["a frozen instance", "new Sum(1)", "this.held = new Sum(this.held.n + 1);", "Object.isFrozen(held) && held.n === 2"],
   ["new encoded values", "7", "this.held = [new Day(7), epoch, epoch];", "held[0].n === 7 && held[1] === held[2]"],
+  ["a new encoded constant", "new Day(1)", "this.held = epoch;", "held === epoch"],
   ["a shared object", "office", "", "held.rate === 5"],
   ["300 KB", "String(code).repeat(100_000)", "", "held.length === 300_000"],
 ] as const)

@@ -6,8 +6,9 @@ import { refAddress } from "../../codec/ref-value.ts";
 import { tag } from "../../codec/tags.ts";
 import { CodecFailure } from "../../codec/value-codec.ts";
 import { isTracked } from "../changes/tracked-collections.ts";
-import { frozenNameOf } from "../classes/constants.ts";
+import { frozenNameOf, isShallow } from "../classes/constants.ts";
 import { makeContent } from "../classes/encoded-values.ts";
+import { isConstantInstance } from "../objects/referenced-constants.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { type CopyImage, CopyImageWriter } from "./copy-image.ts";
 import { hasAmbiguousClass, isError } from "./error-copies.ts";
@@ -78,6 +79,9 @@ export class UpgradedImageWriter extends CopyImageWriter {
     }
     const content = open.contents?.get(value) ?? this.#encode(value);
     if (content === undefined) return undefined;
+    // A patch stores such a value by its name, so that it keeps its identity.
+    const isNamed = isConstantInstance(value) ? isShallow(value) : frozenNameOf(value) !== undefined;
+    if (isNamed) throw new Refused(value);
     open.contents ??= new Map();
     open.contents.set(value, content);
     return content;
