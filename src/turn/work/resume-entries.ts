@@ -65,7 +65,7 @@ export function remedyWithEntries(frames: readonly object[]): { readonly remedy?
   if (classes.size === 0) return {};
   const members = Array.from(classes, ([name, entries]) => `in ${name}, \`${formatMembers(entries)}\``);
   return {
-    remedy: `Put back the await, the order or the variable that the message names. To make your change all the same, leave the old method as it was until its calls have finished, and start new calls in a changed copy with another name. Or continue the calls in new methods, and write their remaining steps there: ${members.join("; ")}. These methods do not get the position of a loop over a collection. Or keep the old module and list it in \`app({ retired })\`. Or start the previous version, and let the calls that \`maceken calls ls\` shows finish or cancel them (--drain-calls waits for handlers, and names the jobs that remain). If this start is a rollback, add --take-back, which accepts steps that have changed places.`,
+    remedy: `If calls wait there only briefly, try again. Otherwise put back the await, the order or the variable that the message names. To make your change all the same, leave the old method as it was until its calls have finished, and start new calls in a changed copy with another name. Or continue the calls in new methods, and write their remaining steps there: ${members.join("; ")}. These methods do not get the position of a loop over a collection. Or keep the old module and list it in \`app({ retired })\`. Or start the previous version, and let the calls that \`maceken calls ls\` shows finish or cancel them (--drain-calls waits for handlers, and names the jobs that remain). If this start is a rollback, add --take-back, which accepts steps that have changed places.`,
   };
 }
 
