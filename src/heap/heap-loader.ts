@@ -47,6 +47,8 @@ interface FinishOptions {
   readonly asItIs?: boolean;
   /** False leaves volatile fields out. */
   readonly volatiles?: boolean;
+  /** Leaves out the volatile fields of the extensible objects with these prototypes. */
+  readonly postponed?: ReadonlySet<unknown> | undefined;
   /** Gives uniform new fields to many objects at once. The first turn must record that (growth.ts). */
   readonly grows?: boolean;
   /**
@@ -88,6 +90,7 @@ export class HeapLoader {
   #early: EarlyCompletion | undefined;
   /** Whether reads of a standby may have changed volatile fields. */
   #hasUsedVolatiles = false;
+  #reachableCounts: ReadonlyMap<Shape, number> | undefined;
 
   /** `beforeGrowth` is called before a large Map or Set allocates its next table. It may throw. */
   constructor(heap: Heap, beforeGrowth: (bytes: number) => void = () => {}) {
@@ -157,20 +160,40 @@ export class HeapLoader {
    * turn, because another loader has read the later patches into `uses`.
    */
   dropGarbage(uses: LastUses, turn: number): void {
+    this.#withMarks((ordinary) => {
+      const { loaded, watches } = this.#images;
+      const reachable = this.#reachable(ordinary);
+      reachable.search([this.root, ...ordinary.filter((object) => uses.turnOf(idOf(object)) > turn)]);
+      this.#images.loaded = loaded.filter((object, shape) => isProgramConstant(shape) || reachable.has(object));
+      for (const object of ordinary) if (!reachable.has(object)) for (const watch of watches) watch.dropped?.(object);
+    });
+  }
+
+  /** Call it after the last patch and before `prepare`. The changes of classes then count no garbage of the log, which costs a walk of the heap. */
+  countReachable(): void {
+    if (this.#heap.shapes.outdated.length === 0) return;
+    const counts = new Map<Shape, number>();
+    this.#withMarks((ordinary) => {
+      const reachable = this.#reachable(ordinary);
+      reachable.search([this.root]);
+      this.#images.loaded.each("all", (object, shape) => {
+        if (!isProgramConstant(shape) && reachable.has(object)) counts.set(shape, (counts.get(shape) ?? 0) + 1);
+      });
+    });
+    this.#reachableCounts = counts;
+  }
+
+  /** Marks the objects for as long as `search` runs, which gets all but the program's constants. */
+  #withMarks(search: (ordinary: readonly object[]) => void): void {
     this.#images.replaceReleased();
-    const { loaded, watches } = this.#images;
+    const { loaded } = this.#images;
     markUnprepared(loaded);
     const ordinary: object[] = [];
     loaded.each("all", (object, shape) => {
       if (!isProgramConstant(shape)) ordinary.push(object);
     });
-    const reachable = this.#reachable(ordinary);
-    reachable.search([this.root, ...ordinary.filter((object) => uses.turnOf(idOf(object)) > turn)]);
-    this.#images.loaded = loaded.filter((object, shape) => isProgramConstant(shape) || reachable.has(object));
-    for (const object of ordinary) {
-      if (!reachable.has(object)) for (const watch of watches) watch.dropped?.(object);
-      unmark(object);
-    }
+    search(ordinary);
+    for (const object of ordinary) unmark(object);
   }
 
   // ---- between patches, on a standby
@@ -217,7 +240,8 @@ export class HeapLoader {
     if (imageTurns.at(index) > empty) this.#early!.complete(objects.at(index), shape);
   }
 
-  #isComplete(shape: Shape): boolean {
+  #isComplete(shape: Shape, { postponed }: FinishOptions): boolean {
+    if (shape.integrity === 0 && postponed?.has(shape.prototype) === true) return true;
     const step = this.#early?.stepOf(shape);
     return step === "freeze" || (step === "volatiles" && !this.#hasUsedVolatiles);
   }
@@ -307,6 +331,7 @@ export class HeapLoader {
     this.#decodeAll(root);
     const last = options.lastCode?.(root);
     const outdated = new OutdatedObjects(this.#heap.shapes, { constructed: last?.constructed });
+    outdated.reachableCounts = this.#reachableCounts;
     this.risks = last && new FieldRisks(this.#heap.shapes.all, last, (shape) => outdated.changeOf(shape));
     this.risks?.collect(loaded);
     if (last !== undefined && this.classes.missing.length > 0)
@@ -424,13 +449,14 @@ export class HeapLoader {
       if (shape.attributes !== "") noteUnusual(object);
       if (shape.record !== undefined) {
         if (!asItIs) outdated.see(object, shape);
-        if (shape.record.volatiles.size > 0 && volatiles && !this.#isComplete(shape)) volatile.push([object, shape]);
+        if (shape.record.volatiles.size > 0 && volatiles && !this.#isComplete(shape, options))
+          volatile.push([object, shape]);
       }
       if (shape.integrity !== 0) frozen.push([object, shape]);
       if (type === Object || shape.prototype === type?.prototype) each(object);
     };
     const needsVisit = (shape: Shape): boolean =>
-      !isReady(shape, type, this.#isComplete(shape)) || outdated.concerns(shape);
+      !isReady(shape, type, this.#isComplete(shape, options)) || outdated.concerns(shape);
     // An object that is not prepared may also need its tracking methods.
     loaded.eachWhere((shape) => needsVisit(shape) || (isTracked(shape.kind) && loaded.prepared < loaded.size), visit);
     return { volatile, frozen };

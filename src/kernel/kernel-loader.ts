@@ -13,6 +13,7 @@ import { livenessOfKeys, watchFormerKeys } from "../turn/start/live-roots.ts";
 import { StartCheck, type StartFindings } from "../turn/start/start-check.ts";
 import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
 import { callOf } from "../turn/state/payload.ts";
+import { postponableClasses, postponeVolatiles } from "../turn/state/postponed-volatiles.ts";
 import type { Kernel } from "./kernel.ts";
 import { coreOf, type KernelCore } from "./kernel-core.ts";
 import type { KernelEffect } from "./contract/kernel-effect.ts";
@@ -311,6 +312,11 @@ export class KernelLoader {
     this.#heap.dropGarbage(uses, this.#kernel.executed);
   }
 
+  /** See HeapLoader.countReachable. */
+  countReachable(): void {
+    this.#heap.countReachable();
+  }
+
   /** See HeapLoader.prune. */
   prune(pause: () => Promise<void>, collect: () => void): Promise<void> {
     return this.#heap.prune(pause, collect);
@@ -318,18 +324,20 @@ export class KernelLoader {
 
   /**
    * Called when everything is loaded: turns it into live objects, and checks the app against the data. Throws
-   * MaceKenError when the app does not fit the data.
+   * MaceKenError when the app does not fit the data. `isHandOver`: requests wait meanwhile, so work that can be postponed is left out.
    */
-  finish(time: TimeOfStep): KernelEffect[] {
+  finish(time: TimeOfStep, { isHandOver = false } = {}): KernelEffect[] {
     const kernel = this.#kernel;
     const { app, memory, tracer, restoredAs } = kernel.options;
     const check = this.#check;
     const last = check.lastCode();
     const { indexes, timers, replies } = this.#advance ?? {};
     const waiting: ReplyState[] = [];
+    const postponed = isHandOver ? postponableClasses(app, this.state, kernel.heap.shapes.all) : undefined;
     const outdated = this.#heap.finish((reply) => waiting.push(reply as ReplyState), {
       type: replies?.hasUnclaimed === false ? null : ReplyState,
       grows: true,
+      postponed,
       liveRoots: (wanted) => check.liveRoots(wanted),
       isLive: livenessOfKeys(this.state, app),
       skipsDroppedVolatiles: app.hasKeys,
@@ -337,6 +345,7 @@ export class KernelLoader {
       onComplete: () => memory?.loaded(this.#heap.transientBytes),
       lastCode: () => last,
     });
+    if (postponed !== undefined) postponeVolatiles(kernel.heap, postponed);
     check.compare(outdated);
     this.#onState?.(kernel.state);
     const work = check.requireFit(outdated, indexes?.survey);

@@ -135,6 +135,12 @@ export const defaultsTable = {
     after: [true, "a key that may sleep gets new volatile fields before the node repeats a handler or a `restarted()`"],
     keep: "`sleep: false` in `keyed`",
   },
+  postponesVolatiles: {
+    since: "0.7",
+    before: [false, "a take-over or a failover makes the volatile fields of all awake keys while requests wait"],
+    after: [true, "after a take-over or a failover, a key that may sleep gets its volatile fields at its first use"],
+    keep: "`sleep: false` in `keyed`",
+  },
   passesHeldMessages: {
     since: "0.7",
     before: [false, "an owner's messages keep their order, even if some are for an owner that is held back"],

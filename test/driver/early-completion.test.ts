@@ -160,3 +160,16 @@ test("a start answers before it has queued a large backlog of effects, which kee
   node.finishEffects();
   assert.deepEqual([node.tries.map(({ args }) => args[0]), node.kernel.state.effects.size], [[0, 1, 0], 0]);
 });
+
+test("a dry run counts no dropped objects among those that get a new field", () => {
+  const many = ["this.note = new Note();", "this.notes = Array.from({ length: 400 }, () => new Tag());"] as const;
+  const tag = (fields: string) => ["class Note", `class Tag { ${fields} } class Note`] as const;
+  const { node, call } = market(programWith(many, tag("a = 0;")));
+  call(1, "stock", 1);
+  call(2, "close");
+  const { loader, finish } = follow(node, Infinity, programWith(many, tag("a = 0; b = 0;"))["default"]);
+  loader.countReachable();
+  finish();
+  const [change] = loader.findings.upgrade!.changes;
+  assert.deepEqual([change!.added, change!.objects], [["b"], 800]);
+});

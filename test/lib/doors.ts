@@ -168,6 +168,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "parked-inputs",
     "pass-progress",
     "payload",
+    "postponed-volatiles",
     "repeated-upgrade",
     "request-keys",
     "returned-work",

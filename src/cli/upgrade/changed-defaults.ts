@@ -67,6 +67,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   movesSchedules: () => true,
   rebuildsOnSuspicion: (app) => app.kinds.lists.size > 0,
   renewsVolatiles: (app) => app.hasSleepingKeys,
+  postponesVolatiles: (app) => app.hasSleepingKeys,
   passesHeldMessages: hasFairOwners,
   fairRequests: hasFairOwners,
 };

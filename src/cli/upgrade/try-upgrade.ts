@@ -203,6 +203,7 @@ function tryWith(
     return tryWith(path, app, { ...options, part: { node, ...stored } }, { disk, sorted });
   }
   const objects = loader.objectCount;
+  if (onProgress !== undefined) loader.countReachable();
   const turn = kernel.view.executed;
   let effects: readonly KernelEffect[] = [];
   let error: MaceKenError | null = null;

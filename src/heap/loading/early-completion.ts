@@ -10,7 +10,7 @@ import { constructedBy } from "../classes/constructed-fields.ts";
 import { restoreIntegrity } from "../objects/own-properties.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { hasMoves } from "./field-moves.ts";
-import { makeVolatiles } from "./make-volatiles.ts";
+import { hasComputedVolatiles, makeVolatiles } from "./make-volatiles.ts";
 
 type EarlyStep = "freeze" | "volatiles" | "none";
 
@@ -57,13 +57,9 @@ export function frozenObjectChanged(): MaceKenError {
 function chooseStep(shape: Shape): EarlyStep {
   const { record, integrity } = shape;
   if (shape.constant !== undefined || record instanceof StandInRecord || !shape.isCurrent) return "none";
-  if (integrity === 0) return hasOnlyLiteralVolatiles(record!) ? "volatiles" : "none";
+  if (integrity === 0) return hasComputedVolatiles(record!) ? "none" : "volatiles";
   const isFinal = record === undefined ? plainKinds.includes(shape.kind) : isFinalInstance(shape, record);
   return integrity === frozenIntegrity && isFinal ? "freeze" : "none";
-}
-
-function hasOnlyLiteralVolatiles({ chain }: ClassRecord): boolean {
-  return chain.every(({ info }) => info?.volatiles === undefined || info.literalVolatiles === true);
 }
 
 /** Freezing does not stop changes of private fields, and a start may add or move any field that the shape lacks. */

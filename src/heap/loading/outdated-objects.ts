@@ -81,6 +81,8 @@ export class OutdatedObjects {
   #afterwards: () => void = () => {};
   /** New fields that many objects have already, and that are not written object by object. */
   grown: readonly Growth[] = [];
+  /** By stored shape, if they were counted. A growth also counts the objects that the state has dropped. */
+  reachableCounts: ReadonlyMap<Shape, number> | undefined;
 
   /** The empty collections that `bringUpToDate` has made for the fields in `PastCode.missed`. */
   readonly givenCollections: object[] = [];
@@ -274,7 +276,8 @@ export class OutdatedObjects {
   changes(): ClassChange[] {
     const counts = new Map<Shape, number>(this.#missingFields);
     for (const shape of this.#shapes) counts.set(shape, (counts.get(shape) ?? 0) + 1);
-    for (const { from, objects } of this.grown) counts.set(from, objects);
+    for (const { from, objects } of this.grown)
+      counts.set(from, this.reachableCounts === undefined ? objects : (this.reachableCounts.get(from) ?? 0));
     const merged = new Map<string, ClassChange>();
     for (const [shape, objects] of counts) {
       const change = describeChange(shape, this.#missingIn(shape), objects);

@@ -36,8 +36,8 @@ export class ReachableObjects {
     for (const root of roots) {
       const missing = this.#missing;
       this.#visit(root);
-      // If all wanted objects are roots, as keys with volatile fields are, nothing below them has to be searched.
-      // That shortens the pause of a take-over with 20,000 such keys from 180 to 100 ms.
+      // If all wanted objects are roots, as keys of a changed class are, nothing below them has to be searched.
+      // With 20,000 keys, that search would add 80 ms to the pause of a take-over.
       if (this.#missing === missing) this.#descend();
       if (this.#missing === 0) return;
     }

@@ -10,6 +10,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
 import { type KeyView, maySleep } from "../../turn/view/key-view.ts";
 import { programStack } from "../format/program-frames.ts";
+import { requireVolatiles } from "../../turn/state/postponed-volatiles.ts";
 
 export type ProgramMetric = readonly [name: string, value: MetricValue];
 
@@ -34,6 +35,7 @@ export function programMetrics(
     if (part !== undefined && app.partOf(name, part.count) !== part.index) isElsewhere = true;
     const service = findService(state, name) ?? keys.findCached(name);
     if (service === undefined && maySleep(state, name) && keys.has(name)) missesSleepers = true;
+    if (service !== undefined) requireVolatiles(service);
     return service;
   };
   const awakeNames = (): Iterable<string> => {

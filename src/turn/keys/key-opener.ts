@@ -28,6 +28,7 @@ import type { KeyIndexes } from "./key-indexes.ts";
 import { validateService } from "./service-check.ts";
 import { hasReadyJobs, unhandledRejections } from "../../async/ready-jobs.ts";
 import type { StaleVolatiles } from "./stale-volatiles.ts";
+import { requireVolatiles } from "../state/postponed-volatiles.ts";
 
 /** Limits the sleepers that the direct calls of one turn load. */
 export interface LoadLimit {
@@ -60,7 +61,10 @@ export class KeyOpener {
     const { state, entered } = turn;
     const isOwn = limit === undefined;
     const service = state.keyed!.get(name);
-    if (service !== undefined) return entered.getOrAdd(service, isOwn);
+    if (service !== undefined) {
+      requireVolatiles(service);
+      return entered.getOrAdd(service, isOwn);
+    }
     const { isLive, visits, cache } = this.#ports.indexes();
     if (isOwn && cache.peek(name) === undefined) this.requireRoom(turn);
     const known = entered.findOutsideTable(name);

@@ -28,6 +28,7 @@ import type { StoredRows } from "../state/key-tables.ts";
 import { decodeSequence, encodeSortable, endOfSequence, terminator } from "./sortable.ts";
 import { listFunction } from "../current/turn-keys.ts";
 import { foldedWords } from "./words.ts";
+import { requireVolatiles } from "../state/postponed-volatiles.ts";
 
 const maxRowBytes = 4096;
 export const maxRowsPerKey = 1_000;
@@ -52,6 +53,7 @@ const rowBytes = new Uint8Array(maxRowBytes);
 export function computeRows(turn: ActiveTurn, list: DeclaredList, key: ListedKey): StoredRows | undefined {
   const compute = (): StoredRows | undefined => encodeRows(list, key.params, list.definition.entry(key.service));
   try {
+    requireVolatiles(key.service);
     return turn.code.within("pureCode", listFunction, () => whileReading(list.id, compute));
   } catch (error) {
     throw listFailure(list, key.name, error);

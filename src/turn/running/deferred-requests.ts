@@ -18,6 +18,7 @@ import { findService } from "../state/service-table.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
 import type { TurnWatch } from "../contract/turn-ports.ts";
 import { ChurnMap } from "../collections/churn-map.ts";
+import { requireVolatiles } from "../state/postponed-volatiles.ts";
 
 interface Target {
   readonly service: string;
@@ -120,6 +121,7 @@ export class DeferredRequests {
     if (entry?.guard === undefined) return true;
     this.#ports.watch?.begins(serviceName, methodName);
     try {
+      requireVolatiles(service);
       return Boolean(runIn(undefined, () => entry.guard!(service)));
     } catch {
       // A guard that throws is reported when the request runs.

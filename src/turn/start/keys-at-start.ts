@@ -13,6 +13,7 @@ import type { KeyedServices } from "../keys/keyed-services.ts";
 import { adoptLastEffects } from "../keys/last-effects.ts";
 import { scheduleErasure, scheduleListPass, scheduleUpgrade } from "../keys/upkeep.ts";
 import { adoptPromises } from "../work/key-of-work.ts";
+import { requireVolatiles } from "../state/postponed-volatiles.ts";
 
 /** Before any code of the program runs. `changesOf` is absent at birth. */
 export function beginKeys(
@@ -52,13 +53,16 @@ function storeKinds(state: NodeState, { all }: Kinds): void {
 
 /** Call it before the first turn continues stored work of a key, so that the turn's end writes the key's rows. */
 export function enterAtStart({ entered, state }: ActiveTurn, service: object | undefined): void {
-  if (service === undefined || state.lists === undefined) return;
+  if (service === undefined) return;
+  requireVolatiles(service);
+  if (state.lists === undefined) return;
   if (entered.find(service) === undefined) entered.getOrAdd(service).changedBy = "hooks";
 }
 
 /** Runs a hook of one key, with the functions that it makes ready, so that the work which they start belongs to that key. */
 export function runAsKey(turn: ActiveTurn, service: object, hook: () => void): void {
   if (hasAsyncWork()) turn.work.run();
+  requireVolatiles(service);
   turn.entered.withKey(service, () => {
     hook();
     if (hasAsyncWork()) turn.work.run();

@@ -1,6 +1,7 @@
 /** Plays a program's history on each twin, tick by tick beside the reference model, and collects what clients and providers observe. */
 import { closeTurn } from "#maceken/heap/changes/barrier.js";
 import type { Outcome } from "#maceken/index.js";
+import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import type { Violation } from "../judge.ts";
 import type { Observation } from "./differences.ts";
 import { findDifference } from "./judge.ts";
@@ -33,11 +34,23 @@ export async function runTwins(
     wanted === undefined || wanted.detail.startsWith(name) || wanted.rule.includes(name);
   for (const twin of twins.filter(isNeeded)) {
     const run = new Run(program, twin, logs);
-    const found = await run.play(observations.get(twins[0]!.name) ?? []);
+    const restore = twin.crashes && program.seed % 3 > 0 ? startAsInHandOvers() : undefined;
+    const found = await run.play(observations.get(twins[0]!.name) ?? []).finally(restore);
     observations.set(twin.name, run.observations);
     violations.push(...found.map(({ rule, detail }) => ({ rule, detail: `${twin.name}: ${detail}` })));
   }
   return { violations, observations };
+}
+
+/** The simulator has no hand-overs, so its restarts stand in for them. Returns a function that ends this. */
+function startAsInHandOvers(): () => void {
+  const { finish } = KernelLoader.prototype;
+  KernelLoader.prototype.finish = function (time) {
+    return finish.call(this, time, { isHandOver: true });
+  };
+  return () => {
+    KernelLoader.prototype.finish = finish;
+  };
 }
 
 class Run {
