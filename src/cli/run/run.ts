@@ -186,7 +186,7 @@ export const command: CommandSpec = {
     "repeat-upgrade": {
       type: "string",
       value: "TIME",
-      help: "let upgraded() run again after a take-back; the refusal names the value, which covers no later one",
+      help: "let upgraded() run again after a take-back; the refusal names the value for this take-back",
     },
     "standby-reads": {
       type: "boolean",
