@@ -26,7 +26,7 @@ export const quick = {
       "sleep/visits",
     ],
     "the public surface": ["compatibility/surface"],
-    "real nodes and kills": ["browser/calls", "cli/spare", "log/kill", "node/http", "node/node", "transport/listen"],
+    "real nodes and kills": ["browser/calls", "cli/timers", "log/kill", "node/http", "node/node", "transport/listen"],
     "turns and the kernel": [
       "async/frames",
       "async/late-failures",
