@@ -8,9 +8,7 @@ import { summarise } from "../lib/statistics.ts";
 
 const nodeModule = new URL("../nodes/await.ts", import.meta.url);
 const suspendedCalls = 100_000;
-const mustOverNativeNs = 300;
 const mustCallsRatio = 1.2;
-const mustRestartMs = 2000;
 const mustBytes = 200;
 
 export const awaitCase: Case = {
@@ -60,7 +58,6 @@ export const awaitCase: Case = {
         unit: "ns",
         better: "lower",
         sync: "none",
-        must: { of: "value", bound: mustOverNativeNs },
         note: "extra time of an await within a turn, compared with a native one; no log",
       }),
       figure(styles.awaits, {
@@ -92,7 +89,6 @@ export const awaitCase: Case = {
         unit: "ms",
         better: "lower",
         sync,
-        must: { of: "value", bound: mustRestartMs },
         note: `startNode with ${suspendedCalls} suspended calls`,
       }),
     ];

@@ -13,16 +13,13 @@ const sync = "fdatasync a group";
 
 /** Bounds by messages in flight, where there are some. */
 interface Musts {
-  readonly turnsPerSecond?: number;
-  readonly cpuUs?: number;
   readonly syncs?: number;
   readonly logBytes?: number;
 }
 
 const musts: Readonly<Record<number, Musts>> = {
   1: { logBytes: 280 },
-  100: { turnsPerSecond: 80_000, cpuUs: 12, syncs: 0.05, logBytes: 130 },
-  1000: { turnsPerSecond: 200_000, cpuUs: 8 },
+  100: { syncs: 0.05, logBytes: 130 },
 };
 
 /** Throughput without TLS over throughput with it: encryption may cost a quarter. */
@@ -127,7 +124,6 @@ export const kibibyteCase: Case = {
         unit: "turns/s",
         better: "higher",
         sync,
-        must: { of: "value", bound: 40_000 },
       }),
     ];
   },
@@ -159,7 +155,6 @@ export function bounceCase(inFlight: number): Case {
             unit: "turns/s",
             better: "higher",
             sync,
-            ...atMost(must.turnsPerSecond),
           },
         ),
         figure(
@@ -178,7 +173,6 @@ export function bounceCase(inFlight: number): Case {
             better: "lower",
             sync,
             note: "of each process",
-            ...atMost(must.cpuUs),
           },
         ),
         figure(

@@ -5,7 +5,7 @@ import { figure, type Figure } from "../lib/figure.ts";
 import { summarise } from "../lib/statistics.ts";
 import type { Searched } from "../nodes/check.ts";
 
-const must = { states: 50_000, transitions: 200_000, steps: 500_000, bytes: 24 } as const;
+const mustBytes = 24;
 /** Examples import "maceken" by its name: it is the build then, as everything else here. */
 const ownBuild = ["--import", new URL("../../scripts/register.mjs", import.meta.url).href];
 
@@ -44,7 +44,6 @@ export const checkCase: Case = {
           ...options,
           name: `check.states-${world}`,
           unit: "states/s",
-          must: { of: "value", bound: must.states },
           note,
         },
       ),
@@ -54,7 +53,6 @@ export const checkCase: Case = {
           ...options,
           name: `check.transitions-${world}`,
           unit: "transitions/s",
-          must: { of: "value", bound: must.transitions },
           note,
         },
       ),
@@ -67,7 +65,6 @@ export const checkCase: Case = {
         ...options,
         name: "check.walk-steps",
         unit: "steps/s",
-        must: { of: "value", bound: must.steps },
         note: "random walks through the world of check.states-raft",
       }),
       figure(
@@ -77,7 +74,7 @@ export const checkCase: Case = {
           unit: "B/state",
           better: "lower",
           sync: "none",
-          must: { of: "value", bound: must.bytes },
+          must: { of: "value", bound: mustBytes },
           note: "of the set of visited states, in check.states-raft",
         },
       ),

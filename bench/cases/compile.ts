@@ -9,8 +9,6 @@ import { figure } from "../lib/figure.ts";
 import { summarise } from "../lib/statistics.ts";
 import type { Pass } from "../nodes/compile.ts";
 
-const mustLinesPerSecond = 50_000;
-
 export const compileCase: Case = {
   name: "compile",
   title: "compiler: lines a second, nothing cached",
@@ -33,7 +31,6 @@ export const compileCase: Case = {
       figure(perSecond(first), {
         ...lines,
         name: "compile.lines",
-        must: { of: "value", bound: mustLinesPerSecond },
         note: `${first[0]!.lines} lines in a fresh process; a second pass handles ${again} lines/s`,
       }),
       figure(

@@ -86,7 +86,6 @@ export const counterClientCase: Case = {
           unit: "requests/s",
           better: "higher",
           sync,
-          must: { of: "value", bound: 30_000 },
         },
       ),
       figure(

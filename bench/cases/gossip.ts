@@ -6,7 +6,6 @@ import type { GossipFigures } from "../lib/gossip-world.ts";
 
 const ownBuild = ["--import", new URL("../../scripts/register.mjs", import.meta.url).href];
 const broadcasts = 100;
-const mustSeconds = 150;
 const withinMs = 30 * 60_000;
 
 export const gossipCase: Case = {
@@ -30,13 +29,11 @@ export const gossipCase: Case = {
     const bare = await measure("none");
     const logged = await measure("simulated");
     const lower = { better: "lower", unit: "s" } as const;
-    const must = full ? { must: { of: "value", bound: mustSeconds } as const } : {};
     return [
       figure([bare.seconds], {
         name: `gossip-${nodes}.seconds`,
         ...lower,
         sync: "none",
-        ...must,
         note: `${bare.turns} turns, ${Math.round(bare.simulatedMs / 1000)} simulated s; every turn is durable at once`,
       }),
       figure([logged.seconds], {

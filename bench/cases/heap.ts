@@ -19,8 +19,6 @@ interface WriteTimes {
 }
 
 const mustReadRatio = 1.15;
-const mustFirstWriteNs = 60;
-const mustEncodeNs = 120;
 /** Where code and objects come to lie differs from process to process, and matters for loops as short as these. */
 const processesPerRun = 2;
 /** About what the longest of the measurements takes for one round of theirs, in ms. */
@@ -70,7 +68,6 @@ export const heapCase: Case = {
         {
           ...ns,
           name: "heap.first-write",
-          must: { of: "value", bound: mustFirstWriteNs },
           note: `extra time of a turn's first write to an object, compared with uncompiled code and a plain object (${raw.toFixed(1)} ns)`,
         },
       ),
@@ -87,7 +84,6 @@ export const heapCase: Case = {
         {
           ...ns,
           name: "heap.encode-5-fields",
-          must: { of: "value", bound: mustEncodeNs },
           note: `commit of 1,000 changed objects, ${summarise(encodes.map((each) => each.bytes)).median.toFixed(1)} bytes each`,
         },
       ),

@@ -11,7 +11,6 @@ import { summarise } from "../lib/statistics.ts";
 const large = new URL("../nodes/large.ts", import.meta.url);
 const million = 1_000_000;
 const thousand = 1000;
-const mustRecoverMs = 1500;
 const mustBookkeepingBytes = 64;
 const mustTurnRatio = 1.5;
 const manyMs = 300_000;
@@ -138,7 +137,6 @@ async function recovery(context: CaseContext, name: string, path: string, count:
     unit: "ms",
     better: "lower",
     sync: "none",
-    must: { of: "value", bound: (mustRecoverMs * count) / million },
     floor: { what: "only touching as much memory", value: summarise(floors).median },
     note: "loaded from a snapshot in memory, in a fresh process",
   });

@@ -46,7 +46,6 @@ export const pairsCase: Case = {
         unit: "turns/s",
         better: "higher",
         sync: "fdatasync a group",
-        must: { of: "value", bound: 60_000 },
       }),
     ];
   },

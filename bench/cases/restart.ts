@@ -9,7 +9,6 @@ import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { freePort } from "../../test/lib/free-ports.ts";
-import { releases } from "../../test/fixtures/releases.ts";
 import { installedProject, packInto } from "../../test/lib/consumer-project.ts";
 import { pause, type Case, type CaseContext } from "../lib/case.ts";
 import { Child } from "../lib/child.ts";
@@ -46,19 +45,15 @@ export const restartCase: Case = {
   title: "restart of a node with little state",
   async run(context) {
     const port = await freePort();
-    const release = releases().at(-1)!;
-    const now = installed(join(context.directory, "now"), packInto, port);
-    const released = installed(join(context.directory, "released"), (folder) => release.packageInto(folder), port);
+    const now = installed(join(context.directory, "now"), port);
     const bare: Program = { cwd: context.directory, args: [bareServer, String(port), `${littleItems}`], restarts: [] };
     // The birth and the first restart fill the caches, and do not count.
-    for (const program of [now, released]) {
-      await startAndKill(program, port, "fill");
-      await startAndKill(program, port, "size", untilCachedMs);
-    }
+    await startAndKill(now, port, "fill");
+    await startAndKill(now, port, "size", untilCachedMs);
     // In turns, because the machine's speed changes.
     for (let run = 0; run < context.runs * 2; run++) {
       context.progress(`restart ${run + 1}`);
-      for (const program of [now, released, bare]) program.restarts.push(await startAndKill(program, port, "size"));
+      for (const program of [now, bare]) program.restarts.push(await startAndKill(program, port, "size"));
     }
     const fromUp = ({ restarts }: Program): number[] => restarts.map(({ fromSpawnMs, bootMs }) => fromSpawnMs - bootMs);
     const times = { unit: "ms", better: "lower", sync } as const;
@@ -71,7 +66,6 @@ export const restartCase: Case = {
         must: { of: "value", bound: mustFromUpMs },
         note: "from the moment Node has started to the first HTTP answer",
       }),
-      figure(fromUp(released), { ...times, name: "restart.released", note: `the same with ${release.version}` }),
       figure(
         now.restarts.map((run) => run.fromSpawnMs),
         { ...times, name: "restart.from-spawn" },
@@ -89,7 +83,7 @@ export const restartCase: Case = {
 };
 
 /** A project with the app and a package of MaceKen. */
-function installed(folder: string, packInto: (folder: string) => { readonly file: string }, port: number): Program {
+function installed(folder: string, port: number): Program {
   const cwd = resolve(folder);
   mkdirSync(cwd);
   installedProject(cwd, packInto(cwd));

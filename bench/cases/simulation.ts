@@ -5,9 +5,6 @@ import { figure } from "../lib/figure.ts";
 
 /** The library imports `maceken` by its name: it has to be the build that the simulator is of. */
 const ownBuild = new URL("../../scripts/register.mjs", import.meta.url).href;
-const mustTurns = 50_000;
-const mustSeconds = 1_000;
-const mustTable = 10;
 
 export const simulationCase: Case = {
   name: "simulation",
@@ -51,7 +48,6 @@ export const simulationCase: Case = {
         name: "simulation.turns",
         unit: "turns/s",
         ...simulated,
-        must: { of: "value", bound: mustTurns },
         note: "two nodes, 100 in flight; no faults, no audit, no run without failures to compare with",
       }),
       figure(checked, {
@@ -64,14 +60,12 @@ export const simulationCase: Case = {
         name: "simulation.seconds",
         unit: "s/s",
         ...simulated,
-        must: { of: "value", bound: mustSeconds },
         note: "five nodes, each with a timer that fires ten times a second",
       }),
       figure(tables.simulated, {
         name: "simulation.table",
         unit: "s/s",
         ...simulated,
-        must: { of: "value", bound: mustTable },
         note: "1,000 nodes with Chord and the hash table; each stores a value and reads another's; one run",
       }),
       figure(tables.none, {

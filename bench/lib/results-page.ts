@@ -5,7 +5,7 @@ import { isKept } from "./figure.ts";
 import type { Machine } from "./machine.ts";
 import { mostCost, type PartsResults, partsTable } from "./parts-table.ts";
 import { publishedRuns } from "./published.ts";
-import { describeRun, mustOf, round, type Results } from "./report.ts";
+import { mustOf, round, type Results } from "./report.ts";
 
 export const benchmarks = new URL("../published/", import.meta.url);
 /** Of each workload, the load that shows most. */
@@ -84,15 +84,15 @@ export function resultsPage({ suite, peers, orders, workflows, sweeps, parts }: 
     `Machine: ${where(Object.values(sweeps)[0]!.machine)}. Data: [sweeps.json](sweeps.json)`,
     ...partsSection(parts, where(parts.machine)),
     "## The suite",
-    `Measured on ${suite.at.slice(0, 10)}: ${describeRun(suite)}. Data: [suite.json](suite.json)`,
+    `Measured on ${suite.at.slice(0, 10)}. Machine: ${where(suite.machine)}. Data: [suite.json](suite.json)`,
     "The *floor* of a figure is the best that it could be, such as the disk or the network alone; a ratio of 1 is the floor itself. The *limit* is what the project has set itself.",
     markdown([["figure", "median", "range", "ratio to its floor", "limit", "note"], ...figures]),
     ...suite.failed.map(({ name, error }) => `${name} could not be measured: ${error}`),
   ].join("\n\n")}\n`;
 }
 
-export function where({ processor, cores, node, fileSystem, loadBefore }: Machine): string {
-  return `${cores} x ${processor}, Node ${node}, ${fileSystem}, load before ${loadBefore}`;
+export function where({ processor, cores, node }: Machine): string {
+  return `${cores} x ${processor}, Node ${node}`;
 }
 
 function peersRun({ at, runs, measureMs, machine }: PeerResults, repetitions: string): string {

@@ -134,7 +134,7 @@ function page(): string {
       const { name, title, text } = experiment;
       const { at, machine, seconds, effort: how, rows } = resultOf(name);
       const plots = Object.keys(experiment.plots(rows)).map((plot) => `![${title}](${plot}.svg)`);
-      const where = `${at.slice(0, 10)}, ${how === "full" ? "" : `${how} run, `}${seconds} s; ${machine.cores} x ${machine.processor}, ${machine.memoryGiB} GiB, Node ${machine.node}, ${machine.fileSystem}, load before ${machine.loadBefore}. Data: [${name}.json](${name}.json)`;
+      const where = `${at.slice(0, 10)}, ${how === "full" ? "" : `${how} run, `}${seconds} s; ${machine.cores} x ${machine.processor}, ${machine.memoryGiB} GiB, Node ${machine.node}. Data: [${name}.json](${name}.json)`;
       return [`## ${title}`, text, plots.join("\n"), tableOf(experiment, rows), where]
         .filter((part) => part !== "")
         .join("\n\n");
