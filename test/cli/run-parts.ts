@@ -94,13 +94,14 @@ export class Adders {
     return until("more answers", () => this.#answers > enough || this.failures.length > 0);
   }
 
-  /** No request has failed, and each has run once. */
-  async check(): Promise<void> {
+  /** No request has failed, and each has run once. A request whose refusal matches `excused` must not have run. */
+  async check(excused?: RegExp): Promise<void> {
     await this.goOn();
     this.#isOver = true;
     await Promise.all(this.#lanes);
     this.#agent.destroy();
-    assert.deepEqual(this.failures, []);
+    const failures = this.failures.filter((failure) => excused?.test(failure) !== true);
+    assert.deepEqual(failures, []);
     for (const [key, added] of this.#added) assert.equal((await call(this.#url, `/${key}/add`, 0)).body, added);
   }
 }

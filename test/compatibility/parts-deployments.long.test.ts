@@ -15,6 +15,8 @@ const newest = new Installation("newest", "0.1.0");
 const data = temporaryDirectory("parts-deployments");
 after(() => removeDirectory(data));
 const keys = keysOf(4);
+/** A part of 0.3.0 refuses the requests that it has not forwarded yet when it ends. The newest build has another remedy. */
+const refusalOfUnsent = /503 .*the node is stopping.*such as a full disk/;
 
 const urlOf = ({ ready }: RunningNode): string => `http://127.0.0.1:${(ready["http"] as { port: number }).port}`;
 
@@ -58,7 +60,7 @@ for (const release of releases().filter(({ hasParts }) => hasParts)) {
       await runs(urlOf(next), version);
       last = next;
     }
-    await adders.check();
+    await adders.check(release.version === "0.3.0" ? refusalOfUnsent : undefined);
     await last.process.kill("SIGTERM");
   });
 
