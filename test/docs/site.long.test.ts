@@ -180,7 +180,7 @@ describe("the site", () => {
         pagination: "docs/guide/lists.html",
         agent: "docs/guide/agents.html",
         "rename a field": "docs/guide/upgrades.html",
-        session: "docs/guide/web-application.html",
+        session: "docs/guide/login.html",
         "delete a customer": "docs/guide/kinds.html",
         "--keep-answers": "docs/reference/commands.html",
         keepAnswers: "api/maceken/interfaces/NodeOptions.html",

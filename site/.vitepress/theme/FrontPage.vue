@@ -11,6 +11,9 @@ const topics = [
   ["Live pages", "guide/live-pages", "Keep a web page up to date with the state of your services."],
   ["AI agents", "guide/agents", "Stream a model's answer, run tools, and wait for approvals."],
   ["Tests with crashes", "guide/testing", "Crash nodes in a test, and let hours of virtual time pass in milliseconds."],
+  ["Apps that compose", "concepts", "Call the app of another team exactly once. Each app recovers by itself."],
+  ["A model checker", "guide/checking", "Find races by running your real classes in every order."],
+  ["A library of services", "guide/services/README", "Build on overlays, a hash table, broadcast, sagas and two-phase commit."],
   ["Guarantees and limits", "guarantees", "Read what is promised, under which conditions, and what is not."],
 ];
 </script>
@@ -56,7 +59,7 @@ code { font-size: 0.9em; color: var(--vp-c-text-1); white-space: nowrap; }
 img { width: 100%; height: auto; border: 1px solid var(--vp-c-divider); border-radius: 12px; box-shadow: var(--vp-shadow-2); }
 html.dark .light-only, html:not(.dark) .dark-only { display: none; }
 figcaption { margin-top: 8px; font-size: 13px; line-height: 1.5; color: var(--vp-c-text-2); }
-.sample { --vp-code-font-size: 12.5px; --vp-code-line-height: 1.45; }
+.sample { --vp-code-font-size: 12.5px; --vp-code-line-height: 1.38; }
 .sample :deep(div[class*="language-"]) { margin: 0; border-radius: 12px; }
 .topics { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 320px), 1fr)); gap: 16px; margin-top: 56px; }
 .topics a { padding: 20px 24px; border: 1px solid var(--vp-c-divider); border-radius: 12px; }
