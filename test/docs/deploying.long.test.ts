@@ -8,7 +8,6 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { parseAllDocuments } from "yaml";
 import { servicesModule } from "../cli/harness.ts";
 import { removeDirectory, repository, temporaryDirectory, typeCheck, writeFiles } from "../lib/consumer-project.ts";
@@ -17,6 +16,7 @@ import { readDocument } from "../lib/markdown.ts";
 import { firstScript } from "../lib/services.ts";
 import { createPair, findPostgres } from "../lib/postgres.ts";
 import { noSystemd, SystemdMachine } from "../lib/systemd-machine.ts";
+import { until } from "../lib/until.ts";
 
 const textOf = (name: string): string => readDocument(`docs/deploy/${name}`);
 /** The shell function in the comments of a recipe, followed by a deployment. */
@@ -83,6 +83,10 @@ async function versionAt(port: number): Promise<unknown> {
   );
 }
 
+function serves(port: number, version: number): Promise<void> {
+  return until(`version ${version}`, async () => (await versionAt(port)) === version);
+}
+
 function makeMachine(folder: string, versions: readonly number[], units: Record<string, string>): SystemdMachine {
   for (const version of versions) makeVersion(join(folder, "bank"), version, "/srv/maceken");
   writeFiles(join(folder, "units"), {
@@ -129,9 +133,10 @@ test("under systemd on two machines, one is the standby of the other, over kills
     const folder = join(scratch, `machine-${i}`);
     writeFiles(folder, { "bank.env": "PGPASSWORD=secret\n" });
     const unit = withLog
-      .replace("postgres://maceken@db1,db2,db3/app", servers.url)
+      .replaceAll("postgres://maceken@db1,db2,db3/app", servers.url)
       .replace("0.0.0.0:8080", String(port))
       .replace("=/etc/", "=/srv/");
+    assert.ok(unit.includes(`--name bank --log ${servers.url} `), "the unit names the servers of this test");
     return makeMachine(folder, [7, 8], { "bank@.service": textOf("bank@.service"), "bank@.service.d/log.conf": unit });
   });
   const [one, other] = machines as [SystemdMachine, SystemdMachine];
@@ -142,8 +147,8 @@ test("under systemd on two machines, one is the standby of the other, over kills
     );
   /** Resolves when this machine has the node in this version, and the other one is its standby. */
   const settled = async (owner: 0 | 1, version: number): Promise<void> => {
-    while ((await versionAt(ports[owner]!)) !== version) await delay(50);
-    while ((await statusAt(ports[1 - owner]!, "/readyz?standby")) !== 200) await delay(50);
+    await serves(ports[owner]!, version);
+    await until("the standby", async () => (await statusAt(ports[1 - owner]!, "/readyz?standby")) === 200);
     assert.equal(await statusAt(ports[1 - owner]!, "/readyz"), 503);
   };
   const system = (machine: SystemdMachine, ...command: string[]): void => {
@@ -153,7 +158,7 @@ test("under systemd on two machines, one is the standby of the other, over kills
   try {
     for (const machine of machines) await machine.ready();
     system(one, "start", "bank@7");
-    while ((await versionAt(ports[0]!)) !== 7) await delay(50);
+    await serves(ports[0]!, 7);
     system(other, "start", "bank@7");
     await settled(0, 7);
     system(one, "kill", "--signal=KILL", "bank@7");
@@ -161,7 +166,7 @@ test("under systemd on two machines, one is the standby of the other, over kills
     for (const machine of [one, other]) {
       system(machine, "stop", "bank@7");
       system(machine, "start", "bank@8");
-      if (machine === one) while ((await versionAt(ports[0]!)) !== 8) await delay(50);
+      if (machine === one) await serves(ports[0]!, 8);
     }
     await settled(0, 8);
   } finally {
@@ -183,9 +188,6 @@ test("PM2 runs a version that takes over, keeps the last one if a version does n
     PM2_NO_INTERACTION: "true",
   };
   const pm2 = (...args: string[]): string => spawnSync("pm2", args, { encoding: "utf8", env }).stdout;
-  const until = async (version: number): Promise<void> => {
-    while ((await versionAt(port)) !== version) await delay(100);
-  };
   try {
     for (const version of [7, 8, 9]) {
       const folder = makeVersion(scratch, version);
@@ -194,13 +196,13 @@ test("PM2 runs a version that takes over, keeps the last one if a version does n
     }
     writeFileSync(join(scratch, "8/bank.ts"), "throw new Error('a planted bug');");
     pm2("start", join(scratch, "7/pm2.config.cjs"));
-    await until(7);
+    await serves(port, 7);
     const deploy = (version: number): number | null =>
       spawnSync("/bin/sh", ["-c", deployScript("pm2.config.cjs", 7, version)], { env, cwd: scratch }).status;
     assert.deepEqual([deploy(8), await versionAt(port)], [1, 7]);
     assert.deepEqual([deploy(9), await versionAt(port)], [0, 9]);
     process.kill(Number(readFileSync(join(scratch, "pm2-data/maceken.owner"), "utf8")), "SIGKILL");
-    await until(9);
+    await serves(port, 9);
     const list = JSON.parse(pm2("jlist")) as { name: string; pm2_env: { status: string; restart_time: number } }[];
     assert.deepEqual(
       list.map(({ name, pm2_env: { status, restart_time: restarts } }) => [name, status, restarts]),
