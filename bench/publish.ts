@@ -27,14 +27,18 @@ function bench(args: readonly string[]): boolean {
   return spawnSync(process.execPath, ["scripts/command.mjs", "bench", ...args], options).status === 0;
 }
 
-/** Returns whether the run has left new results. A missed target makes some benchmarks fail, but their figures count. */
+/** Returns whether the run has left new, complete results. A missed target makes some benchmarks fail, but their figures count. */
 function measure(name: RunName): boolean {
   const { args, savesItself }: PublishedRun = publishedRuns[name];
   if (savesItself) return bench(args.split(" "));
   const file = `bench/published/${name}.json`;
   const beganAt = Date.now();
   bench([...args.split(" "), "--save", file]);
-  return (statSync(new URL(file, repository), { throwIfNoEntry: false })?.mtimeMs ?? 0) >= beganAt;
+  const saved = new URL(file, repository);
+  if ((statSync(saved, { throwIfNoEntry: false })?.mtimeMs ?? 0) < beganAt) return false;
+  // A comparison saves its figures even if one of the systems is not installed.
+  const { failures = [] } = JSON.parse(readFileSync(saved, "utf8")) as { failures?: readonly string[] };
+  return failures.length === 0;
 }
 
 const publication = new Publication({
