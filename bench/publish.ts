@@ -36,9 +36,9 @@ function measure(name: RunName): boolean {
   bench([...args.split(" "), "--save", file]);
   const saved = new URL(file, repository);
   if ((statSync(saved, { throwIfNoEntry: false })?.mtimeMs ?? 0) < beganAt) return false;
-  // A comparison saves its figures even if one of the systems is not installed.
-  const { failures = [] } = JSON.parse(readFileSync(saved, "utf8")) as { failures?: readonly string[] };
-  return failures.length === 0;
+  // A comparison saves its figures even if a system is not installed, and the suite even if a case has failed.
+  const results: { failures?: unknown[]; failed?: unknown[] } = JSON.parse(readFileSync(saved, "utf8"));
+  return (results.failures ?? results.failed ?? []).length === 0;
 }
 
 const publication = new Publication({
