@@ -29,7 +29,7 @@ class Order extends Service<typeof effects> {
   }
 }
 
-const shop = app({ version: 1 }).keyed("orders/:id", Order).outside(effects);
+const shop = app({ version: 1, defaults: "0.7" }).keyed("orders/:id", Order).outside(effects);
 const node = await startNode({ app: shop, name: "shop", data: process.argv[2]!, http: "127.0.0.1:0" });
 
 obey({ port: () => node.address.http!.port, steps: countSteps, exit: () => node.stop() });

@@ -32,7 +32,9 @@ class Player extends Service {
 
 const [, , name, data, other, port, pairs] = process.argv;
 const players = Array.from({ length: Number(pairs) }, (_, pair) => `player${pair}`);
-let playing = app({ version: 1 }).service("counter", () => new Counter()) as unknown as App<Record<string, Player>>;
+let playing = app({ version: 1, defaults: "0.7" }).service("counter", () => new Counter()) as unknown as App<
+  Record<string, Player>
+>;
 for (const player of players)
   playing = playing.service(player as never, () => new Player(ref<Player>(`${other}/${player}`))) as App<
     Record<string, Player>
