@@ -79,7 +79,6 @@ export const commands = {
       ["pause", "bench/pause/main.ts", "how long requests wait at a kill, a take-over or a failover"],
       ["tpcc", "bench/tpcc/main.ts", "transactions derived from TPC-C, beside PostgreSQL"],
       ["backlog", "bench/backlog.ts", "rate, memory and the latency of a small tenant under a large backlog"],
-      ["plots", "bench/sweeps.ts", "throughput and latency under growing load"],
       ["peers", "bench/peers/main.ts", "other systems with the same work"],
       ["growth", "bench/growth.ts", "whether a step gets slower with more keys, timers, waiting calls or data"],
       ["savepoints", "bench/savepoints.ts", "whether a direct call gets slower beside a larger collection"],
@@ -96,7 +95,7 @@ export const commands = {
       ["parts", "bench/parts.ts", "how throughput changes with the number of parts"],
       ["servers", "bench/servers/main.ts", "what the loader adds to the start of Express, Fastify, Hono and others"],
       ["next", "bench/servers/next.ts", "what MaceKen adds to the first page of a Next.js application"],
-      ["publish", "bench/publish.ts", "all the published figures, into docs/"],
+      ["publish", "bench/publish.ts", "the published figures that this version lacks"],
       [
         "page",
         "bench/page.ts",

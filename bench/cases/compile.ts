@@ -6,39 +6,36 @@
 import type { Case } from "../lib/case.ts";
 import { Child } from "../lib/child.ts";
 import { figure } from "../lib/figure.ts";
-import { summarise } from "../lib/statistics.ts";
 import type { Pass } from "../nodes/compile.ts";
 
 export const compileCase: Case = {
   name: "compile",
   title: "compiler: lines a second, nothing cached",
   async run({ runs, nodeArgs, progress }) {
-    const first: Pass[] = [];
-    const second: Pass[] = [];
+    const passes: Pass[] = [];
     for (let run = 0; run < runs; run++) {
       progress(`run ${run + 1} of ${runs}`);
       const child = await Child.start({ module: new URL("../nodes/compile.ts", import.meta.url), nodeArgs });
       try {
-        for (const list of [first, second]) list.push(await child.call<Pass>("pass"));
+        passes.push(await child.call<Pass>("pass"));
       } finally {
         await child.stop();
       }
     }
-    const perSecond = (passes: readonly Pass[]): number[] => passes.map(({ lines, ms }) => (lines * 1000) / ms);
+    const perSecond = passes.map(({ lines, ms }) => (lines * 1000) / ms);
     const lines = { unit: "lines/s", better: "higher", sync: "none" } as const;
-    const again = Math.round(summarise(perSecond(second)).median);
     return [
-      figure(perSecond(first), {
+      figure(perSecond, {
         ...lines,
         name: "compile.lines",
-        note: `${first[0]!.lines} lines in a fresh process; a second pass handles ${again} lines/s`,
+        note: `${passes[0]!.lines} lines in a fresh process`,
       }),
       figure(
-        first.map(({ ownLines, ownMs }) => (ownLines * 1000) / ownMs),
+        passes.map(({ ownLines, ownMs }) => (ownLines * 1000) / ownMs),
         {
           ...lines,
           name: "compile.lines-typescript",
-          note: `the ${first[0]!.ownLines} lines of TypeScript among them, in many files, with source maps`,
+          note: `the ${passes[0]!.ownLines} lines of TypeScript among them, in many files, with source maps`,
         },
       ),
     ];

@@ -1,5 +1,5 @@
 /**
- * A heap of a million objects, and of five: memory beside plain objects, recovery from a snapshot in a fresh
+ * A heap of a million objects: memory beside plain objects, recovery from a snapshot in a fresh
  * process, and whether a turn notices how large the heap is. The heap alone: what a node adds to its recovery is in restart.ts.
  */
 import { join } from "node:path";
@@ -29,7 +29,7 @@ interface Recovered {
 
 export const largeCase: Case = {
   name: "large",
-  title: "large: heaps of one and five million objects",
+  title: "large: a heap of a million objects",
   async run(context) {
     const { runs, progress } = context;
     const rounds = context.full ? 200 : 50;
@@ -53,7 +53,7 @@ export const largeCase: Case = {
           note: `extra memory for objects of ${made.plainBytes.toFixed(0)} bytes with their strings, inside and outside of V8's heap, after a full garbage collection`,
         }),
       );
-      const { bytes } = await recover(context, path, million, true);
+      const { bytes } = await recover(context, path, true);
       figures.push(
         figure([bytes - made.plainBytes], {
           name: "large.bookkeeping-recovered",
@@ -67,17 +67,7 @@ export const largeCase: Case = {
     } finally {
       await Promise.all([many.stop(), few.stop()]);
     }
-    figures.push(await recovery(context, "large.recover", path, million));
-    const fivePath = join(context.directory, "five-million");
-    progress("five million objects are made");
-    const five = await start(context);
-    try {
-      await five.call("make", 5 * million, manyMs);
-      await five.call("snapshot", fivePath, manyMs);
-    } finally {
-      await five.stop();
-    }
-    figures.push(await recovery(context, "large.recover-5m", fivePath, 5 * million));
+    figures.push(await recovery(context, path));
     return figures;
   },
 };
@@ -123,17 +113,17 @@ async function turns(many: Child, few: Child, rounds: number, runs: number): Pro
   ];
 }
 
-async function recovery(context: CaseContext, name: string, path: string, count: number): Promise<Figure> {
+async function recovery(context: CaseContext, path: string): Promise<Figure> {
   const times: number[] = [];
   const floors: number[] = [];
   for (let run = 0; run < context.runs; run++) {
-    context.progress(`recovery of ${count} objects, run ${run + 1}`);
-    const { ms, newPages } = await recover(context, path, count, false);
+    context.progress(`recovery, run ${run + 1}`);
+    const { ms, newPages } = await recover(context, path, false);
     times.push(ms);
     floors.push(await inProcess(context, (child) => child.call<number>("touch", newPages)));
   }
   return figure(times, {
-    name,
+    name: "large.recover",
     unit: "ms",
     better: "lower",
     sync: "none",
@@ -142,8 +132,8 @@ async function recovery(context: CaseContext, name: string, path: string, count:
   });
 }
 
-function recover(context: CaseContext, path: string, count: number, measures: boolean): Promise<Recovered> {
-  return inProcess(context, (child) => child.call<Recovered>("recover", { path, count, measures }, manyMs));
+function recover(context: CaseContext, path: string, measures: boolean): Promise<Recovered> {
+  return inProcess(context, (child) => child.call<Recovered>("recover", { path, count: million, measures }, manyMs));
 }
 
 async function inProcess<T>(context: CaseContext, run: (child: Child) => Promise<T>): Promise<T> {

@@ -22,24 +22,17 @@ interface Players {
   /** Of its own. */
   readonly directory: string;
   readonly wire?: "tls" | "plain";
-  /** That each heap holds beside. */
-  readonly objects?: number;
   readonly nodeArgs?: readonly string[];
   readonly tree?: URL;
 }
 
-export async function startBoth({
-  directory,
-  wire = "tls",
-  objects = 0,
-  ...options
-}: Players): Promise<[Child, Child]> {
+export async function startBoth({ directory, wire = "tls", ...options }: Players): Promise<[Child, Child]> {
   const start = (name: string, other: string, port: string): Promise<Child> =>
     Child.start({
       ...options,
       module: pong,
       published: true,
-      args: [name, join(directory, name), other, port, wire, String(objects)],
+      args: [name, join(directory, name), other, port, wire],
     });
   const left = await start("left", "right", "-");
   try {
@@ -55,10 +48,9 @@ export async function bounce(
   inFlight: number,
   bytes: number,
   wire: "tls" | "plain" = "tls",
-  objects = 0,
 ): Promise<BounceRun> {
   const directory = mkdtempSync(join(context.directory, "bounce-"));
-  const both = await startBoth({ directory, wire, objects, nodeArgs: context.nodeArgs });
+  const both = await startBoth({ directory, wire, nodeArgs: context.nodeArgs });
   const [left] = both;
   try {
     await left.call("begin", { inFlight, bytes });

@@ -9,7 +9,6 @@ export interface PublishedRun {
 
 export const publishedRuns = {
   suite: { args: "--runs 5" },
-  plots: { args: "plots --ms 10000", savesItself: true },
   parts: { args: "parts" },
   "peers-workflows": { args: "peers --workflows" },
   peers: { args: "peers --seconds 2" },

@@ -4,7 +4,6 @@ import { flushesOf, leadsOf, ordersOf, ratesOf, workflowCostsOf, type PeerResult
 import { isKept } from "./figure.ts";
 import type { Machine } from "./machine.ts";
 import { mostCost, type PartsResults, partsTable } from "./parts-table.ts";
-import { publishedRuns } from "./published.ts";
 import { mustOf, round, type Results } from "./report.ts";
 
 export const benchmarks = new URL("../published/", import.meta.url);
@@ -17,7 +16,6 @@ export interface Committed {
   readonly orders: PeerResults;
   readonly workflows: PeerResults;
   readonly parts: PartsResults;
-  readonly sweeps: Readonly<Record<string, { readonly at: string; readonly machine: Machine; readonly axis: string }>>;
 }
 
 export function readResult(name: string): unknown {
@@ -30,12 +28,11 @@ export function readCommitted(): Committed {
     peers: readResult("peers"),
     orders: readResult("peers-orders"),
     workflows: readResult("peers-workflows"),
-    sweeps: readResult("sweeps"),
     parts: readResult("parts"),
   } as Committed;
 }
 
-export function resultsPage({ suite, peers, orders, workflows, sweeps, parts }: Committed): string {
+export function resultsPage({ suite, peers, orders, workflows, parts }: Committed): string {
   const figures = suite.figures.map((each) => {
     const { name, median, unit, min, max, floor, ratio, note } = each;
     const kept = isKept(each);
@@ -49,10 +46,6 @@ export function resultsPage({ suite, peers, orders, workflows, sweeps, parts }: 
       note ?? "",
     ];
   });
-  const drawn = Object.entries(sweeps).map(
-    ([name, { axis }]) =>
-      `By ${axis}:\n\n![Throughput by ${axis}](${name}-throughput.svg) ![Latency by ${axis}](${name}-latency.svg)`,
-  );
   return `${[
     "# Benchmark results",
     "`npm run bench -- page` writes this page from the JSON files in this folder. [What the figures mean](README.md) and [how each is measured](../README.md#how-it-is-measured) are on pages of their own.",
@@ -78,10 +71,6 @@ export function resultsPage({ suite, peers, orders, workflows, sweeps, parts }: 
     `Each client writes to orders that it chooses at random. ${peersRun(orders, "periods")} Data: [peers-orders.json](peers-orders.json)`,
     markdown(ordersOf(orders)),
     ...failuresOf(orders),
-    "## Messages between two nodes",
-    `Two nodes send durable messages back and forth. Each point is measured once, with \`npm run bench -- ${publishedRuns.plots.args}\`.`,
-    ...drawn,
-    `Machine: ${where(Object.values(sweeps)[0]!.machine)}. Data: [sweeps.json](sweeps.json)`,
     ...partsSection(parts, where(parts.machine)),
     "## The suite",
     `Measured on ${suite.at.slice(0, 10)}. Machine: ${where(suite.machine)}. Data: [suite.json](suite.json)`,

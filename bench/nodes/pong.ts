@@ -1,29 +1,16 @@
 /**
- * One of two nodes that bounce messages. Arguments: name, data directory, the other's name, its port or "-", "plain" for a wire without TLS,
- * how many objects its heap holds beside.
+ * One of two nodes that bounce messages. Arguments: name, data directory, the other's name, its port or "-", "plain" for a wire without TLS.
  */
-import { app, ref, Service, startNode, type Messages } from "#maceken/index.js";
-import { Account } from "../lib/account.ts";
+import { app, ref, startNode } from "#maceken/index.js";
 import { sampleNode } from "../lib/node-sample.ts";
 import { obey } from "../lib/obey.ts";
 import { hopsSinceReset, Pong, rally, resetHops } from "../lib/pong.ts";
 import { profilerCommands } from "../lib/profiler.ts";
 
-class Ballast extends Service {
-  static readonly messages: Messages<Ballast> = {};
-  readonly accounts: Account[] = [];
-  constructor(objects: number) {
-    super();
-    for (let i = 0; i < objects; i++) this.accounts.push(new Account(i, null));
-  }
-}
-
-const [, , name, data, other, port, wire, objects = "0"] = process.argv;
+const [, , name, data, other, port, wire] = process.argv;
 const address = port === "-" ? null : `127.0.0.1:${port}`;
 const node = await startNode({
-  app: app({ version: 1 })
-    .service("pong", () => new Pong(ref<Pong>(`${other}/pong`)))
-    .service("ballast", () => new Ballast(Number(objects))),
+  app: app({ version: 1 }).service("pong", () => new Pong(ref<Pong>(`${other}/pong`))),
   name: name!,
   data: data!,
   listen: "127.0.0.1:0",
