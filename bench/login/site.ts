@@ -17,7 +17,9 @@ export interface Requests {
   readonly isFirst?: boolean;
 }
 
-process.chdir(process.argv[2]!);
+// The server parses the remaining arguments as its own.
+const project = process.argv.pop()!;
+process.chdir(project);
 const { node } = await import(pathToFileURL("server.ts").href);
 const startCpuMs = cpuMs();
 const { createLogin } = await import(pathToFileURL("login.ts").href);
