@@ -59,6 +59,8 @@ class PartsNode {
   static async start(data: string, count: number): Promise<PartsNode> {
     const args = ["--name", "cells", "--data", data, "--parts", String(count), "--http", "0", "--json"];
     const parent = spawn(process.execPath, [
+      // From its code cache, a part would keep the original `Worker`, and the syncs of the disk's threads would not be counted.
+      `--import=${new URL("../dist/bundle/index.js", import.meta.url)}`,
       pathOf("../dist/bundle/main.js"),
       "run",
       pathOf("nodes/parts-app.ts"),
