@@ -3,8 +3,6 @@
  * no figure is held against a target, and faults that are planted in the dump of a real node.
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { before, describe, test } from "node:test";
@@ -16,7 +14,7 @@ import { type DistrictDump, judge, type Receipts, type WarehouseDump } from "../
 import { MaceKenSystem } from "../../bench/tpcc/maceken.ts";
 import { sizeOf } from "../../bench/tpcc/population.ts";
 import { findPostgres } from "../lib/postgres.ts";
-import { Started } from "../lib/started.ts";
+import { runBenchmark } from "./run-benchmark.ts";
 
 const [folder] = temporaryFolder(tmpdir());
 
@@ -26,17 +24,11 @@ interface Run {
 }
 
 async function bench(flags: string, ...more: string[]): Promise<Run> {
-  const file = join(folder, "readings.json");
-  const command = ["--import", "./scripts/register.mjs", "bench/tpcc/main.ts", "--scale", "0.01", "--save", file];
-  // Under a test runner, the nodes would audit every turn.
-  const options = { cwd: new URL("../..", import.meta.url), env: { ...process.env, NODE_TEST_CONTEXT: undefined } };
-  const child = spawn(process.execPath, [...command, ...flags.split(" "), ...more], options);
-  const { code, stdout, stderr } = await new Started(child).ended;
-  assert.equal(code, 0, stdout + stderr);
-  const { readings } = JSON.parse(readFileSync(file, "utf8")) as SavedReadings;
+  const command = `bench/tpcc/main.ts --scale 0.01 ${flags}`;
+  const { stdout, saved } = await runBenchmark<SavedReadings>(folder, command, ...more);
   return {
     stdout,
-    figure: (what, column) => readings.find((each) => each.what === what && each.column === column)!.value,
+    figure: (what, column) => saved.readings.find((each) => each.what === what && each.column === column)!.value,
   };
 }
 
