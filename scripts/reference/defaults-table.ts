@@ -9,6 +9,7 @@ const closing = "<!-- End of the table. -->";
 export function withDefaultsTable(page: string): string {
   const tables = defaultsVersions.map((version) => {
     const rows = Object.values<DefaultRow>(defaultsTable).filter(({ since }) => since === version);
+    if (rows.length === 0) return `\`"${version}"\` changes nothing more.`;
     return [
       `| without \`"${version}"\` | with it | to keep the earlier behaviour |`,
       "|---|---|---|",

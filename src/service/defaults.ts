@@ -6,7 +6,7 @@ import { MaceKenError } from "../base/error.ts";
 import { formatGiven } from "../base/visible-text.ts";
 
 /** The values of the setting, the oldest first. A released one never changes its meaning. */
-export const defaultsVersions = ["0.6", "0.7"] as const;
+export const defaultsVersions = ["0.6", "0.7", "0.8"] as const;
 
 export type DefaultsVersion = (typeof defaultsVersions)[number];
 
@@ -170,6 +170,32 @@ export const defaultsTable = {
     before: [true, "the readers of a list wait for its rebuild if `upgraded` might change its rows"],
     after: [false, "`readOnly` messages go on reading a list until `upgraded` is known to change its rows"],
     keep: "remove `readOnly`",
+  },
+  pausesTimers: {
+    since: "0.7",
+    before: [false, "the timers of an owner that is held back go on, even if their messages come back as effects"],
+    after: [true, "the timers of an owner that is held back are paused if their messages come back as effects"],
+  },
+  awaitsLateCalls: {
+    since: "0.7",
+    before: [false, "after a take-over with `server`, the old process ends with its last answer"],
+    after: [true, "after a take-over with `server`, the old process stays until it has made no call for 3 seconds"],
+    keep: "stop your intervals in `onMoved`",
+  },
+  closesTypedStreams: {
+    since: "0.7",
+    before: [
+      false,
+      "a take-over or a stop closes an event stream of `server` early only if its request accepts nothing else",
+    ],
+    after: [true, "a take-over or a stop closes each GET of `server` early whose answer is an event stream"],
+    keep: "ask for the stream with POST",
+  },
+  overridesKeepAlive: {
+    since: "0.7",
+    before: [false, "`httpKeepAliveMs` leaves a `keepAliveTimeout` alone that the program has set on `server`"],
+    after: [true, "`httpKeepAliveMs` replaces the `keepAliveTimeout` of `server`"],
+    keep: "set `keepAliveTimeout` after `startNode`",
   },
 } as const satisfies Record<string, DefaultRow>;
 

@@ -26,6 +26,24 @@ const released: Record<string, Record<string, [before: unknown, after: unknown]>
     simulatesCrypto: [false, true],
     refusesUnknownOptions: [false, true],
   },
+  "0.7": {
+    assertionsEndNode: [false, true],
+    refusesWrongServer: [false, true],
+    refusesChangedSteps: [false, true],
+    blamesAppForFrames: [false, true],
+    renewsVolatiles: [false, true],
+    postponesVolatiles: [false, true],
+    passesHeldMessages: [false, true],
+    fairRequests: [false, true],
+    refusesRepeatedUpgrade: [false, true],
+    movesSchedules: [false, true],
+    rebuildsOnSuspicion: [true, false],
+    // 0.7.0 gave these to all programs. Its programs with "0.7" keep them.
+    pausesTimers: [false, true],
+    awaitsLateCalls: [false, true],
+    closesTypedStreams: [false, true],
+    overridesKeepAlive: [false, true],
+  },
 };
 
 test("the value of each release is pinned", () => {

@@ -259,7 +259,7 @@ export class Chat extends Service<typeof effects> {
   }
 }
 
-export default app({ version: 1, defaults: "0.7" })
+export default app({ version: 1, defaults: "0.8" })
   .keyed("users/:user", User)
   .keyed("users/:user/chats/:id", Chat, { needsOwner: false }) // there is no sign-up that would store the user
   .outside(effects)

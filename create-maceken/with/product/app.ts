@@ -6,7 +6,7 @@ import { Item } from "./item.ts";
 import { Org } from "./org.ts";
 import type { User } from "./user.ts";
 
-export default app({ version: 1, defaults: "0.7", failure: "hold" })
+export default app({ version: 1, defaults: "0.8", failure: "hold" })
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/items/:id", Item)
   // The login needs the rest.

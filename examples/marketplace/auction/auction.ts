@@ -113,7 +113,7 @@ export class AuctionHouse extends Service implements Serves<AuctionApi> {
 
 const refusal = (message: string, details: AuctionRefusal) => new Rejection(message, details);
 
-export default app({ version: 1, defaults: "0.7" }).service(
+export default app({ version: 1, defaults: "0.8" }).service(
   "house",
   () => new AuctionHouse(ref<BankApi>("bank/bank"), ref<ShipperApi>("shipper/shipper")),
 );

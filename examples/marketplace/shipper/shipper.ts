@@ -40,6 +40,6 @@ export class Shipper extends Service<typeof effects> implements Serves<ShipperAp
   }
 }
 
-export default app({ version: 1, defaults: "0.7" })
+export default app({ version: 1, defaults: "0.8" })
   .service("shipper", () => new Shipper())
   .outside(effects);

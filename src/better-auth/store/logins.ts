@@ -16,7 +16,7 @@ import { type RecordOwner, RecordWriter } from "./record-writer.ts";
  *     if (model === "user" && before === undefined) this.signUps++;
  *   }
  * }
- * export default app({ version: 1, defaults: "0.7" })
+ * export default app({ version: 1, defaults: "0.8" })
  *   .keyed("logins/:realm", Accounts)
  *   .keyed("logins/:realm/loginRows/:id", LoginRow);
  */

@@ -60,6 +60,9 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   refusesUnknownOptions: () => false,
   // The dry run does not see the options of `startNode`.
   refusesWrongServer: () => false,
+  awaitsLateCalls: () => false,
+  closesTypedStreams: () => false,
+  overridesKeepAlive: () => false,
   refusesChangedSteps: () => true,
   blamesAppForFrames: () => true,
   assertionsEndNode: () => true,
@@ -70,6 +73,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   postponesVolatiles: (app) => app.hasSleepingKeys,
   passesHeldMessages: hasFairOwners,
   fairRequests: hasFairOwners,
+  pausesTimers: hasFairOwners,
 };
 
 /** `from`: the setting of the app that ran last. Undefined if the kernel's app has the same. */
