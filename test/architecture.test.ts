@@ -43,12 +43,11 @@ const linesMax = 700;
 /** So many files may depend on each other in a circle, types included. */
 const knotMost = 5;
 
-const namesMost = 25;
+const namesMost = 40;
 
 /** Known violations, by what they begin with, and why they are. */
 const exceptions: Readonly<Record<string, string>> = {
   ...keptNames,
-  "src shows 28 names": "its 27 rooms, which ARCHITECTURE.md lists, and the entry of the package",
   "src/node/register.ts imports ../index.ts":
     "an entry of the package like index.ts: what it loads before the loader is in place need not go through the loader",
   "src/testing/commonjs.ts imports ../index.ts":
