@@ -167,7 +167,7 @@ const routes: [title: string, route: Route, producers: string[], versions?: Defa
 
 for (const [title, chosen, producers, versions = ["0.6", "0.7"] as const] of routes)
   for (const defaults of versions)
-    for (const producer of producers)
+    for (const producer of producers.filter((each) => each !== "timers" || defaults !== "0.6"))
       test(`logins do not drive the producer ${producer} through ${title} (${defaults})`, () => {
         const node = inOutage(chosen, defaults);
         node.call(`${org("large")}.${producer}`);
@@ -177,8 +177,8 @@ for (const [title, chosen, producers, versions = ["0.6", "0.7"] as const] of rou
         assert.equal(mailed.length, before, "further logins add no mail");
         node.setMemory({ shortage: "memory is short", isPaused: false });
         logIn(node, 1_000);
-        // With "0.6", the page that is under way runs before its producer is known.
-        const maxPages = defaults === "0.6" ? 4 : 3;
+        // With "0.6", the pages that are under way, one at each service, run before their producer is known.
+        const maxPages = defaults === "0.6" ? 3 + chosen.mail.length : 3;
         assert.ok(mailed.length <= maxPages * pageSize, `${mailed.length} mails are queued`);
         assertDrains(node, ["large"]);
       });

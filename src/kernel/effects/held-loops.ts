@@ -1,8 +1,8 @@
 /**
  * Backpressure for a loop that is driven by an effect, such as one that reads a stream and starts a mail for each value. Outcomes are never
  * held back (waiting/owner-load.ts), so such a loop would fill the heap. If a turn adds to a backlog that is too large, the effect that it
- * awaits is therefore asked for later: after a delay, and during a shortage only when that backlog has shrunk. A loop that
- * sends messages also waits while the producers of its owner are paused (waiting/producers.ts).
+ * awaits is therefore asked for later: after a delay, and during a shortage only when that backlog has shrunk. A loop whose
+ * messages come back as effects also waits while it is paused as a producer (waiting/producers.ts).
  */
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
@@ -72,8 +72,8 @@ export class HeldLoops {
     return isHeavy && [...effectNames].some((other) => this.#waitingCountOf(other) > this.#waitingCountOf(name));
   }
 
-  #isPaused({ name, service = "" }: EffectState, { messageCount }: AddedWork): boolean {
-    return messageCount > 0 && this.#kernel.queue.admission.producers.pausesLoopOver(service, name);
+  #isPaused({ name, call }: EffectState, { messageCount }: AddedWork): boolean {
+    return messageCount > 0 && this.#kernel.queue.admission.producers.pausesLoopOver(call, name);
   }
 
   forget(run: Run): void {

@@ -7,7 +7,7 @@
  * So that few messages can become urgent, their producers are paused early (producers.ts).
  */
 import { topOfName } from "../../base/service-key.ts";
-import { callOfInput, requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
+import { requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { OwnerLoad } from "./owner-load.ts";
@@ -26,6 +26,7 @@ export interface AdmissionPorts {
   readonly ownerLoad: OwnerLoad;
   readonly memory: Pick<MemoryUse, "verdict">;
   readonly isFair: boolean;
+  readonly pausesTimers: boolean;
   state(): NodeState;
   now(): number;
   /** The stored name of the service that an input is for, if that is known. */
@@ -80,7 +81,8 @@ export class OwnerAdmission {
     if (id === this.#wokenTimer) return true;
     if (!ownerLoad.isHeavy(service)) return !this.isShort || ownerLoad.heavyCount <= maxHeavyOwners;
     const owner = topOfName(service);
-    return !this.isShort && !this.#isUsedUp(owner, timers) && !this.producers.pausesSource(owner, timers);
+    if (this.isShort || this.#isUsedUp(owner, timers)) return false;
+    return !this.#ports.pausesTimers || !this.producers.pausesTimer(owner, id);
   }
 
   admitsMessage(receiver: string, method: string, isUrgent: boolean): boolean {
@@ -93,17 +95,16 @@ export class OwnerAdmission {
 
   /** An answer usually finishes work, so it waits only if it would continue a producer. `id` is the number of its message. */
   admitsAnswer(id: number, call: number): boolean {
-    if (!this.producers.isAwaitedByProducer(this.#ports.state().calls.get(call))) return true;
+    if (!this.producers.isAwaitedByLongChain(call)) return true;
     const receiver = this.#ports.receiverOf({ kind: "local", id });
     if (receiver === undefined || !this.#ports.ownerLoad.holdsMessagesTo(receiver)) return true;
-    const owner = topOfName(receiver);
-    return !this.#isUsedUp(owner, answers) && !this.producers.arePaused(owner);
+    return !this.#isUsedUp(topOfName(receiver), answers) && !this.producers.pausesAnswer(call);
   }
 
   /** Whether a message that this owner has sent waits, unless it is urgent. All of them do while its allowance is overdrawn. */
   holdsMessageFrom(owner: string, receiver: string, method: string): boolean {
     if (!this.#ports.ownerLoad.holdsMessagesTo(owner)) return false;
-    if (this.producers.pausesSource(owner, method) && topOfName(receiver) === owner) return true;
+    if (this.producers.pausesOwnMessages(owner, method) && topOfName(receiver) === owner) return true;
     return this.#allowances.get(owner)?.isOverdrawn === true;
   }
 
@@ -127,28 +128,28 @@ export class OwnerAdmission {
   /** Call it before each turn while some owner is heavy. Afterwards, the state no longer says whose input it was. */
   begin(input: TurnInput): void {
     const { ownerLoad } = this.#ports;
+    const state = this.#ports.state();
+    const request = requestOf(input, state);
+    const receiver = isFollowed(input) ? this.#ports.receiverOf(input) : undefined;
+    const isHeavy = receiver !== undefined && ownerLoad.isHeavy(receiver);
+    const turn = isHeavy ? turnOf(input, state, topOfName(receiver)) : undefined;
+    if (this.#ports.isFair) this.producers.begin(input, turn);
     this.#running = undefined;
     this.#isRunningCharged = false;
-    if (!isChargeable(input)) return;
-    const receiver = this.#ports.receiverOf(input);
-    if (receiver === undefined || !ownerLoad.isHeavy(receiver)) return;
-    const state = this.#ports.state();
-    const owner = topOfName(receiver);
-    const request = requestOf(input, state);
-    const source = input.kind === "timer" ? timers : (request?.method ?? answers);
-    const cause = causeOf(input, state, owner);
-    const reply = cause === "answer" ? state.calls.get(callOfInput(input, state)) : undefined;
-    this.#running = { owner, source, cause, reply, freedMessages: input.kind === "local" ? 1 : 0 };
+    // Outcomes of effects and of calls to peers have their own backpressure.
+    if (turn === undefined || input.kind === "effect" || input.kind === "outcome") return;
+    const { owner, source } = turn;
+    this.#running = { ...turn, freedMessages: input.kind === "local" ? 1 : 0 };
     // Above the operator's budget, writes from outside the process are refused. A peer's cannot be refused, so each of them counts.
     if (request?.origin.kind !== "node" || !ownerLoad.isAboveOperatorBudget || this.isShort) return;
-    if (!this.#ports.onlyReads(receiver, source) && !this.#isUsedUp(owner, source)) this.charge();
+    if (!this.#ports.onlyReads(receiver!, source) && !this.#isUsedUp(owner, source)) this.charge();
   }
 
   /** Messages usually run at once, so they count as waiting work only when they pile up. */
   committed(outputs: TurnOutputs): void {
+    this.producers.committed(outputs);
     if (this.#running === undefined) return;
     const { effectKeys, localIds } = outputs;
-    if (this.#ports.isFair) this.producers.committed(this.#running, outputs);
     const addsMessages = localIds.length > this.#running.freedMessages && this.#ports.ownerLoad.hasManyMessages;
     if (effectKeys.length > 0 || addsMessages) this.charge();
   }
@@ -166,14 +167,17 @@ export class OwnerAdmission {
   }
 }
 
-function causeOf(input: TurnInput, state: NodeState, owner: string): OwnerTurn["cause"] {
-  if (input.kind === "timer") return "timer";
-  if (requestOf(input, state) === undefined) return "answer";
-  return input.kind === "local" && state.local.get(input.id)?.by === owner ? "ownMessage" : "foreignMessage";
+function turnOf(input: TurnInput, state: NodeState, owner: string): OwnerTurn {
+  if (input.kind === "timer") return { owner, source: timers, cause: "timer" };
+  const request = requestOf(input, state);
+  if (request === undefined) return { owner, source: answers, cause: "answer" };
+  const isOwn = input.kind === "local" && state.local.get(input.id)?.by === owner;
+  return { owner, source: request.method, cause: isOwn ? "ownMessage" : "foreignMessage" };
 }
 
-/** Requests from outside and outcomes of effects have their own backpressure. A timer with a need only wakes its key. */
-function isChargeable(input: TurnInput): boolean {
+/** Requests from outside have their own backpressure. A timer with a need only wakes its key. */
+function isFollowed(input: TurnInput): boolean {
   if (input.kind === "timer") return input.need === undefined;
-  return input.kind === "local" || (input.kind === "request" && input.request.origin.kind === "node");
+  if (input.kind === "request") return input.request.origin.kind === "node";
+  return input.kind === "local" || input.kind === "effect" || input.kind === "outcome";
 }

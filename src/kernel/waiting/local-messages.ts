@@ -106,7 +106,7 @@ export class LocalMessages {
   #continuesProducer(id: number): boolean {
     const message = this.#ports.state().local.get(id)!;
     if (!("request" in message)) return true;
-    return this.#ports.admission.producers.pausesSource(this.senderOf(id), message.request.method);
+    return this.#ports.admission.producers.pausesOwnMessages(this.senderOf(id), message.request.method);
   }
 
   #admits(id: number, isUrgent: boolean): boolean {
