@@ -156,9 +156,14 @@ export class KeptNode<S> {
     const hosted = this.#host === undefined ? options : { ...options, [hostKey]: this.#host };
     try {
       const node = await startOnce(hosted, this.#earlier);
-      const { httpLimits, onNote } = nodeInternals(node).options;
+      const { httpLimits, kernel, onNote } = nodeInternals(node).options;
       // If `serverReady` rejects, the process ends like one whose setup has thrown.
-      void this.#host?.server.serveSoon({ keepAliveMs: httpLimits.keepAliveMs, ready: options.serverReady, onNote });
+      void this.#host?.server.serveSoon({
+        keepAliveMs: httpLimits.keepAliveMs,
+        defaults: kernel.app.defaults,
+        ready: options.serverReady,
+        onNote,
+      });
       if (options.http === undefined && isUnboundServer(options.server))
         onNote({
           level: "warn",

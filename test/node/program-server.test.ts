@@ -78,21 +78,32 @@ interface Program {
   readonly notes: readonly string[];
 }
 type Options = Partial<NodeOptions<any>> &
-  ServerOptions & { readonly server?: Server | undefined; readonly hasRoutes?: boolean };
+  ServerOptions & {
+    readonly server?: Server | undefined;
+    readonly hasRoutes?: boolean;
+    readonly defaults?: string | undefined;
+  };
 
 /** Returns the function that starts a version of the program on one data directory. Its login and its own routes call the node. */
 function programs(t: TestContext, Class: new () => Counter = ReadCounter) {
   const data = mkdtempSync(join(root, "data-"));
   return async (version: number, options: Options = {}): Promise<Program> => {
-    const { server = createServer(), hasRoutes = true } = options;
+    const { server = createServer(), hasRoutes = true, defaults, ...others } = options;
     let onTakenOver!: () => void;
     const taken = new Promise<void>((resolve) => (onTakenOver = resolve));
     const authenticate = async (): Promise<string> => typeof (await node.client("counter").add(0));
     const notes: string[] = [];
     const onNote = ({ message }: { message: string }): unknown => notes.push(message);
     const usual = { name: "shop", data, http: "127.0.0.1:0", takeOver: true, server, onTakenOver, onNote };
-    const shop = appOf({ counter: Class }, version).http({ authenticate });
-    const node: Program["node"] = (await startNode<any>({ app: shop, ...usual, ...options } as never)) as never;
+    const shop = app({ version, defaults })
+      .service("counter", () => new Class())
+      .http({ authenticate });
+    const node: Program["node"] = (await startNode<any>({
+      app: shop,
+      ...usual,
+      ...others,
+      ...("server" in options && { server: options.server }),
+    } as never)) as never;
     t.after(() => node.stop());
     if (hasRoutes)
       server.on("request", (asked, response) =>
@@ -222,7 +233,8 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
     const start = programs(t);
     const { keyPem: key, certificatePem: cert } = await openIdentity(mkdtempSync(join(root, "key-")), undefined);
     const makeAgent = (keepAlive = true): Agent => new https.Agent({ keepAlive, rejectUnauthorized: false });
-    const old = await start(1, { server: https.createServer({ key, cert, keepAliveTimeout: 600_000 }) });
+    const server = https.createServer({ key, cert, keepAliveTimeout: 600_000 });
+    const old = await start(1, { server, defaults: "0.7" });
     old.server.on("upgrade", (_, socket) =>
       socket.write("HTTP/1.1 101 OK\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n"),
     );
@@ -347,11 +359,64 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
 
   it("passes on the calls that come after the last connection has closed", async (t) => {
     const start = programs(t);
-    const old = await start(1);
-    const counter = old.node.client("counter");
-    const last = once(old.server, "close").then(async () => [await counter.add(), await counter.add()]);
-    await start(2);
-    assert.deepEqual(await last, [1, 2]);
+    for (const [round, options] of (
+      [{ defaults: "0.7" }, { onMoved() {} }, { takeOverGraceMs: "1 min" }] as const
+    ).entries()) {
+      const old = await start(1, options);
+      const counter = old.node.client("counter");
+      const last = once(old.server, "close").then(async () => [await counter.add(), await counter.add()]);
+      const next = await start(1);
+      assert.deepEqual(await last, [2 * round + 1, 2 * round + 2]);
+      await old.taken;
+      await next.node.stop();
+    }
+  });
+
+  for (const defaults of [undefined, "0.6"] as const) {
+    it(`ends at once although the program goes on calling, with the defaults ${defaults}`, async (t) => {
+      const start = programs(t);
+      const old = await start(1, { defaults });
+      let isTaken = false;
+      void old.taken.then(() => (isTaken = true));
+      const callInLoop = async (): Promise<void> => {
+        while (!isTaken) await old.node.client("counter").add();
+      };
+      const loop = assert.rejects(callInLoop(), { status: 503 });
+      await start(2);
+      await until("the end of the old process", () => isTaken);
+      await loop;
+      assert.match(old.notes.join(), /cut off 1 call that did not run/);
+      assert.doesNotMatch(old.notes.join(), /grace period/);
+    });
+
+    it(`lets a streamed answer finish in a stop, unless an EventSource has asked, with the defaults ${defaults}`, async (t) => {
+      const { node, server, port } = await programs(t)(1, { defaults });
+      const asked = once(server, "request");
+      const answer = text(await responseTo(open(port, "/typed-events", { method: "GET" }).end()));
+      const [, response] = await asked;
+      const endless = assert.rejects(text(await responseTo(open(port, "/events", asEventSource).end())));
+      const stopped = node.stop();
+      await endless;
+      response.end("done");
+      assert.equal(await answer, ":done");
+      await stopped;
+    });
+  }
+
+  it("replaces the server's own `keepAliveTimeout` only from the defaults 0.7 on, and otherwise says so", async (t) => {
+    const start = programs(t);
+    const results = [];
+    for (const defaults of [undefined, "0.6", "0.7"] as const) {
+      const server = createServer({ keepAliveTimeout: 72_000 });
+      const { node, notes } = await start(1, { server, defaults, httpKeepAliveMs: 600_000 });
+      results.push([server.keepAliveTimeout, /keeps its own `keepAliveTimeout`/.test(notes.join())]);
+      await node.stop();
+    }
+    assert.deepEqual(results, [
+      [72_000, true],
+      [72_000, true],
+      [600_000, false],
+    ]);
   });
 
   it("goes back if the new program ends before `serverReady`, or with only a listener for WebSockets", async (t) => {

@@ -60,6 +60,7 @@ export interface OldNode {
   readonly http: { readonly loaded: Promise<NodeHttp> | undefined };
   readonly options: {
     readonly takeOverGraceMs: number;
+    readonly awaitsLateCalls: boolean;
     readonly exitsWhenTakenOver: boolean;
     onNote(note: Note): void;
   };
@@ -355,7 +356,9 @@ export class HandOver {
     return new ProgramWork({
       // The connections for a log in a database cannot be told from those of the program.
       usualResources: usual && storage.log ? { ...usual, sockets: Infinity } : usual,
-      hasCallers: () => driver.unanswered > 0 || storage.old?.isConnected === true,
+      awaitsLateCalls: options.awaitsLateCalls,
+      hasOpenCalls: () => driver.unanswered > 0,
+      hasPredecessor: () => storage.old?.isConnected === true,
       canCall: () => this.#channel.isOpen,
       onNote: options.onNote,
     });

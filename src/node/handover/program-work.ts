@@ -1,6 +1,7 @@
 /**
  * Decides when the program in the old process has finished its work after a handover. A program can say so with `onMoved`.
- * But most do not track what they do after an answer, so their calls and open resources are watched as well.
+ * But most do not track what they do after an answer, so their calls and open resources are watched as well. Older
+ * programs stop their intervals only when the process ends, so for them it does not wait (`awaitsLateCalls`).
  */
 import { performance } from "node:perf_hooks";
 import { messageOf } from "../../base/error.ts";
@@ -16,8 +17,11 @@ const pollMs = 20;
 export interface ProgramWorkPorts {
   /** What the program had open when it began to serve. Undefined if resources say nothing about its work. */
   readonly usualResources: OpenResources | undefined;
-  /** Whether a call waits for its answer, or an even older process may still pass one on. */
-  hasCallers(): boolean;
+  readonly awaitsLateCalls: boolean;
+  /** Whether a call waits for its answer. */
+  hasOpenCalls(): boolean;
+  /** Whether an even older process may still pass a call on. */
+  hasPredecessor(): boolean;
   /** Whether the new process still takes calls. */
   canCall(): boolean;
   onNote(note: Note): void;
@@ -51,17 +55,18 @@ export class ProgramWork {
 
   /** Call it when the last connection is gone. Resolves with the work that is left, at the latest after `timeoutMs`. */
   async finish(timeoutMs: number): Promise<CutOff> {
-    const { canCall, hasCallers, onNote } = this.#ports;
+    const { awaitsLateCalls, canCall, hasPredecessor, onNote } = this.#ports;
     let busyAtMs = performance.now();
     const isQuietSince = (atMs: number): boolean => performance.now() - atMs >= quietPeriod.ms;
     const isDone = (): boolean => {
       if (this.#isInHook) return false;
       if (!canCall()) return true;
-      if (hasCallers() || hasAny(this.#unfinished())) busyAtMs = performance.now();
+      if (!awaitsLateCalls) return !hasPredecessor();
+      if (this.#hasCallers() || hasAny(this.#unfinished())) busyAtMs = performance.now();
       return isQuietSince(Math.max(busyAtMs, this.#calledAtMs));
     };
     await waitUntil(isDone, timeoutMs, pollMs);
-    if (canCall() && !isQuietSince(this.#calledAtMs))
+    if (awaitsLateCalls && canCall() && !isQuietSince(this.#calledAtMs))
       onNote({
         level: "warn",
         message: `the program is still calling the node at the end of the grace period: its calls are cut off after number ${this.#calls}`,
@@ -70,10 +75,14 @@ export class ProgramWork {
     return this.#unfinished();
   }
 
+  #hasCallers(): boolean {
+    return this.#ports.hasOpenCalls() || this.#ports.hasPredecessor();
+  }
+
   #unfinished(): CutOff {
-    const { usualResources, hasCallers } = this.#ports;
+    const { usualResources } = this.#ports;
     // A call that waits has a timer of the node (process/keep-alive.ts).
-    const resources = usualResources === undefined || hasCallers() ? {} : resourcesAddedSince(usualResources);
+    const resources = usualResources === undefined || this.#hasCallers() ? {} : resourcesAddedSince(usualResources);
     return { ...resources, hooks: Number(this.#isInHook) };
   }
 }

@@ -63,6 +63,8 @@ export interface CheckedOptions {
   /** Whether `onTakenOver` is the default, which ends the process. */
   readonly exitsWhenTakenOver: boolean;
   readonly takeOverGraceMs: number;
+  /** Whether the old process stays after its last answer, for work that the program may still have. */
+  readonly awaitsLateCalls: boolean;
 }
 
 /** Errors: MK_USAGE. */
@@ -159,6 +161,7 @@ export function checkedOptions(
     onTakenOver: options.onTakenOver || (() => process.exit(0)),
     exitsWhenTakenOver: !options.onTakenOver,
     takeOverGraceMs: durationOf(options.takeOverGraceMs, "takeOverGraceMs") ?? 60_000,
+    awaitsLateCalls: app.defaults.awaitsLateCalls || Boolean(options.onMoved) || options.takeOverGraceMs !== undefined,
   };
 }
 

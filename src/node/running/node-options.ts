@@ -44,7 +44,7 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   /**
    * How long an idle HTTP connection is kept. It must be longer than the keep-alive time of a load balancer in front of the node,
    * or some requests get a 502. Default "620 s", enough for Google Cloud; Envoy keeps connections for an hour. 0 keeps it for ever.
-   * With `server` there is no default: this sets its `keepAliveTimeout`, which in Node is only 5 s.
+   * With `server` there is no default: this sets its `keepAliveTimeout`, which in Node is only 5 s. Before `defaults: "0.7"`, a value that the program has set stays.
    * @example await startNode({ app, name: "shop", data: "./data", http: "0.0.0.0:8080", httpKeepAliveMs: "65 min" });
    */
   readonly httpKeepAliveMs?: Time | undefined;
