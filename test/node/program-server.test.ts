@@ -389,6 +389,16 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
       assert.doesNotMatch(old.notes.join(), /grace period/);
     });
 
+    it(`gives an open request only the time of a stop if it is stopped, with the defaults ${defaults}`, async (t) => {
+      const start = programs(t);
+      const old = await start(1, { defaults });
+      const endless = text(await responseTo(open(old.port, "/typed-events", { method: "GET" }).end()));
+      await start(2);
+      await Promise.all([old.node.stop(), assert.rejects(endless)]);
+      assert.match(old.notes.join(), /cut off 1 open request/);
+      assert.ok(!nodeInternals(old.node).isStopWaiting);
+    });
+
     it(`lets a streamed answer finish in a stop, unless an EventSource has asked, with the defaults ${defaults}`, async (t) => {
       const { node, server, port } = await programs(t)(1, { defaults });
       const asked = once(server, "request");
