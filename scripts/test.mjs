@@ -1,5 +1,6 @@
 // `npm test`: reads the arguments, chooses test files, installs and builds what is missing, and runs the files.
 import { spawnSync } from "node:child_process";
+import { runCalmly } from "./runner/calm-run.mjs";
 import { filesForChanges } from "./runner/changes.mjs";
 import { printRecord, runRecorded } from "./runner/long-run.mjs";
 import { runOnNodes, supportedNodes } from "./runner/nodes.mjs";
@@ -22,7 +23,8 @@ instead.
   --short, --long     only the short files, or only those called *.long.test.ts
   --name TEXT         only tests whose title contains the text, in any case. Alone, it searches the short files
   --node VERSIONS     run on these major versions of Node, such as 24 or 22,26; "all" is ${supportedNodes}
-  --times             print the processor time and wall time of each test process
+  --verbose           print each test and its output, as for a single file or with --name
+  --times             print the processor time and wall time of each test process, and the budget of the tier quick
   --list              print the chosen files, and run nothing
   --inspect-brk       run one file in a process that waits for a debugger
   --help              this text
@@ -73,7 +75,7 @@ if (given.list) {
 } else if (given.report) process.exitCode = printRecord(files, nodeOptions);
 else {
   setUp();
-  process.exitCode = isRecorded ? await runRecorded(files, nodeOptions, given.again === true) : run();
+  process.exitCode = isRecorded ? await runRecorded(files, nodeOptions, given.again === true) : await run();
 }
 
 function readArguments(args) {
@@ -82,7 +84,7 @@ function readArguments(args) {
     const [, option, value] = /^--(name|tier|skip-tier|node|changed)(?:=(.*))?$/s.exec(arg) ?? [];
     if (option === "changed") read.given.changed = value ?? (/^[^-]/.test(args[0] ?? "") ? args.shift() : "HEAD");
     else if (option !== undefined) read.given[option] = value ?? args.shift() ?? fail(`--${option} takes a value`);
-    else if (/^--(?:short|long|times|list|again|report|help)$/.test(arg)) read.given[arg.slice(2)] = true;
+    else if (/^--(?:short|long|times|verbose|list|again|report|help)$/.test(arg)) read.given[arg.slice(2)] = true;
     else (arg.startsWith("-") ? read.nodeOptions : read.words).push(arg);
   }
   return read;
@@ -121,27 +123,38 @@ function inTier(candidates, name, skipped) {
 }
 
 /** Returns the exit code. */
-function run() {
+async function run() {
   const processes = new TestProcesses(nodeOptions, given.name);
+  if (isDebugged) return processes.debug(files[0]);
   const isQuickTier = tier === "quick" && !isChosenByHand && skippedTiers.length === 0;
-  const status = isDebugged ? processes.debug(files[0]) : processes.runAll(isQuickTier ? quickGroups : groupsOf(files));
+  const groups = isQuickTier ? quickGroups : groupsOf(files).map((some) => ({ title: titleOf(some), files: some }));
+  // Somebody who works on one file or one test wants to see its titles and its output.
+  const isDetailed = isPartial || files.length === 1 || given.verbose;
+  const { status, counts } = isDetailed
+    ? { status: processes.runAll(groups.map((group) => group.files)) }
+    : await runCalmly(processes, groups);
   if (given.times) printTimes(processes.times());
   reportLeftOut(console.log);
-  const isAcceptable = !isQuickTier || checkBudget(processes.times(), quick.budgetSeconds);
+  const isAcceptable = !isQuickTier || checkBudget(processes.times(), quick.budgetSeconds, given.times === true);
+  if (counts !== undefined) console.log(`\n${counts}`);
   return status === 0 && !isAcceptable ? 1 : status;
+}
+
+function titleOf([first, ...others]) {
+  return others.length === 0 ? first : `${first} and ${others.length} more`;
 }
 
 /** Prints commands that together run each matching file of the larger tiers once. */
 function reportLeftOut(print) {
   const done = [tier];
-  for (const { name, about } of tiers.slice(tiers.findIndex((each) => each.name === tier) + 1)) {
+  const lines = [];
+  for (const { name } of tiers.slice(tiers.findIndex((each) => each.name === tier) + 1)) {
     // From ci on, a tier includes all smaller ones.
     const skipped = done.includes("ci") ? ["ci"] : [...done];
     done.push(name);
-    const left = inTier(matching, name, skipped);
-    if (left.length === 0) continue;
-    print(`\nLeft out: ${left.length} test files of the tier ${name} (${about}).`);
-    print(`Run them with: npm test -- --tier ${name} --skip-tier ${skipped}`);
+    const { length } = inTier(matching, name, skipped);
+    if (length > 0) lines.push(`${`${length} files`.padStart(11)}  npm test -- --tier ${name} --skip-tier ${skipped}`);
   }
-  if (!isChosenByHand && tier === "quick") print("\nTo test the rooms that you have edited: npm test -- --changed");
+  if (lines.length > 0) print(`\nThese commands run the files that were left out:\n${lines.join("\n")}`);
+  if (!isChosenByHand && tier === "quick") print("To test the rooms that you have edited: npm test -- --changed");
 }

@@ -1,19 +1,13 @@
 // `npm test -- --tier long`: runs the files that have not yet passed for the present tree, and records each result at once, so that
 // an interruption loses only the processes that were running. Each process writes its report to a file of the record.
-import { once } from "node:events";
-import { closeSync, openSync, readFileSync } from "node:fs";
-import { constants } from "node:os";
 import { join, relative } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { tryLock } from "../lock-file.mjs";
 import { shards } from "../tiers.mjs";
-import { concurrency, groupsOf, TestProcesses } from "./processes.mjs";
+import { countIn, Pool, progressLine } from "./pool.mjs";
+import { groupsOf, TestProcesses } from "./processes.mjs";
 import { recordsFolder, TreeRecord } from "./record.mjs";
-import { formatDuration, printTable } from "./record-table.mjs";
+import { printTable } from "./record-table.mjs";
 import { fail, root } from "./repository.mjs";
-
-/** How long the processes of an interrupted run may clean up before they are killed. */
-const stopTimeoutMs = 5_000;
 
 /** Returns the exit code. With `isAgain`, the files run even if they have passed. */
 export async function runRecorded(files, nodeOptions, isAgain) {
@@ -31,7 +25,7 @@ export async function runRecorded(files, nodeOptions, isAgain) {
   jobs.sort((a, b) => hasFailed(a) - hasFailed(b));
   const left = new Set(jobs.flatMap((job) => job.files)).size;
   console.log(`${left} of ${files.length} files are left to run. The record is in ${relative(root, record.folder)}.\n`);
-  const stopCode = await new LongRun(record, new TestProcesses(nodeOptions)).run(jobs);
+  const stopCode = await runJobs(jobs, record, new TestProcesses(nodeOptions));
   const hasPassed = printTable(record, files, unitsOf);
   return stopCode ?? (hasPassed ? 0 : 1);
 }
@@ -56,120 +50,26 @@ function jobsOf(files) {
   );
 }
 
-class LongRun {
-  #record;
-  #processes;
-  #startMs = Date.now();
-  #running = new Set();
-  #started = 0;
-  #ended = 0;
-  /** The exit code, once the run has been stopped. */
-  #stopCode;
-  #isKilled = false;
-
-  constructor(record, processes) {
-    this.#record = record;
-    this.#processes = processes;
-  }
-
-  /** Returns an exit code if the run was stopped before its end. */
-  async run(jobs) {
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
-      process.on(signal, () => this.#stop(128 + constants.signals[signal], "Interrupted."));
-    if (process.env.npm_lifecycle_event === "test") this.#stopWithParent();
-    // The processes are in groups of their own, which would outlive an error of the runner.
-    process.on("exit", () => this.#killAll());
-    const work = async () => {
-      while (this.#started < jobs.length && this.#stopCode === undefined)
-        await this.#runJob(jobs[this.#started++], jobs.length);
-    };
-    await Promise.all(Array.from({ length: concurrency }, work));
-    return this.#stopCode;
-  }
-
-  /** A signal to npm alone ends the shell between npm and this process, and does not arrive here. */
-  #stopWithParent() {
-    const parent = process.ppid;
-    const check = () => {
-      if (process.ppid !== parent) this.#stop(128 + constants.signals.SIGTERM, "Interrupted, because npm has ended.");
-    };
-    setInterval(check, 500).unref();
-  }
-
-  async #runJob({ files, units, shard }, jobCount) {
-    const startMs = Date.now();
-    const output = join(this.#record.folder, `${units[0].replace(/[/ ]/g, "-")}.${startMs}.log`);
-    const descriptor = openSync(output, "w");
-    const child = this.#processes.start(files, descriptor, { MACEKEN_SHARD: shard });
-    closeSync(descriptor);
-    this.#running.add(child);
-    const [code] = await once(child, "exit");
-    const isStopped = this.#stopCode !== undefined;
-    // Interrupted tests may still be ending what they have started outside of their group. `#stop` limits this wait.
-    while (isStopped && !this.#isKilled && signalGroup(child, 0)) await delay(20);
-    // Nodes that a failed test has left behind would slow down all later tests.
-    signalGroup(child, "SIGKILL");
-    this.#running.delete(child);
-    if (isStopped) return;
-    if (this.#record.hasTreeChanged()) {
-      this.#stop(
+/** Records each result at once. Returns an exit code if the run was stopped before its end. */
+function runJobs(jobs, record, processes) {
+  const pool = new Pool(processes);
+  const runStartMs = Date.now();
+  const outputOf = ({ units }) => join(record.folder, `${units[0].replace(/[/ ]/g, "-")}.${runStartMs}.log`);
+  let ended = 0;
+  const onEnd = ({ units, output }, { report, ...result }) => {
+    if (record.hasTreeChanged())
+      return pool.stop(
         1,
         "A file has been edited, so further results would belong to another tree. Undo the edit to continue.",
       );
-      return;
-    }
-    const report = readFileSync(output, "utf8");
-    const result = {
-      units,
-      passed: code === 0,
-      tests: countIn(report, "tests"),
-      skipped: countIn(report, "skipped"),
-      processor: this.#processes.times().find(({ parent }) => parent === child.pid)?.processor ?? 0,
-      runStartMs: this.#startMs,
-      startMs,
-      endMs: Date.now(),
-      output: relative(root, output),
-    };
-    this.#record.add(result);
-    this.#ended++;
-    const progress = `${this.#ended}/${jobCount}`.padStart(7);
-    const duration = formatDuration((result.endMs - startMs) / 1000).padStart(9);
-    console.log(`${progress}  ${result.passed ? "passed" : "FAILED"}${duration}  ${units.join(" ")}`);
-    if (!result.passed) console.log(`${" ".repeat(26)}see ${result.output}`);
-  }
-
-  #stop(code, why) {
-    if (this.#stopCode !== undefined) return;
-    this.#stopCode = code;
-    console.log(`\n${why}`);
-    this.#signalAll("SIGINT");
-    setTimeout(() => this.#killAll(), stopTimeoutMs).unref();
-  }
-
-  #killAll() {
-    this.#isKilled = true;
-    this.#signalAll("SIGKILL");
-  }
-
-  #signalAll(signal) {
-    for (const child of this.#running) signalGroup(child, signal);
-  }
-}
-
-/** Reads a figure from the summary at the end of Node's report. */
-function countIn(report, what) {
-  return Number([...report.matchAll(new RegExp(`^ℹ ${what} (\\d+)$`, "gm"))].at(-1)?.[1] ?? 0);
-}
-
-/** Returns whether the group still has a process. */
-function signalGroup(child, signal) {
-  // Windows has no process groups.
-  if (process.platform === "win32") return child.kill(signal);
-  try {
-    return process.kill(-child.pid, signal);
-  } catch (error) {
-    // The group is empty, or only processes of another user are left in it.
-    if (error.code === "ESRCH" || error.code === "EPERM") return false;
-    throw error;
-  }
+    const counts = { tests: countIn(report, "tests"), skipped: countIn(report, "skipped") };
+    record.add({ units, ...result, ...counts, runStartMs, output: relative(root, output) });
+    ended++;
+    console.log(progressLine(ended, jobs.length, result, units.join(" ")));
+    if (!result.passed) console.log(`${" ".repeat(26)}see ${relative(root, output)}`);
+  };
+  return pool.run(
+    jobs.map((job) => ({ ...job, output: outputOf(job) })),
+    onEnd,
+  );
 }

@@ -69,7 +69,12 @@ export class TestProcesses {
     process.on("exit", () => rmSync(this.#folder, { recursive: true, force: true }));
   }
 
-  /** Runs the groups side by side, with one report, and returns the exit code. */
+  /** A file that lasts until the end of this run. */
+  pathOf(name) {
+    return join(this.#folder, name);
+  }
+
+  /** Runs the groups side by side, with Node's whole report, and returns the exit code. */
   runAll(groups) {
     return this.#runToEnd(this.#argsFor(groups));
   }

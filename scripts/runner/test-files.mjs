@@ -24,11 +24,14 @@ export function filesOfTier(name, all) {
   return all.filter((file) => tierOf.get(file) <= last);
 }
 
-/** The files of the tier quick, for each of its processes. */
-export const quickGroups = Object.values(quick.files).map((names) => names.map((name) => `test/${name}.test.ts`));
+/** The processes of the tier quick. */
+export const quickGroups = Object.entries(quick.files).map(([title, names]) => ({
+  title,
+  files: names.map((name) => `test/${name}.test.ts`),
+}));
 
 function quickFiles(all) {
-  const named = quickGroups.flat();
+  const named = quickGroups.flatMap(({ files }) => files);
   const missing = named.find((file) => !all.includes(file));
   if (missing !== undefined)
     throw new Error(`scripts/tiers.mjs: the tier quick names ${missing}, which does not exist`);

@@ -37,16 +37,18 @@ export function printTimes(rows) {
   console.log(`${column(processorOf(rows))}${column(process.uptime())}  the whole run`);
 }
 
-/** Prints the processor time beside the budget. Returns false if that time has to fail the run. */
-export function checkBudget(rows, budgetSeconds) {
+/** Returns false if the processor time has to fail the run. It is then printed beside the budget, and otherwise only if `isWanted`. */
+export function checkBudget(rows, budgetSeconds, isWanted) {
   const seconds = processorOf(rows);
+  const isAcceptable = process.env.CI === undefined || seconds <= maxOverrun * budgetSeconds;
+  if (isAcceptable && !isWanted) return true;
   const wall = Math.round(process.uptime());
   console.log(`\nProcessor time: ${Math.round(seconds)} s of a budget of ${budgetSeconds} s. Wall time: ${wall} s.`);
   if (seconds <= budgetSeconds) return true;
   console.log(
     "That is over the budget. Unless the machine is slow or busy, find the cause with `npm test -- --times`.",
   );
-  if (process.env.CI === undefined || seconds <= maxOverrun * budgetSeconds) return true;
+  if (isAcceptable) return true;
   console.log(
     `In CI, more than ${maxOverrun} times the budget is a failure. Shorten a test, or the list in scripts/tiers.mjs.`,
   );

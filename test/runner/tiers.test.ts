@@ -29,7 +29,7 @@ const quick = listed();
 const core = listed("--tier", "core");
 
 test("`npm test` names the commands for what it leaves out, and they run each other file once", () => {
-  const commands = [...runner().stderr.matchAll(/^Run them with: npm test -- (.*)$/gm)];
+  const commands = [...runner().stderr.matchAll(/^ +\d+ files +npm test -- (.*)$/gm)];
   assert.equal(commands.length, 3);
   assert.deepEqual([...quick, ...commands.flatMap(([, args]) => listed(...args!.split(" ")))].sort(), all);
   assert.deepEqual(listed("--tier", "long"), all);
