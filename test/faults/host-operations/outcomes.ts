@@ -7,9 +7,9 @@ import { readDocument } from "../../lib/markdown.ts";
 /** Several rows may speak of one operation: what is written to a segment may be zeros or a group. */
 const operations: Readonly<Record<string, RegExp>> = {
   "making the next segment": /^(create|open|rename|size|truncate) (log|free)$/,
-  "filling it, or writing a group or a mark": /^write log$/,
+  "filling it, or writing a commit group or a mark": /^write log$/,
   "syncing the next segment before it is used": /^sync log$/,
-  "syncing a group": /^sync(-now)? log$/,
+  "syncing a commit group": /^sync(-now)? log$/,
   "syncing the directory": /^sync(-now|-later) directory$/,
   "writing a block of messages": /^(create|write) outbox$/,
   "syncing a block of messages": /^sync outbox$/,
