@@ -80,16 +80,37 @@ function hex(value: number): string {
   return (value >>> 0).toString(16).padStart(8, "0");
 }
 
-/** The sum is global, because the loader may run in a bundle with its own copy of this file. */
+/** The sums are global, because the loader may run in a bundle with its own copy of this file. */
 const loadedCodeSum: unique symbol = Symbol.for("maceken.loadedCode");
-const globals = globalThis as { [loadedCodeSum]?: number };
+const loadedHelpersSum: unique symbol = Symbol.for("maceken.loadedHelpers");
+const globals = globalThis as { [loadedCodeSum]?: number; [loadedHelpersSum]?: BigUint64Array };
 
-/** Adds the text of a module, or a hash of that text, to `hashOfLoadedCode`. The order of the calls does not matter. */
-export function noteLoadedCode(text: string): void {
+/** Adds the text of a module, or a hash of that text, to `hashOfLoadedCode`, and returns its hash. The order of the calls does not matter. */
+export function noteLoadedCode(text: string): number {
   const hash = Number.parseInt(contentHash(text).slice(0, 12), 16);
   globals[loadedCodeSum] = (hashOfLoadedCode() + hash) % 2 ** 48;
+  return hash;
 }
 
 export function hashOfLoadedCode(): number {
   return globals[loadedCodeSum] ?? 0;
+}
+
+/** The main thread and the thread of the loader's hooks call this with the same 8 bytes, so that they have one sum. */
+export function sumLoadedHelpersIn(memory: SharedArrayBuffer): void {
+  globals[loadedHelpersSum] = new BigUint64Array(memory);
+}
+
+/** Like `noteLoadedCode`, for a *helper module*: one of a package, or one that does not import maceken. */
+export function noteLoadedHelper(text: string): void {
+  Atomics.add(sumOfHelpers(), 0, BigInt(`0x${contentHash(text).slice(0, 16)}`));
+}
+
+export function hashOfLoadedHelpers(): bigint {
+  return Atomics.load(sumOfHelpers(), 0);
+}
+
+function sumOfHelpers(): BigUint64Array {
+  globals[loadedHelpersSum] ??= new BigUint64Array(1);
+  return globals[loadedHelpersSum];
 }

@@ -197,6 +197,12 @@ export const defaultsTable = {
     after: [true, "`httpKeepAliveMs` replaces the `keepAliveTimeout` of `server`"],
     keep: "set `keepAliveTimeout` after `startNode`",
   },
+  samplesFewKeys: {
+    since: "0.7",
+    before: [false, "each start checks the rows of 1,000 keys of each kind"],
+    after: [true, "a start checks the rows of only 50 keys of a large kind whose code is unchanged"],
+    keep: "raise `version` whenever a setting changes rows",
+  },
 } as const satisfies Record<string, DefaultRow>;
 
 type Table = typeof defaultsTable;

@@ -43,6 +43,7 @@ const released: Record<string, Record<string, [before: unknown, after: unknown]>
     awaitsLateCalls: [false, true],
     closesTypedStreams: [false, true],
     overridesKeepAlive: [false, true],
+    samplesFewKeys: [false, true],
   },
 };
 

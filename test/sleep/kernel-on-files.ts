@@ -16,7 +16,9 @@ import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
 import { sortedFileNumbers, sortedPath } from "../lib/kernel-world/sorted-storage.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 
-export type KernelSetting = Partial<Pick<KernelOptions, "limits" | "sleepsNow" | "audit" | "random" | "memory">>;
+export type KernelSetting = Partial<
+  Pick<KernelOptions, "limits" | "sleepsNow" | "audit" | "random" | "memory" | "programHash" | "helpersHash">
+>;
 export type RequestOptions = Partial<Pick<ExternalRequest, "key" | "caller" | "session" | "repetition" | "mustRead">>;
 
 const maxSteps = 100_000;

@@ -3,85 +3,14 @@
  * guarantees name. Method: versions of a program follow each other on a node whose sample misses the last key.
  */
 import assert from "node:assert/strict";
-import { test, type TestContext } from "node:test";
-import { nameOfPath } from "#maceken/base/service-key.js";
+import { test } from "node:test";
 import { formatListState } from "#maceken/observe/format/list-state.js";
 import { keyFigures } from "#maceken/observe/state/key-figures.js";
 import { keyMetricsText } from "#maceken/observe/state/metrics.js";
-import { sampleSizes } from "#maceken/turn/rebuild/list-samples.js";
 import { sampleSleepers } from "#maceken/turn/rebuild/sleeper-sample.js";
 import { countDueKeys } from "#maceken/turn/sorted/code-tags.js";
-import { limitBatches } from "../lib/batch-size.ts";
-import { programVersion } from "../lib/program-version.ts";
-import { KernelOnFiles, shown } from "./kernel-on-files.ts";
-
-const base = `const { app, direct, list, Service } = require("maceken");
-  let codeOf = (bill) => bill.code;
-  class Bill extends Service {
-    static messages = { set: { creates: true }, peek: { readOnly: true } };
-    static lists = {
-      byCode: list((bill) => ({ group: [codeOf(bill)], row: 0 }), { unique: true }),
-      inOrder: list((bill) => ({ order: codeOf(bill), row: codeOf(bill) })),
-      plain: list((bill) => ({ group: [0], order: bill.rank, row: bill.rank })),
-    };
-    code = 0; rank = 0; spare = 0;
-    set(code) { this.code = code; this.rank = code; }
-    peek() { return this.spare; }
-    /* members */
-  }
-  class Firm extends Service {
-    static messages = { fill: { creates: true }, first: { readOnly: true }, decide: true, lowest: { readOnly: true } };
-    fill(name, size) { for (let code = 100; code < 100 + size; code++) direct(Bill, name, "" + code).set(code); }
-    first(after) { return Bill.lists.inOrder().page({ limit: 1, after }); }
-    decide() { return this.first(); }
-    lowest(group) { return Bill.lists.plain(group).page({ limit: 1 }).rows; }
-  }
-  exports.default = app({ version: 1, defaults: "0.7" }).keyed("firms/:firm", Firm).keyed("firms/:firm/bills/:id", Bill);`;
-
-type Edit = readonly [from: string, to: string];
-
-const upgraded = (code: string): Edit[] => [
-  ["version: 1", "version: 2"],
-  ["/* members */", `upgraded() { ${code} }`],
-];
-const newHelper: Edit = ["=> bill.code;", "=> (bill.code === 159 ? 1 : bill.code);"];
-const usualSizes = { ...sampleSizes };
-const oldDefaults: Edit = ['"0.7"', '"0.6"'];
-const bill = (id: number): string => nameOfPath(["firms", "a", "bills", `${id}`]);
-
-function sleepingFirms(t: TestContext, sizes: Record<string, number> = { a: 60 }, ...always: Edit[]) {
-  Object.assign(sampleSizes, { full: 4, routine: 2, upgraded: 4 });
-  limitBatches(3);
-  t.after(() => {
-    Object.assign(sampleSizes, usualSizes);
-    limitBatches();
-  });
-  let sleeps = true;
-  const appWith = (edits: Edit[]) =>
-    programVersion([...always, ...edits].reduce((text, edit) => text.replace(...edit), base));
-  const setting = { sleepsNow: () => sleeps, programHash: "", limits: { turnsPerStep: 1 }, audit: "off" as const };
-  const node = new KernelOnFiles(appWith([]), setting);
-  for (const [name, size] of Object.entries(sizes)) node.call(`firms.--${name}.fill`, [name, size]);
-  node.pass(100);
-  sleeps = false;
-  const lists = () => keyFigures(node.kernel.view).lists!;
-  return {
-    node,
-    lists,
-    states: () =>
-      lists().map(({ rebuilding, comparing }) => (rebuilding ? "rebuilt" : comparing ? "compared" : "complete")),
-    deploy(...edits: Edit[]) {
-      setting.programHash = edits.join();
-      node.restart(appWith(edits), { settles: false });
-    },
-    /** Runs no further than to the answer. */
-    call(target: string, ...args: unknown[]): any {
-      const outcome = node.ask(target.includes(".") ? target : `firms.--a.${target}`, args);
-      for (let left = 2_000; left > 0 && outcome() === undefined; left--) node.step(1);
-      return outcome()?.ok ? shown(outcome()) : (outcome()?.error as any)?.code;
-    },
-  };
-}
+import { bill, type Edit, newHelper, oldDefaults, sleepingFirms, upgraded } from "./firms.ts";
+import { shown } from "./kernel-on-files.ts";
 
 test("a key is decoded once and written once for its upgrade and three lists, and sleeps on", (t) => {
   const { node, deploy, call } = sleepingFirms(t, { a: 60 }, oldDefaults);
@@ -179,7 +108,7 @@ test("upgraded sleepers see changes of the object that they share, which goes wi
 test("a comparison is paced and visible, holds up nobody, keeps the cache, and ends the cursors of what it moves", (t) => {
   const { node, deploy, call, states, lists } = sleepingFirms(t);
   deploy(newHelper);
-  assert.deepEqual(states(), ["compared", "compared", "complete"]);
+  assert.deepEqual(states(), ["compared", "compared", "compared"]);
   const page = call("decide");
   assert.deepEqual([page.rows, call(`${bill(159)}.peek`), call(`${bill(200)}.set`, 200)], [[100], 0, undefined]);
   node.pass(100);
@@ -199,24 +128,17 @@ test("a comparison is paced and visible, holds up nobody, keeps the cache, and e
   assert.deepEqual(states(), ["complete", "complete", "complete"]);
 });
 
-test("at a new version of a class with `upgraded`, a key enters a unique group only after the comparison", (t) => {
-  const { deploy, call, states } = sleepingFirms(t, { a: 60 }, oldDefaults);
-  deploy(newHelper, ...upgraded(""));
-  assert.deepEqual([states(), call("decide").rows], [["compared", "compared", "complete"], [100]]);
-  assert.equal(call(`${bill(200)}.set`, 1), "MK_NOT_UNIQUE");
-});
-
 test("a suspicion against `upgraded` closes a list only without the new defaults", (t) => {
   const { deploy, states } = sleepingFirms(t, { a: 60 }, oldDefaults);
   deploy(...upgraded("this.spare = 1;"));
-  assert.deepEqual(states(), ["rebuilt", "rebuilt", "complete"]);
+  assert.deepEqual(states(), ["rebuilt", "rebuilt", "compared"]);
 });
 
 test("under suspicion, a read may get an old row, but a turn that may write waits for its owner", (t) => {
   const { node, deploy, call, states } = sleepingFirms(t, { a: 60, b: 60 });
   deploy(...upgraded("if (this.code === 159) this.code = 1;"));
-  assert.deepEqual([call("first").rows, states()], [[100], ["compared", "compared", "complete"]]);
-  assert.deepEqual([call("decide").rows, states()], [[1], ["rebuilt", "rebuilt", "complete"]]);
+  assert.deepEqual([call("first").rows, states()], [[100], ["compared", "compared", "compared"]]);
+  assert.deepEqual([call("decide").rows, states()], [[1], ["rebuilt", "rebuilt", "compared"]]);
   assert.deepEqual(call("firms.--b.first").rows, [1]);
   node.pass(1_000);
   assert.deepEqual(states(), ["complete", "complete", "complete"]);

@@ -69,6 +69,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   refusesRepeatedUpgrade: () => true,
   movesSchedules: () => true,
   rebuildsOnSuspicion: (app) => app.kinds.lists.size > 0,
+  samplesFewKeys: (app) => app.kinds.lists.size > 0,
   renewsVolatiles: (app) => app.hasSleepingKeys,
   postponesVolatiles: (app) => app.hasSleepingKeys,
   passesHeldMessages: hasFairOwners,

@@ -51,7 +51,7 @@ import { memoryLimits } from "../../node/process/memory-limits.ts";
 import { newIncarnation } from "../../node/process/random-name.ts";
 import { LastOutline } from "../../turn/state/code-outline.ts";
 import { type ChangedDefaults, changedDefaults } from "./changed-defaults.ts";
-import { hashOfProgram } from "../../node/process/program-hash.ts";
+import { hashesOfProgram } from "../../node/process/program-hash.ts";
 import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
 import { parseConsent } from "../../turn/start/repeated-upgrade.ts";
 
@@ -177,7 +177,7 @@ function tryWith(
     random: Math.random,
     newIncarnation,
     durable: true,
-    programHash: hashOfProgram(app),
+    ...hashesOfProgram(app),
     takesBack,
     repeatConsentAt: parseConsent(options.repeatUpgrade),
     sorted,

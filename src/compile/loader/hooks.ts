@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import type { LoadFnOutput, LoadHookContext, ResolveFnOutput, ResolveHookContext } from "node:module";
 import { fileURLToPath } from "node:url";
+import { sumLoadedHelpersIn } from "../../base/hash.ts";
 import { declaredFormat, isCompilable, isRetired } from "../text/module-format.ts";
 import { barrierName } from "../writes/barrier-contract.ts";
 import { CompileCache } from "./cache.ts";
@@ -17,7 +18,14 @@ import { withoutWarnings } from "./without-warnings.ts";
 
 let compiler: SourceCompiler;
 
-export function initialize(data: { cacheDirectory: string | undefined; options: SourceCompilerOptions }): void {
+interface HookSettings {
+  readonly cacheDirectory: string | undefined;
+  readonly options: SourceCompilerOptions;
+  readonly helpersSum: SharedArrayBuffer;
+}
+
+export function initialize(data: HookSettings): void {
+  sumLoadedHelpersIn(data.helpersSum);
   compiler = new SourceCompiler(new CompileCache(data.cacheDirectory), data.options);
   offerRuntime();
 }

@@ -5,6 +5,7 @@
  */
 import Module, { register } from "node:module";
 import { dirname } from "node:path";
+import { sumLoadedHelpersIn } from "../../base/hash.ts";
 import { cacheDirectory, CompileCache } from "./cache.ts";
 import { installCommonJs } from "./commonjs.ts";
 import { canLoadOnMainThread, installMainThreadLoads } from "./main-thread-loads.ts";
@@ -45,9 +46,11 @@ export function installLoader(options: LoaderOptions = {}): void {
   };
   const compiler = new SourceCompiler(new CompileCache(directory), settings);
   if (options.sourceMaps !== "none") process.setSourceMapsEnabled(true);
+  const helpersSum = new SharedArrayBuffer(8);
+  sumLoadedHelpersIn(helpersSum);
   const { registerHooks } = Module as { registerHooks?: RegisterHooks };
   const startHooks = (): void =>
-    register("./hooks.js", import.meta.url, { data: { cacheDirectory: directory, options: settings } });
+    register("./hooks.js", import.meta.url, { data: { cacheDirectory: directory, options: settings, helpersSum } });
   if (registerHooks !== undefined) installSynchronousHooks(registerHooks, compiler);
   else if (canLoadOnMainThread()) installMainThreadLoads(compiler, startHooks);
   else startHooks();

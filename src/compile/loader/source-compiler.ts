@@ -8,8 +8,8 @@ import { basename } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { buildUrl } from "../../base/package-location-node.ts";
 import type { CompiledModule } from "../module/compile-module.ts";
-import { classPathOf } from "../text/class-path.ts";
-import { contentHash, noteLoadedCode } from "../../base/hash.ts";
+import { classPathOf, packageOfModule } from "../text/class-path.ts";
+import { contentHash, noteLoadedCode, noteLoadedHelper } from "../../base/hash.ts";
 import { decoratorsOf } from "../text/decorators.ts";
 import { earlierMapOf, mapChecksum } from "../text/earlier-map.ts";
 import { isDependency, isTypeScript, type ModuleFormat } from "../text/module-format.ts";
@@ -66,9 +66,11 @@ export class SourceCompiler {
    */
   compile(filename: string, found: string, format: ModuleFormat | undefined, isRetired = false): RunnableSource {
     const source = this.sourceOf(filename, found);
-    noteLoadedCode(source);
+    const hash = noteLoadedCode(source);
     const classPath = classPathOf(filename);
     const isOwn = !isDependency(filename);
+    // The version stands for the files of a package that no loader sees, such as data and native code.
+    if (!isOwn) noteLoadedHelper(`${hash} ${packageOfModule(filename)?.version}`);
     const sourceMap = this.#dependencyMaps || isTypeScript(filename) || isOwn;
     const followsMap = this.#earlierMaps && isOwn && !isTypeScript(filename);
     const decorators = decoratorsOf(filename, source);

@@ -143,8 +143,11 @@ export function compileModule({
   const offsetInScript = (offset: number): number =>
     position(durableMap === undefined ? offset : originalOffset(typeless, script, offset, durableMap));
   const owner = isRetired || isRestored ? "unknown" : isOwnModule(filename, typeless) ? "program" : "library";
+  const isHelper = isRestored || !importsMaceken(text);
   const load =
-    file !== undefined && (owner === "program" || isRestored) ? moduleLoad(text, format, isServed) : undefined;
+    file !== undefined && (owner === "program" || isRestored)
+      ? moduleLoad(text, format, isServed, isHelper)
+      : undefined;
   const announced = { load: load?.value, file: load && `{file:${file},load:${load.value}}` };
   for (const insertion of stampInsertionsOf(parsed.program, script, owner === "program")) edits.close(...insertion);
   const stepError = durable?.stepError;
@@ -278,7 +281,11 @@ function restored(code: string, parsed: Parsed, filename: string, classPath: str
  * Others keep their async functions, and their writes at module scope are not reported.
  */
 function isOwnModule(filename: string, code: string): boolean {
-  return !isDependency(filename) || /["']maceken["'/]/.test(code);
+  return !isDependency(filename) || importsMaceken(code);
+}
+
+function importsMaceken(code: string): boolean {
+  return /["']maceken["'/]/.test(code);
 }
 
 /**

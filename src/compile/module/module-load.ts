@@ -15,10 +15,11 @@ export interface ModuleLoadText {
 /** All uses of `import.meta` through which a module can learn the query that it was imported with. */
 const readsUrl = /\bimport\.meta\b(?!\.(?:dirname|filename|resolve|env|hot|main)\b)/;
 
-export function moduleLoad(text: string, format: ModuleFormat, isServed: boolean): ModuleLoadText {
+export function moduleLoad(text: string, format: ModuleFormat, isServed: boolean, isHelper: boolean): ModuleLoadText {
   const hash = contentHash(text).slice(0, 12);
   const variable = `__load_${hash}`;
   const fields = [`hash:"${hash}"`];
+  if (isHelper) fields.push("isHelper:true");
   if (isServed) fields.push("isServed:true");
   else if (format === "module" && readsUrl.test(text)) fields.push("url:import.meta.url");
   const value = `(${variable}??={${fields.join(",")}})`;

@@ -14,6 +14,7 @@ import { basename, dirname, join, relative, sep } from "node:path";
 interface PackageFacts {
   readonly directory: string;
   readonly name: string | undefined;
+  readonly version: string | undefined;
   readonly type: "module" | "commonjs" | undefined;
 }
 
@@ -40,10 +41,11 @@ function readPackage(directory: string): PackageFacts | undefined {
   try {
     // Tools on Windows write a byte-order mark. Node and npm accept such a file, too.
     const text = readFileSync(path, "utf8").replace(/^\ufeff/, "");
-    const { name, type } = JSON.parse(text) as { name?: unknown; type?: unknown };
+    const { name, version, type } = JSON.parse(text) as { name?: unknown; version?: unknown; type?: unknown };
     return {
       directory,
       name: typeof name === "string" && name !== "" ? name : undefined,
+      version: typeof version === "string" ? version : undefined,
       type: type === "module" || type === "commonjs" ? type : undefined,
     };
   } catch {
@@ -51,14 +53,19 @@ function readPackage(directory: string): PackageFacts | undefined {
   }
 }
 
-export function classPathOf(filename: string): string {
+/** The package that a module belongs to. */
+export function packageOfModule(filename: string): PackageFacts | undefined {
   const first = nearestPackage(dirname(filename));
   let named = first;
   while (named !== undefined && named.name === undefined) {
     const parent = dirname(named.directory);
     named = basename(parent) === "node_modules" || parent === named.directory ? undefined : nearestPackage(parent);
   }
-  const facts = named ?? first;
+  return named ?? first;
+}
+
+export function classPathOf(filename: string): string {
+  const facts = packageOfModule(filename);
   const path = facts === undefined ? basename(filename) : relative(facts.directory, filename).split(sep).join("/");
   const short = path.replace(/\.[cm]?[jt]sx?$/, "").replace(/^(?:src|dist)\//, "");
   return facts?.name === undefined ? short : `${facts.name}/${short}`;

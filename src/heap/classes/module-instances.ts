@@ -3,7 +3,7 @@
  * once for pages and once for routes. Each such instance has classes and constants of its own, under the same names.
  * While a node runs, these names mean the instances that its app was made with.
  */
-import { hashOfLoadedCode, noteLoadedCode } from "../../base/hash.ts";
+import { hashOfLoadedCode, hashOfLoadedHelpers, noteLoadedCode, noteLoadedHelper } from "../../base/hash.ts";
 
 /** The objects that the variables of a module hold, by name. Reading one throws before the module has reached it. */
 export type ModuleVariables = () => Readonly<Record<string, () => unknown>>;
@@ -12,6 +12,8 @@ export type ModuleVariables = () => Readonly<Record<string, () => unknown>>;
 export interface ModuleLoad {
   /** A hash of the module's text. */
   readonly hash: string;
+  /** It does not import maceken, or it is a bundle that may contain such modules. Absent before 0.8.0. */
+  readonly isHelper?: true;
   /** Whether a development server runs the module. */
   readonly isServed?: true;
   /** The module's URL with its query. Only given if the module can read it. */
@@ -55,6 +57,8 @@ export interface CodeMoment {
   readonly files: ReadonlyMap<string, ModuleInstance>;
   /** A hash of all modules that were loaded by then. */
   readonly codeHash: number;
+  /** A hash of the helper modules among them (base/hash.ts), with the versions of their packages. */
+  readonly helpersHash: bigint;
 }
 
 /** Older instances of a file are forgotten when a node starts, so that a day of edits does not fill the memory. */
@@ -83,6 +87,7 @@ export function beginInstance(
   const { load } = source;
   // The loader sees neither the modules of a bundle nor those that its own thread compiles.
   if (load !== undefined) noteLoadedCode(load.hash);
+  if (load?.isHelper === true) noteLoadedHelper(load.hash);
   const number = count++;
   const before = latestByFile.get(file);
   const changedAt = before !== undefined && before.load?.hash !== load?.hash ? number : (before?.changedAt ?? 0);
@@ -109,7 +114,8 @@ export function latestInstanceOfFile(file: string): ModuleInstance | undefined {
 /** Call it for each app. `before`: the moment of the app from which it is derived. */
 export function takeMoment(before?: CodeMoment): CodeMoment {
   if (before?.count === count) return before;
-  return { count, last, appsBefore: appsSinceLast++, files, codeHash: hashOfLoadedCode() };
+  const hashes = { codeHash: hashOfLoadedCode(), helpersHash: hashOfLoadedHelpers() };
+  return { count, last, appsBefore: appsSinceLast++, files, ...hashes };
 }
 
 /** Lets names mean the instances of this moment, until the returned function is called. */

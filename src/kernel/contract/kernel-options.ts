@@ -50,6 +50,7 @@ export interface KernelOptions {
   readonly drains?: boolean;
   /** See `TurnPorts`. */
   readonly programHash?: string | undefined;
+  readonly helpersHash?: string | undefined;
   /** Allows a rollback: the operator has confirmed that the app may be older than the data. */
   readonly takesBack?: boolean | number;
   /** The operator has agreed that `upgraded` runs again after a take-back before this time. */

@@ -29,7 +29,7 @@ import { type Host, hostKey } from "./hosting.ts";
 import type { GivenNodeOptions } from "./node-options.ts";
 import type { StartAgain } from "../handover/new-process.ts";
 import type { StorageOptions } from "./storage.ts";
-import { hashOfProgram } from "../process/program-hash.ts";
+import { hashesOfProgram } from "../process/program-hash.ts";
 
 const minAwakeBytes = 1024 * 1024;
 
@@ -117,7 +117,7 @@ export function checkedOptions(
       warnsOfMistakes: isDevelopment || isUnderTest(),
       sleepsNow: isDevelopment ? (isIdle) => isIdle && "unlessBusy" : undefined,
       durable,
-      programHash: hashOfProgram(app),
+      ...hashesOfProgram(app),
       drains: options.drainFrames === true,
       takesBack: options.takeBackFrom ?? options.takeBack === true,
       repeatConsentAt: parseConsent(options.repeatUpgrade),

@@ -97,8 +97,11 @@ function namesAny({ fields, properties }: SliceStamp, names: readonly string[]):
   return names.some((name) => fields.includes(name) || properties.includes(name));
 }
 
-/** Whether the list's stamp covers all code that its function can run. Stored objects of other classes bring their own code with them. */
-export function isCoveredByStamp({ definition: { stamp }, kind }: DeclaredList, stored: readonly Shape[]): boolean {
+/**
+ * Whether the list's function names no code that its stamp lacks. Stored objects of other classes bring their own code with them. That
+ * is no proof, because a conversion or a loop can call a method without naming it.
+ */
+export function seemsSelfContained({ definition: { stamp }, kind }: DeclaredList, stored: readonly Shape[]): boolean {
   if (stamp?.isSelfContained !== true) return false;
   const members = slices.flatMap((slice) => [...stamp[slice].fields, ...stamp[slice].properties]);
   if (members.some((name) => isComputed(kind.type, name))) return false;

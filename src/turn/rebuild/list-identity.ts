@@ -20,6 +20,8 @@ interface StoredStamp extends SliceIdentities {
   readonly isUnique: boolean;
   /** The hash of the program that ran last. Version 0.6.0 drops it, so its own runs count as a change. Without a stamp, only this is stored. */
   readonly program?: string;
+  /** The hash of that program's helpers. Releases before 0.8.0 drop it. */
+  readonly helpers?: string;
 }
 
 export interface FunctionChange {
@@ -28,8 +30,9 @@ export interface FunctionChange {
   readonly isSameText: boolean;
   /** Whether both functions have a stamp, so that `slice` also covers their helpers. */
   readonly hasStamps: boolean;
-  /** The hash of the program that ran last, if it is known. */
+  /** The hashes of the program that ran last and of its helpers, if they are known. */
   readonly program: string | undefined;
+  readonly helpers: string | undefined;
   /** Whether the stored list was unique. It is only known if the function is unchanged. */
   readonly wasUnique: boolean;
   /** The fields that the former function has read under their former names. */
@@ -57,11 +60,12 @@ function hashedBytes(text: string, isUnique: boolean): Uint8Array {
   return writer.view();
 }
 
-/** `program`: the hash of the program. Undefined if there is neither that nor a stamp. */
-export function stampToStore(definition: ListDefinition, program?: string): string | undefined {
+/** `program`, `helpers`: their hashes. Undefined if there are neither those nor a stamp. */
+export function stampToStore(definition: ListDefinition, program?: string, helpers?: string): string | undefined {
   const { stamp, isUnique } = definition;
   const ofFunction = stamp && { source: hashOfFunction(definition), isUnique, ...identitiesOf(definition) };
-  return ofFunction === undefined && program === undefined ? undefined : JSON.stringify({ ...ofFunction, program });
+  if (ofFunction === undefined && program === undefined) return undefined;
+  return JSON.stringify({ ...ofFunction, program, helpers });
 }
 
 /** The slices of a stamped function, with their outer values in their hashes. If those are unknown, the function's text stands for them. */
@@ -105,6 +109,7 @@ export function compareFunction(
 ): FunctionChange {
   const { stamp, isUnique } = definition;
   const before = stored.stamp === undefined ? undefined : (JSON.parse(stored.stamp) as StoredStamp);
+  const hashes = { program: before?.program, helpers: before?.helpers };
   const hasSourceWith = (unique: boolean): boolean =>
     hashOfFunction({ ...definition, isUnique: unique }) === stored.source;
   const isToggled = hasSourceWith(!isUnique);
@@ -113,13 +118,13 @@ export function compareFunction(
     const isSame = isSameText || wasMinifiedOtherwise(definition, stored.source);
     const wasUnique = isToggled ? !isUnique : isUnique;
     const slice = isSame ? undefined : "group";
-    return { slice, isSameText: isSame, hasStamps: false, program: before?.program, wasUnique, followed: [] };
+    return { slice, isSameText: isSame, hasStamps: false, ...hashes, wasUnique, followed: [] };
   }
   return {
     slice: firstDifference(before, identitiesOf(definition), renames),
     isSameText,
     hasStamps: true,
-    program: before.program,
+    ...hashes,
     wasUnique: before.isUnique,
     followed: slices.flatMap((slice) => before[slice].fields.flatMap((field) => renames.get(field) ?? [])),
   };

@@ -16,7 +16,9 @@ import { WantedGroups } from "./wanted-groups.ts";
 /** Why the rows of a list may have changed, beyond what a rebuild expects. */
 export interface Doubt {
   readonly reason: string;
-  readonly holds: Comparison["holds"];
+  readonly holds?: Comparison["holds"];
+  /** A change of the rows is unlikely, so the start takes no larger sample, and no turn waits. */
+  readonly isSlight?: boolean;
   /** Given if `upgraded` is the reason: the first slice that it might change. */
   readonly suspected?: Slice;
 }
@@ -70,10 +72,16 @@ export class ListPasses {
   }
 
   /** Starts the comparison of a list, or starts it again, unless a rebuild that has yet to begin makes it needless. */
-  compare(turn: ActiveTurn, list: DeclaredList, { reason, holds: newHolds, suspected: newSlice }: Doubt): void {
+  compare(turn: ActiveTurn, list: DeclaredList, doubt: Doubt): void {
+    const { reason, holds: newHolds, suspected: newSlice } = doubt;
     const stored = storedList(turn.state, list.id);
     const { rebuild, comparison: earlier } = stored;
     const holds = earlier?.holds === "writers" ? "writers" : (newHolds ?? earlier?.holds);
+    // Starting again would make those owners wait once more that the earlier comparison has done.
+    if (doubt.isSlight === true && earlier?.holds !== undefined && hasBegun(earlier)) {
+      touch(earlier).nextReason = reason;
+      return;
+    }
     if (stored.hasUncomparedKeys === true) delete touch(stored).hasUncomparedKeys;
     if (rebuild !== undefined && !hasBegun(rebuild) && (rebuild.outdated === undefined || holds === undefined)) return;
     const awaitsSample = newHolds === "writers" || earlier?.awaitsSample === true;
@@ -112,7 +120,9 @@ export class ListPasses {
 export function endComparison({ state, outputs }: ActiveTurn, { id }: DeclaredList): void {
   const stored = storedList(state, id);
   if (stored.comparison === undefined) return;
-  delete touch(stored).comparison;
+  const { nextReason } = stored.comparison;
+  if (nextReason === undefined) delete touch(stored).comparison;
+  else touch(stored).comparison = { reason: nextReason, after: "", ahead: new Map() };
   outputs.signal("list", sampleTopic(id));
 }
 

@@ -15,9 +15,9 @@ import type { StoredList } from "../state/key-tables.ts";
 import {
   firstSliceNaming,
   firstSliceReading,
-  isCoveredByStamp,
   type KeyChanges,
   noKeyChanges,
+  seemsSelfContained,
 } from "./changed-fields.ts";
 import { compareFunction, type FunctionChange, hashOfFunction, stampToStore } from "./list-identity.ts";
 import { firstOf, type ListPasses, pendingSlice, type Doubt, upgradedChangesRows } from "./list-passes.ts";
@@ -39,7 +39,7 @@ export class ListReview {
 
   /** Before code of the program runs: gives the state the lists of the app. `changesOf` is undefined at birth. */
   declare(turn: ActiveTurn, changesOf: ((kind: KindDefinition) => KeyChanges) | undefined): void {
-    const { state } = turn;
+    const { state, ports } = turn;
     const declared = this.#lists.kinds.lists;
     if (declared.size === 0) {
       if (state.lists !== undefined) delete touch(state).lists;
@@ -63,7 +63,7 @@ export class ListReview {
         if (changesOf === undefined) startWithEmptyCopies(state, made);
         else this.#beginNew(turn, list, made);
       } else this.#review(turn, list, stored, changesOf!(list.kind));
-      storeStamp(lists.get(list.id)!, stampToStore(list.definition, turn.ports.programHash));
+      storeStamp(lists.get(list.id)!, stampToStore(list.definition, ports.programHash, ports.helpersHash));
       planRequests(state, lists.get(list.id)!);
       reviewDuplicates(list, lists.get(list.id)!);
     }
@@ -103,8 +103,7 @@ export class ListReview {
     const ofCode = firstOf([slice, firstSliceWith(list, unfollowedFields(change, changes))]);
     const rebuild = (reason: string, isForUpgrade = false): void =>
       this.#passes.rebuild(turn, list, reason, firstOf([ofUpgraded, ofCode]), isForUpgrade);
-    // An `upgraded` that leaves its key alone gives no new field a value.
-    const isUpgrade = changes.byUpgraded !== undefined && (changes.usesKey || slice !== undefined);
+    const isUpgrade = meetsUpgrade(change, changes);
 
     if (this.#edited.has(list)) rebuild("its function has changed");
     else if (stored.hasFailed === true) this.#passes.rebuild(turn, list, "its last rebuild failed for some keys");
@@ -140,11 +139,11 @@ export class ListReview {
       if (needsRebuildForUpgrade(storedList(turn.state, list.id), slice, isNewVersion))
         this.#passes.rebuild(turn, list, reason, slice, true);
     }
-    const isInDoubt = kind.lists.some((list) => this.#edited.has(list) || this.#doubts.has(list));
+    const isInDoubt = kind.lists.some((list) => this.#edited.has(list) || isSerious(this.#doubts.get(list)));
     const { changed, changedAsleep, hasAllKeys } = checkSample(turn, this.#lists, kind, {
       edited: this.#edited,
       takesAllAwake: isNewVersion && usesKey,
-      isRoutine: !isInDoubt && turn.ports.programHash !== undefined,
+      isRoutine: turn.keys!.defaults.samplesFewKeys && !isInDoubt && turn.ports.programHash !== undefined,
     });
     for (const list of kind.lists.filter((each) => changed.has(each))) {
       const suspected = changedAsleep.has(list) ? undefined : this.#doubts.get(list)?.suspected;
@@ -170,30 +169,58 @@ function findDoubt(
 ): Doubt | undefined {
   const stored = storedList(turn.state, list.id);
   const { byUpgraded, mutated, isNewVersion } = changes;
+  const { rebuildsOnSuspicion } = turn.keys!.defaults;
   // An object that `upgraded` changes in place may also be in a field that the list reads.
   const suspected = mutated.length > 0 ? "group" : firstSliceReading(list, byUpgraded ?? []);
   const isGuarded = stored.comparison?.holds === "writers" || pendingSlice(stored) === "group";
-  if (suspected !== undefined && !turn.keys!.defaults.rebuildsOnSuspicion && (isNewVersion || !isGuarded))
+  if (suspected !== undefined && !rebuildsOnSuspicion && (isNewVersion || !isGuarded))
     return { reason: "`upgraded` may change its rows", holds: "writers", suspected };
-  const reason = findChangeOfCode(turn, list, change, changes);
-  const holdsEntrants = list.definition.isUnique && isNewVersion && byUpgraded !== undefined;
-  return reason === undefined ? undefined : { reason, holds: holdsEntrants ? "entrants" : undefined };
+  const ownChange = findOwnChange(list, change, changes);
+  const doubt = ownChange === undefined ? findChangeOfProgram(turn, list, change, changes) : { reason: ownChange };
+  const mayHold = list.definition.isUnique && isNewVersion && byUpgraded !== undefined && !rebuildsOnSuspicion;
+  if (!mayHold || !isSerious(doubt)) return doubt;
+  // `upgraded` leaves the list alone, so only other new code can put a key into a group that seems to be free.
+  const hasNewCode = (ownChange !== undefined && meetsUpgrade(change, changes)) || hasOtherHelpers(turn, change);
+  return hasNewCode ? { ...doubt!, holds: "entrants" } : doubt;
 }
 
-/** For people: what has changed around the list's function. Undefined if nothing has that it can depend on. */
-function findChangeOfCode(
+/** Releases before 0.8.0 have stored only the hash of the whole program. */
+function hasOtherHelpers({ ports }: ActiveTurn, { program, helpers }: FunctionChange): boolean {
+  return helpers === undefined ? ports.programHash !== program : ports.helpersHash !== helpers;
+}
+
+/** Whether a changed helper or field comes together with `upgraded`. One that leaves its key alone gives no new field a value. */
+function meetsUpgrade({ slice }: FunctionChange, { byUpgraded, usesKey }: KeyChanges): boolean {
+  return byUpgraded !== undefined && (usesKey || slice !== undefined);
+}
+
+/** For people: a change of something that the list's function is known to use. */
+function findOwnChange(list: DeclaredList, change: FunctionChange, changes: KeyChanges): string | undefined {
+  if (change.isSameText && change.slice !== undefined) return "a helper or a constant of its function has changed";
+  const hasOtherFields = firstSliceReading(list, unfollowedFields(change, changes)) !== undefined;
+  return hasOtherFields ? "its keys have other fields" : undefined;
+}
+
+/** No analysis sees all code that a function can run, so any change of the program starts a comparison. */
+function findChangeOfProgram(
   { state, ports, host }: ActiveTurn,
   list: DeclaredList,
   change: FunctionChange,
-  changes: KeyChanges,
-): string | undefined {
-  if (change.isSameText && change.slice !== undefined) return "a helper or a constant of its function has changed";
-  if (firstSliceReading(list, unfollowedFields(change, changes)) !== undefined) return "its keys have other fields";
-  if (storedList(state, list.id).hasUncomparedKeys === true) return "its last comparison could not read some keys";
-  if (change.hasStamps && isCoveredByStamp(list, host.heap.shapes.all)) return undefined;
-  if (changes.isNewVersion || changes.isTakeBack) return "the app has another version";
-  const isOtherProgram = ports.programHash !== undefined && ports.programHash !== change.program;
-  return isOtherProgram ? "code that it may call has changed" : undefined;
+  { isNewVersion, isTakeBack }: KeyChanges,
+): Doubt | undefined {
+  const isOtherVersion = isNewVersion || isTakeBack;
+  if (isOtherVersion || (ports.programHash !== undefined && ports.programHash !== change.program)) {
+    const reason = isOtherVersion ? "the app has another version" : "code that it may call has changed";
+    return { reason, isSlight: change.hasStamps && seemsSelfContained(list, host.heap.shapes.all) };
+  }
+  if (ports.helpersHash !== undefined && ports.helpersHash !== change.helpers)
+    return { reason: "a package may have changed", isSlight: true };
+  const hasUncomparedKeys = storedList(state, list.id).hasUncomparedKeys === true;
+  return hasUncomparedKeys ? { reason: "its last comparison could not read some keys", isSlight: true } : undefined;
+}
+
+function isSerious(doubt: Doubt | undefined): boolean {
+  return doubt !== undefined && doubt.isSlight !== true;
 }
 
 /** The fields that are added, renamed or deleted, without those whose new names the list's function has followed. */

@@ -31,7 +31,7 @@ export interface SampleOptions {
   readonly edited: ReadonlySet<DeclaredList>;
   /** All awake keys are compared, because `upgraded` has just used them. */
   readonly takesAllAwake: boolean;
-  /** Nothing is known to have changed for the lists of the kind. */
+  /** Nothing is known to have changed for the lists of the kind, and the app's defaults allow the small sample. */
   readonly isRoutine: boolean;
 }
 

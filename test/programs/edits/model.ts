@@ -36,14 +36,15 @@ export class Model {
 
   /** Without an owner, the global list. */
   read(owner?: string): string[] {
-    const { helper, constant, row, order, group } = this.edition;
+    const { helper, constant, method, data, row, order, group } = this.edition;
     const items = [...this.items.values()].filter(({ id }) => owner === undefined || ownerOf(id) === owner);
     items.sort((a, b) => ownerOf(a.id).localeCompare(ownerOf(b.id)) || a.id - b.id);
     const rank = ({ id, value }: Item) => (id === constant ? -999 : order * value);
-    const lines: unknown[][] = Array.from({ length: owner === undefined ? 4 : 8 }, () => []);
+    const lines: unknown[][] = Array.from({ length: owner === undefined ? 4 : 12 }, () => []);
     for (const { id, value, marks } of items.toSorted((a, b) => rank(a) - rank(b)))
-      lines[id === helper ? 3 : (value + marks + group) % 3]!.push(`${id},${row}`);
+      lines[id === helper || id === data ? 3 : (value + marks + group) % 3]!.push(`${id},${row}`);
     for (const { id, value } of items) lines[4 + (id % 4)]?.push(value);
+    for (const { id, value } of items) lines[8 + (id % 4)]?.push(id === method ? -1 : value);
     return lines.map((rows) => `${rows.length}: ${rows.join(" ")}`);
   }
 }

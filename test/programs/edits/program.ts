@@ -17,6 +17,9 @@ export interface Edition {
   /** The keys that a helper in another module puts into the group 3, and that a constant puts first. */
   readonly helper: number;
   readonly constant: number;
+  /** The keys whose row is changed by a method that its list calls without naming it, and by the data of a package. */
+  readonly method: number;
+  readonly data: number;
   /** These are written into the functions of the lists. */
   readonly row: number;
   readonly order: number;
@@ -45,7 +48,16 @@ export interface Program {
   readonly history: readonly Event[];
 }
 
-export const firstEdition: Edition = { helper: -1, constant: -1, row: 0, order: 1, group: 0, steps: [] };
+export const firstEdition: Edition = {
+  helper: -1,
+  constant: -1,
+  method: -1,
+  data: -1,
+  row: 0,
+  order: 1,
+  group: 0,
+  steps: [],
+};
 
 export function edited(edition: Edition, { step, ...values }: Edit): Edition {
   return { ...edition, ...values, steps: step === undefined ? edition.steps : [...edition.steps, step] };
@@ -59,7 +71,8 @@ export function drawProgram(seed: number): Program {
   const keys = 20 + random.below(25);
   const parts = random.chance(30) ? 2 : 1;
   const key = (): number => random.below(keys + 3);
-  const edit = (): Edit => ({
+  const editOfCode = (): Edit => ({
+    ...(random.chance(20) && { method: key() }),
     ...(random.chance(30) && { helper: key() }),
     ...(random.chance(20) && { constant: key() }),
     ...(random.chance(15) && { row: random.below(9) }),
@@ -67,6 +80,7 @@ export function drawProgram(seed: number): Program {
     ...(random.chance(10) && { group: random.below(3) }),
     ...(random.chance(60) && { step: { does: random.from(upgrades), every: random.from([1, 2, 17, 19]) } }),
   });
+  const edit = (): Edit => (random.chance(15) ? { data: key() } : editOfCode());
   const meanwhile = (): Event =>
     random.from<Event>([
       { op: "set", key: key(), value: random.below(50), isDirect: random.chance(50) },

@@ -59,11 +59,13 @@ class Run {
 
   #optionsOf(index: number) {
     const { parts, seed } = this.#program;
+    const { data, ...code } = this.#model.edition;
     return {
       ...(parts > 1 && { part: { node: "shop", index, count: parts } }),
       // With a crash note, each upgrade after a kill has a turn of its own.
       ...(seed % 4 > 0 && { crashNote: undefined }),
-      programHash: JSON.stringify(this.#model.edition),
+      programHash: JSON.stringify(code),
+      helpersHash: String(data),
       sleepsNow: () => this.#sleeps,
       limits: { turnsPerStep: 1 },
       audit: "amortised" as const,
@@ -142,7 +144,8 @@ class Run {
   }
 
   #deploy(edit: Edit): void {
-    if (edit.helper !== undefined || edit.constant !== undefined) this.#mayBeStale.add("read").add("decide");
+    if ((edit.helper ?? edit.constant ?? edit.method ?? edit.data) !== undefined)
+      this.#mayBeStale.add("read").add("decide");
     if (edit.step !== undefined && this.#program.defaults === "0.7") this.#mayBeStale.add("read");
     for (const part of this.#parts) this.#world.crash(part, "all");
     this.#model.deploy(edit);

@@ -13,7 +13,8 @@ const codeOfSteps: Record<Step["does"], string> = {
   ends: "if (this.id % 5 === 4) this.turn.erase()",
 };
 
-export function sourceOf({ helper, constant, row, order, group, steps }: Edition, defaults: string): Modules {
+export function sourceOf(edition: Edition, defaults: string): Modules {
+  const { helper, constant, method, data, row, order, group, steps } = edition;
   const upgraded = steps.map(
     ({ does, every }, at) =>
       `if (from < ${at + 2}) { this.upgrades++; if (this.id % ${every} === 0) { ${codeOfSteps[does]}; } }`,
@@ -21,7 +22,7 @@ export function sourceOf({ helper, constant, row, order, group, steps }: Edition
   const entry = `(item) => ({ group: [groupOf(item, ${group})], order: item.id === first ? -999 : ${order} * item.value, row: [item.id, ${row}].join() })`;
   return {
     "shop/helpers": `
-      exports.groupOf = (item, shift) => (item.id === ${helper} ? 3 : (item.value + item.marks.length + shift) % 3);
+      exports.groupOf = (item, shift) => (item.id === ${helper} || item.id === ${data} ? 3 : (item.value + item.marks.length + shift) % 3);
       exports.raise = (item) => { item.value += 1; };`,
     "shop/app": `
       const { app, direct, list, Service } = require("maceken");
@@ -45,6 +46,7 @@ export function sourceOf({ helper, constant, row, order, group, steps }: Edition
           own: list(${entry}),
           all: list(${entry}, { global: true }),
           plain: list((item) => ({ group: [item.id % 4], order: item.id, row: item.value })),
+          shown: list((item) => ({ group: [item.id % 4], order: item.id, row: +item })),
           single: list((item) => ({ group: [item.id, groupOf(item, 0)], row: item.id }), { unique: true }),
         };
         id = 0; value = 0; spare = 0; upgrades = 0; marks = []; alias; kept;
@@ -57,6 +59,7 @@ export function sourceOf({ helper, constant, row, order, group, steps }: Edition
         }
         async wait() { await this.turn.sleep(1e9); }
         tick() {}
+        valueOf() { return this.id === ${method} ? -1 : this.value; }
         set(value) { this.value = value; }
         erase() { this.turn.erase(); }
         peek() { return keepsakes[this.id % 6][1](this.kept) && [this.value, this.marks.length, this.upgrades].join(); }
@@ -66,7 +69,7 @@ export function sourceOf({ helper, constant, row, order, group, steps }: Edition
         static messages = { set: { creates: true }, read: { readOnly: true }, decide: true };
         constructor(name) { super(); this.name = name; }
         set(values) { for (const [id, value] of values) direct(Item, this.name, String(id).padStart(2, "0")).set(value); }
-        read() { return [...rowsOf(Item.lists.own), ...rowsOf(Item.lists.plain)]; }
+        read() { return [...rowsOf(Item.lists.own), ...rowsOf(Item.lists.plain), ...rowsOf(Item.lists.shown)]; }
         decide() { return this.read(); }
       }
       class Desk extends Service {

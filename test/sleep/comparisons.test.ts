@@ -1,0 +1,130 @@
+/**
+ * Goal: every change of a program has its lists compared, and nobody waits for that without a known cause. Method: edits that change
+ * the row of one key which no sample has.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { bill, type Edit, newHelper, oldDefaults, sleepingFirms, upgraded } from "./firms.ts";
+
+const nextVersion: Edit = ["version: 1", "version: 2"];
+const rare: Edit = ["/* rare */", "this.rank === 119 ? -1 : "];
+const rank = "/* rare */ this.rank";
+
+for (const [what, order, members, before = ""] of [
+  ["toString", "Number(`${bill}`)", `toString() { return String(${rank}); }`],
+  ["toJSON", "Number(JSON.stringify(bill))", `toJSON() { return ${rank}; }`],
+  ["valueOf", "+bill", `valueOf() { return ${rank}; }`],
+  ["Symbol.toPrimitive", "bill * 1", `[Symbol.toPrimitive]() { return ${rank}; }`],
+  ["iterator", "[...bill][0]", `*[Symbol.iterator]() { yield ${rank}; }`],
+  ["getter", "bill.level", `get level() { return ${rank}; }`],
+  ["inherited valueOf", "+bill", "", `class Base extends Service { valueOf() { return ${rank}; } }`],
+  [
+    "valueOf of a nested object",
+    "+bill.sum",
+    "born() { this.sum = new Sum(); }",
+    `class Sum { rank = ++Sum.last; static last = 99; valueOf() { return ${rank}; } }`,
+  ],
+] as const)
+  test(`a changed ${what} corrects the list, also if only the version shows the change`, (t) => {
+    const parent = before.includes("class Base") ? "Base" : "Service";
+    const { node, deploy, restart, call } = sleepingFirms(
+      t,
+      { a: 20 },
+      ["order: bill.rank", `order: ${order}`],
+      ["/* members */", members],
+      ["class Bill extends Service", `${before} class Bill extends ${parent}`],
+    );
+    deploy(rare);
+    assert.deepEqual(call("lowest", 0), [100]);
+    node.pass(1_000);
+    assert.deepEqual(call("lowest", 0), [119]);
+    restart(nextVersion);
+    node.pass(1_000);
+    assert.deepEqual(call("lowest", 0), [100]);
+  });
+
+/** The list `plain` calls a method without naming it, and that method announces each call. */
+const counting: Edit[] = [
+  ["order: bill.rank", "order: +bill"],
+  ["/* members */", "valueOf() { process.emit('row'); return this.rank; } /* members */"],
+];
+const stampedHelper: Edit = ["let codeOf = (bill) => bill.code;", "const codeOf = (bill) => bill.code;"];
+
+test("a change of a package or of unrelated code neither enlarges the sample nor makes a turn wait", (t) => {
+  const { node, setting, deploy, restart, call, states } = sleepingFirms(t, { a: 60 }, ...counting, stampedHelper);
+  const rows = t.mock.fn();
+  process.on("row", rows);
+  t.after(() => process.off("row", rows));
+  const oldStep: Edit = ["/* members */", "upgraded(from) { if (from < 1) this.code = 0; }"];
+  const updatePackage = (): void => {
+    setting.helpersHash = "new";
+    restart();
+  };
+  for (const [at, change] of [updatePackage, () => deploy(oldStep), () => deploy(oldStep, nextVersion)].entries()) {
+    rows.mock.resetCalls();
+    change();
+    const awakeCount = node.kernel.state.keyed!.size;
+    assert.ok(rows.mock.callCount() <= 2 + awakeCount, `the start has computed ${rows.mock.callCount()} rows`);
+    assert.deepEqual([call(`${bill(200 + at)}.set`, 200 + at), call("decide").rows], [undefined, [100]]);
+    assert.deepEqual(states(), ["compared", "compared", "compared"]);
+    node.pass(1_000);
+  }
+});
+
+for (const defaults of ["0.6", "0.7"])
+  test(`with the defaults ${defaults}, a sign-up does not wait for an \`upgraded\` that leaves its list alone`, (t) => {
+    const { deploy, call, states } = sleepingFirms(
+      t,
+      { a: 60 },
+      ['"0.7"', `"${defaults}"`],
+      ["group: [codeOf(bill)]", "group: [codeOf({ code: bill.code })]"],
+    );
+    deploy(...upgraded("this.spare = 1;"));
+    assert.deepEqual([call(`${bill(200)}.set`, 200), call(`${bill(201)}.set`, 159)], [undefined, "MK_NOT_UNIQUE"]);
+    assert.equal(states()[0], "compared");
+  });
+
+for (const [defaults, state] of [
+  ["0.6", "rebuilt"],
+  ["0.7", "compared"],
+])
+  test(`with the defaults ${defaults}, a helper that visibly changes beside \`upgraded\` admits no duplicate`, (t) => {
+    const { deploy, call, states } = sleepingFirms(t, { a: 60 }, ['"0.7"', `"${defaults}"`], stampedHelper);
+    deploy(newHelper, ...upgraded(""));
+    assert.deepEqual([states()[0], call(`${bill(200)}.set`, 1)], [state, "MK_NOT_UNIQUE"]);
+  });
+
+for (const [defaults, outcome] of [
+  ["0.6", undefined],
+  ["0.7", "MK_NOT_UNIQUE"],
+])
+  test(`with the defaults ${defaults}, a sign-up after a change of an imported helper and of the version gets ${outcome}`, (t) => {
+    const { setting, deploy, call } = sleepingFirms(t, { a: 60 }, ['"0.7"', `"${defaults}"`]);
+    setting.helpersHash = "new";
+    deploy(newHelper, ...upgraded(""));
+    assert.equal(call(`${bill(200)}.set`, 1), outcome);
+  });
+
+test("after a change of a package, an owner does not wait again for a comparison that has passed it", (t) => {
+  const { node, setting, deploy, restart, call, states } = sleepingFirms(t, { a: 30, b: 90 });
+  const step = upgraded("this.spare = 1;");
+  deploy(...step);
+  call("decide");
+  setting.helpersHash = "new";
+  for (let starts = 0; starts < 2; starts++) {
+    restart(...step, ["=> bill.code;", "=> (bill.code === 129 ? 1 : bill.code);"]);
+    assert.deepEqual(call("decide").rows, [100]);
+  }
+  node.pass(5_000);
+  assert.deepEqual([call("decide").rows, states()], [[1], ["complete", "complete", "complete"]]);
+});
+
+test("only the defaults 0.7 take the small sample at a restart", (t) => {
+  const setting: Edit = ["=> bill.code;", "=> (bill.code === 103 ? 1 : bill.code);"];
+  const statesAfterRestart = (...always: Edit[]): string[] => {
+    const { restart, states } = sleepingFirms(t, { a: 60 }, ...always);
+    restart(setting);
+    return states();
+  };
+  assert.deepEqual([statesAfterRestart()[1], statesAfterRestart(oldDefaults)[1]], ["complete", "rebuilt"]);
+});
