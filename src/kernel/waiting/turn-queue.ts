@@ -12,6 +12,7 @@ import { isPathName } from "../../base/service-key.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
 import { DeferredRequests, type DeferredPorts } from "../../turn/running/deferred-requests.ts";
+import { isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import { requestOf, type SystemInput, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { SleepingTimer } from "../../turn/sorted/sleeping-timers.ts";
@@ -108,6 +109,8 @@ export class TurnQueue {
   #current: Lane;
   /** The size of each outbox, and the number of dead letters, when an input last began to wait for room there. */
   readonly #fullOutboxBytes = new Map<string, number>();
+  /** The lanes in which background work on keys has met a full outbox. */
+  readonly #stalledUpkeep = new Set<Lane>();
   #fullLetterCount = 0;
   /** How many keys may wake for their timers before the next tick. */
   #wakingsLeft = Infinity;
@@ -173,6 +176,7 @@ export class TurnQueue {
       conditions: lanes.conditions,
       senderOf: (id) => this.local.senderOf(id),
       emptied: (lane) => {
+        this.#stalledUpkeep.delete(lane);
         this.#waitingDeferred.release(lane);
         this.inboxes.wakeAll();
       },
@@ -515,8 +519,16 @@ export class TurnQueue {
   putAside(next: NextTurn, condition: Condition, until: number): void {
     const { input } = next;
     const lane = this.#pauseAside(next, condition, until);
+    const request = condition.kind === "outbox" ? requestOf(input, this.#ports.state()) : undefined;
+    if (request !== undefined && isUpkeep(request)) this.#stalledUpkeep.add(lane);
     if (input.kind === "deferred" && lane.attempts === 0)
       this.#waitingDeferred.add(handlerName(input.request.service, input.request.method), lane);
+  }
+
+  /** Call it when a turn needs a list. The pass over the keys then no longer waits for room in an outbox (turn/keys/upkeep.ts). */
+  resumeUpkeep(): void {
+    for (const lane of this.#stalledUpkeep) if (lane.wait?.ofKind.kind === "outbox") this.lanes.resume(lane);
+    this.#stalledUpkeep.clear();
   }
 
   /** Returns the lane that is paused for the input. */

@@ -52,11 +52,17 @@ export class TurnSends {
   effects: readonly PendingEffect[] = none;
   /** How many effects have got a key in this turn. */
   effectCount = 0;
+  /** Whether the turn may fill an outbox beyond its quota. */
+  ignoresQuota = false;
   readonly #turn: TurnBase;
 
   constructor(turn: TurnBase) {
     this.#turn = turn;
     sentBytes.reset();
+  }
+
+  ignoreQuota(): void {
+    this.ignoresQuota = true;
   }
 
   save(): Rollback {
@@ -179,7 +185,7 @@ export class TurnSends {
    */
   #requireOutboxRoom(node: string, bytes: number, what: string): void {
     const turn = this.#turn;
-    if (turn.sender.kind === "birth") return;
+    if (turn.sender.kind === "birth" || this.ignoresQuota) return;
     const room = turn.ports.outboxRoomBytes(node, turn.request.origin?.kind === "external");
     // There is room even if everything that the turn sends goes to this node.
     if (this.bytesToNodes === undefined && sentBytes.length <= room) return;
@@ -285,6 +291,7 @@ const saveFields = saverOf<TurnSends>({
   effects: "truncated",
   effectCount: "restored",
   bytesToNodes: "custom",
+  ignoresQuota: "fixed",
   count: "derived",
   hasOutgoing: "derived",
 });

@@ -20,6 +20,9 @@ import { cancelCallOfKey, dropEffectOfKey, retryLetterOfKey, dropLetterOfKey } f
 import { continueUpgrade, upgradeKey } from "../pass/upgrade-pass.ts";
 import { hasPass } from "../rows/stored-lists.ts";
 
+/** The messages whose turns upgrade sleeping keys for a pass. */
+const upgradingMethods: ReadonlySet<string> = new Set(["rebuild", "compare", "upgrade", "upgradeKey"]);
+
 export function runUpkeep(
   turn: ActiveTurn,
   indexes: KeyIndexes,
@@ -27,6 +30,8 @@ export function runUpkeep(
   { method, args }: RequestMessage,
 ): void {
   turn.code.noteHousekeeping();
+  // An absent peer must close no list. A start would have sent the same messages, had the keys been awake.
+  if (upgradingMethods.has(method) && indexes.listPass.isAwaited(turn.state)) turn.sends.ignoreQuota();
   const hasFailed = indexes.upgrades.beginTurn(turn, method === "upgradeKey" ? (args[0] as string) : undefined);
   if (method === "erase") {
     turn.ports.watch?.begins(upkeepService, method);

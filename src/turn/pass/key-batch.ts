@@ -149,8 +149,8 @@ export class KeyBatch {
     const { name, params, lists } = found;
     if (upgrades.hasFailed(name)) {
       this.#leaveOut(found, stored, cannotUpgrade(name));
-      // The failure has undone the upgrades before this key once. A further one must not undo them again.
-      this.#isClosed = this.#hasUpgraded;
+      // A failure on a copy has undone the upgrades before this key once. A further one must not undo them again.
+      this.#isClosed = this.#hasUpgraded && upgrades.fitsCopy(this.#turn.state, sleeper);
       return true;
     }
     const copy = upgrades.upgradeCopy(this.#turn, sleeper);

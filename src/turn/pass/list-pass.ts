@@ -65,6 +65,11 @@ export class ListPass {
     return this.#passes.wantedOwners.size > 0;
   }
 
+  /** Whether turns wait for the next steps: for their owner's keys, or for the upgrade of a sample. */
+  isAwaited({ lists }: NodeState): boolean {
+    return this.hasWaitingTurns || [...(lists?.values() ?? [])].some(({ comparison }) => comparison?.awaitsSample);
+  }
+
   /** Whether a list of the kind is being rebuilt or compared. */
   covers(state: NodeState, kind: KindDefinition): boolean {
     return cursorsOf(state, kind).length > 0;
@@ -148,7 +153,9 @@ export class ListPass {
   #stepOfOwner(turn: ActiveTurn, kind: KindDefinition, prefixes: Set<string>): void {
     const { wantedOwners } = this.#passes;
     const [prefix = ""] = prefixes;
-    const isComplete = this.#scan(turn, kind, prefix, ({ isAwaited }) => isAwaited);
+    const { isComplete, doneCount } = this.#scan(turn, kind, prefix, ({ isAwaited }) => isAwaited);
+    // The owner's first keys get turns of their own now. Its next batch must follow while the node remembers which of them have failed.
+    if (!isComplete && doneCount === 0) return;
     if (isComplete) for (const { id } of kind.lists) turn.outputs.signal("list", listTopic(id, prefix));
     // An owner that is not done goes to the end, and so does its kind, so that a large one does not hold up the small ones.
     prefixes.delete(prefix);
@@ -159,13 +166,13 @@ export class ListPass {
 
   // ---- scanning
 
-  /** Runs the next batch of the keys with this prefix, from the hindmost cursor that `leads`. Returns whether all these keys are done. */
-  #scan(turn: ActiveTurn, kind: KindDefinition, prefix: string, leads: (cursor: ListCursor) => boolean): boolean {
+  /** Runs the next batch of the keys with this prefix, from the hindmost cursor that `leads`. */
+  #scan(turn: ActiveTurn, kind: KindDefinition, prefix: string, leads: (cursor: ListCursor) => boolean): BatchResult {
     const { state } = turn;
     // A global list gets its rows with those of an owner that goes first, but keeps no cursor for that owner.
     const cursors = cursorsOf(state, kind).filter(({ list }) => prefix === "" || !list.isGlobal);
     const leaders = cursors.filter(leads);
-    if (leaders.length === 0) return true;
+    if (leaders.length === 0) return { last: undefined, doneCount: 0, isComplete: true };
     const after = hindmost(leaders, prefix);
     const moving = cursors.filter(({ cursor }) => doneUpTo(cursor, prefix) >= after);
     const batch = this.#beginBatch(turn, leaders[0]!.isRebuild ? "rebuild" : "compare", leaders[0]!.list);
@@ -182,7 +189,7 @@ export class ListPass {
       if (isComplete && prefix === "") finish(turn, each);
       else advance(turn, cursor, prefix, isComplete ? afterAll : last, doneCount);
     }
-    return isComplete;
+    return { last, doneCount, isComplete };
   }
 
   /** The keys behind `after`, without those that all the cursors have passed because their owner went first. */

@@ -12,6 +12,7 @@ import { watchGroup } from "../../heap/loading/group-reader.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { KeyCopy } from "../current/entered-keys.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
+import { wakeLater } from "../running/upkeep-messages.ts";
 import { hasWork, isOfWork, needsTables, type Visits } from "../sleep/visits.ts";
 import { adoptKey, finishWaking, type WakingPorts } from "../sleep/waking.ts";
 import { describeFailure, upgradeWoken } from "../sleep/woken-upgrade.ts";
@@ -26,6 +27,8 @@ import type { KeyWork } from "../work/key-work.ts";
 const maxNotedFailures = 10;
 const maxFailedNames = 1_000;
 const keysBetweenNotes = 100_000;
+/** The pass waits this long for the memory that the upgrade of one key needs, and then goes on without that key. */
+const maxShortageMs = 10_000;
 
 /** What upgrades need of the indexes of keys (keys/key-indexes.ts). */
 interface UpgradedIndexes {
@@ -41,6 +44,8 @@ export class SleeperUpgrades {
   #suspect: string | undefined;
   /** The error with which the suspect's turn has just failed. */
   #failure: MaceKenError | undefined;
+  /** The last key for whose upgrade the heap has had no room. `isOverdue`: the next turn has to leave it to a message of its own. */
+  #shortage: { readonly name: string; readonly since: number; isOverdue: boolean } | undefined;
   /** The oldest first. */
   readonly #failedNames = new Set<string>();
 
@@ -124,8 +129,11 @@ export class SleeperUpgrades {
     const failure = this.#failure;
     this.#failure = undefined;
     this.#suspect = suspect;
-    if (failure !== undefined) noteFailedUpgrade(turn, failure);
-    return failure !== undefined;
+    if (failure === undefined) return false;
+    noteFailedUpgrade(turn, failure);
+    if (this.#shortage?.isOverdue === true) wakeLater(turn, this.#shortage.name);
+    this.#shortage = undefined;
+    return true;
   }
 
   /** Call it when such a turn has failed. Returns whether the upgrade of a key is to blame. The turn must then run again at once. */
@@ -136,6 +144,15 @@ export class SleeperUpgrades {
     this.#failedNames.add(name);
     if (this.#failedNames.size > maxFailedNames) this.#failedNames.delete(this.#failedNames.values().next().value!);
     return true;
+  }
+
+  /** Like `takeFailure`, for a turn that lacks memory. The key may be innocent, so it is upgraded as soon as there is room. */
+  takeShortage(error: MaceKenError, now: number): boolean {
+    const name = this.#suspect;
+    if (name === undefined) return false;
+    if (this.#shortage?.name !== name) this.#shortage = { name, since: now, isOverdue: false };
+    this.#shortage.isOverdue = now - this.#shortage.since >= maxShortageMs;
+    return this.#shortage.isOverdue && this.takeFailure(error);
   }
 
   /** Whether the key's upgrade has lately failed in this process, or is poison. */
