@@ -37,6 +37,10 @@ class Plain extends Service {
     await this.turn.sleep(1);
     JSON.parse("{");
   }
+  async runLater(code: number) {
+    await this.turn.send(this.keep, 0);
+    return this.run(code);
+  }
   keep(value: unknown) {
     this.value = value;
   }
@@ -180,6 +184,51 @@ test("an upgrade that is rolled back with its caller runs again on the stored ke
     511,
   );
 });
+
+for (const removal of ["end", "erase"] as const) {
+  const make = (id: string) => ticket(id).make((key) => ++key.value);
+  const cases: Record<string, [Code, unknown]> = {
+    "at once": [() => make("99"), 1],
+    "after a read has found it missing": [() => [codeOf(ticket("99").read), make("99")], ["MK_NO_SUCH_KEY", 1]],
+    "after an await": [(org) => org.runLater(numberOf(() => make("99"))), 1],
+    "inside another call, and in a try block": [() => ticket("1").run(() => codeOf(() => make("99"))), "ok"],
+    "with more such callees than may wake in a row": [
+      () => range(10).flatMap((id) => [make(`9${id}`), make(`8${id}`)]),
+      Array(20).fill(1),
+    ],
+  };
+  for (const [how, [code, expected]] of Object.entries(cases))
+    test(`a creating call makes a key again that its upgrade ${removal}s, ${how}`, () => {
+      const keys = withTickets(300, 5);
+      hooks.upgraded = (key) => /^[89].$/.test(key.id) && key.turn[removal]();
+      assert.deepEqual(keys.upgradeAndCall("orgs.--a.run", code), expected);
+      keys.node.restart();
+      assert.equal(
+        keys.call("orgs.--a.read", () => ticket("99").read(valueOf)),
+        1,
+      );
+    });
+
+  test(`a one-way message is not lost if it creates a key that its upgrade ${removal}s`, () => {
+    const keys = withTickets(300, 5);
+    hooks.upgraded = (key) => key.id === "99" && key.turn[removal]();
+    const book = numberOf(() => make("99"));
+    keys.upgradeAndCall("orgs.--a.run", (org) => void org.turn.send(org.run, book));
+    assert.equal(
+      keys.call("orgs.--a.read", () => ticket("99").read(valueOf)),
+      1,
+    );
+  });
+
+  test(`a creating call is still refused if a call of its own turn ${removal}s the upgraded key`, () => {
+    const keys = withTickets(300);
+    const seen = keys.upgradeAndCall("orgs.--a.run", () => {
+      ticket("99").run((key) => key.turn[removal]());
+      return codeOf(ticket("99").make);
+    });
+    assert.deepEqual([seen, keys.runs], ["MK_NO_SUCH_KEY", 1]);
+  });
+}
 
 test("a callee that cannot be opened throws to its caller, and stays as it was", () => {
   const faults: [Code, string][] = [

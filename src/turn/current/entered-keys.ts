@@ -92,6 +92,8 @@ export class EnteredKey {
   fate: "kept" | "ended" | "erased" = "kept";
   /** A direct call has erased the key, and has returned. */
   isErasedByCall = false;
+  /** The key slept, and was ended or erased by its upgrade when this turn loaded it as a callee. */
+  isRemovedByUpgrade = false;
   /** Whether its aspects are watched. */
   isPrepared = false;
   /** The key needs no `restarted()` after this turn. */
@@ -147,6 +149,7 @@ const saveKeyFields = saverOf<EnteredKey>({
   isNew: "fixed",
   copy: "fixed",
   visit: "fixed",
+  isRemovedByUpgrade: "fixed",
   changedBy: "restored",
   watched: "restored",
   fate: "restored",

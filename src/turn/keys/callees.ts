@@ -5,7 +5,7 @@ import { formatName } from "../../base/service-key.ts";
 import type { MessageEntry } from "../../service/messages.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { EnteredKey } from "../current/entered-keys.ts";
-import { waitFor } from "../running/needs.ts";
+import { waitFor, waitForDisk } from "../running/needs.ts";
 import type { Sleeper } from "../sorted/sleeper-format.ts";
 import { erasureOf, formatErasure } from "../state/erasures.ts";
 import type { RequestMessage } from "../state/node-state.ts";
@@ -42,12 +42,25 @@ export class Callees implements LoadLimit {
     const { kinds } = this.#indexes;
     const creates = entry.readOnly !== true && entry.creates === true;
     this.#countName(name, what);
-    if (turn.entered.isErasing(name, kinds)) throw noSuchKey(name);
+    if (turn.entered.isErasing(name, kinds)) throw this.#refusal(name, creates);
     const erasure = erasureOf(turn.state, kinds, name);
     const key = erasure === undefined ? this.#opener.open(turn, request, this) : undefined;
     if (key === undefined && creates) this.#requireBirth(request, erasure);
-    else if (key?.fate !== "kept") throw noSuchKey(name);
+    else if (key?.fate !== "kept") throw this.#refusal(name, creates);
     return key;
+  }
+
+  /**
+   * Returns what to throw for a callee that does not exist, or that the turn removes. A turn cannot remove a key and make it again. So if an
+   * upgrade has removed the callee or its owner, that key first wakes and goes in a turn of its own, as if it had been awake at the start.
+   */
+  #refusal(name: string, creates: boolean): object {
+    const turn = this.#turn;
+    const owner = this.#indexes.kinds.ownerOf(name);
+    const isInTheWay = (key: EnteredKey): boolean =>
+      key.isRemovedByUpgrade && (key.name === name || (key.name === owner && key.fate === "erased"));
+    const removed = creates ? turn.entered.all.find(isInTheWay) : undefined;
+    return removed === undefined ? noSuchKey(name) : waitForDisk(turn, { kind: "keys", name: removed.name! });
   }
 
   /** Makes a key that `open` has not found. Call it under a savepoint. */

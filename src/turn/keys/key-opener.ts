@@ -128,6 +128,7 @@ export class KeyOpener {
   upgradeCallee(turn: ActiveTurn, sleeper: Sleeper): EnteredKey {
     const wake = (): EnteredKey => {
       const key = adoptSleeper(turn, this.#ports, sleeper, false);
+      key.isRemovedByUpgrade = key.fate !== "kept";
       this.#ports.heap.requireStorable(key.copy!.group.roots);
       watchGroup(key.copy!.group);
       turn.savepoints.noteUpgraded(key.copy!.group.objects);
