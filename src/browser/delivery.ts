@@ -77,7 +77,8 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
   /** A `Retry-After` that would use up the call's time is left out, because the node may be back sooner. */
   const pause = (tries: number): Promise<void> => {
     const askedMs = backoffMs(tries, failure);
-    return requests.pause(fitsDeadline(askedMs, untilMs - Date.now()) ? askedMs : backoffMs(tries));
+    const leftMs = untilMs - Date.now();
+    return requests.pause(Math.min(leftMs, fitsDeadline(askedMs, leftMs) ? askedMs : backoffMs(tries)));
   };
 
   for (let tries = 0; Math.abs(Date.now() - at) < maxAgeMs; await pause(tries++)) {

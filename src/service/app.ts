@@ -183,8 +183,9 @@ export interface AppOptions {
   readonly failure?: FailureRule | undefined;
   /**
    * Serves the messages and timers of *owners* round robin, so that a tenant with a million of them does not delay the others. An owner is the
-   * top of a key's path, such as `orgs/acme`, or a named service. One owner's messages and timers keep their order, and so do the messages
-   * to one service. With false, all messages of a node to itself have one order, as have all timers. Default: true, and false without `defaults`.
+   * top of a key's path, such as `orgs/acme`, or a named service. One owner's timers keep their order, and so do the messages to one
+   * service. One owner's messages do too, unless one has to wait, as for a retry or a receiver that is held back. With false, all messages
+   * of a node to itself share one queue, as do all timers. Default: true, and false without `defaults`.
    */
   readonly fair?: boolean | undefined;
   /**

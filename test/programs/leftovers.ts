@@ -41,6 +41,10 @@ const skippedFields = new Set([
   ...["heap", "shape", "shapes", "recorder", "strictAudit", "groups", "deletedRuns", "stuck", "reported"],
   // An effect remembers as many starts as its rate allows.
   "windows",
+  // The kernel remembers a fixed number of the latest calls of sessions.
+  "recentRanges",
+  // It has at most one short list for each kind.
+  "samples",
   // It has at most one entry for each effect.
   "notedAt",
   // The next start removes the eras without keys, and the next long answer removes the names of expired ones.

@@ -5,6 +5,7 @@
  * after a crash.
  */
 import { MaceKenError } from "../../base/error.ts";
+import type { NodePart } from "../../base/part.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { none } from "../../base/short-list.ts";
 import type { AppDefinition } from "../../service/app.ts";
@@ -27,6 +28,7 @@ import type { RequestAnswer } from "../../turn/contract/turn-outputs.ts";
 import type { AnswerStorage } from "./answer-storage.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
 import type { IdempotencyMemory } from "./idempotency-memory.ts";
+import { LateCalls } from "./late-calls.ts";
 import { PageIdempotency } from "./page-idempotency.ts";
 import { type RequestApp, RequestQueue } from "./request-queue.ts";
 import { UnreadableIdempotency, type UnreadableKeysPorts } from "./unreadable-idempotency.ts";
@@ -46,7 +48,10 @@ export interface RequestPorts extends UnreadableKeysPorts {
     readonly facts: { refusalOfReserved(request: Addressed): MaceKenError | undefined };
   };
   readonly limits: RequestLimits;
-  readonly options: { readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling"> & RequestApp };
+  readonly options: {
+    readonly app: Pick<AppDefinition, "nameOf" | "usualSpelling"> & RequestApp;
+    readonly part?: NodePart | undefined;
+  };
   readonly idempotencyMemory: IdempotencyMemory;
   readonly unsentAnswers: UnsentAnswers;
   /** Why the request's owner may begin no new work; undefined if it may. */
@@ -85,6 +90,7 @@ const reserve = { total: 1 / 4, perOwner: 1 / 100 };
 
 export class ClientRequests {
   readonly queue: RequestQueue;
+  readonly lateCalls: LateCalls;
   isStopping = false;
   readonly #waiters = new Map<string, number[]>();
   readonly #pageIdempotency = new PageIdempotency();
@@ -104,6 +110,7 @@ export class ClientRequests {
 
   constructor(ports: RequestPorts, answers: AnswerReader) {
     this.queue = new RequestQueue(ports.options.app);
+    this.lateCalls = new LateCalls(ports.options.part !== undefined);
     this.#ports = ports;
     this.#limits = ports.limits;
     this.#answers = answers;
@@ -134,7 +141,16 @@ export class ClientRequests {
     return count < max * reserve.perOwner ? undefined : `${count} requests to the same owner wait for their turns`;
   }
 
-  /** Called only when it is the request's turn, so that earlier requests with the same key have run. */
+  /** Queues a request that the node has accepted. */
+  add(request: ExternalRequest): void {
+    this.queue.push(request);
+    if (request.session === undefined) return;
+    // A forwarded request has a negative number, and one with a caller has waited for `authenticate`.
+    const hasWaited = request.request < 0 || request.caller !== undefined;
+    this.lateCalls.add(request.session, this.#ports.state, hasWaited);
+  }
+
+  /** Called only when it is the request's turn, so that its earlier tries have run. */
   admit(request: ExternalRequest, state: NodeState): Admission {
     const service = this.#app.nameOf(request.service);
     if (service === undefined) return { kind: "answer", outcome: { ok: false, error: keyTooLong() } };
@@ -157,14 +173,17 @@ export class ClientRequests {
     const prepare =
       session && ((now: number) => acknowledgeSession(state, session, now, this.#limits.idempotencyKeepMs));
     const input: TurnInput = { kind: "request", request: message, fingerprint, accepts, mustRead, context, prepare };
+    let isLate = false;
     if (session !== undefined) {
       const { number, acknowledged, id } = session;
       // A session that was silent for too long has been forgotten. It continues from the number that the client gives.
       const known = state.sessions.get(id)?.acknowledged ?? acknowledged;
-      if (number <= known)
+      isLate = number <= known;
+      if (isLate && !this.lateCalls.mayRun(key))
         return refuse("MK_KEY_REUSED", "this request of the session was already answered and acknowledged", false);
       if (acknowledged >= number || number - known > sessionWindow)
         return refuse("MK_KEY_REUSED", "the numbers of the session's requests are out of order or too far apart");
+      this.lateCalls.noteSkipped(session, state);
     }
     const lookup = new Lookup();
     let known: KnownKey | undefined;
@@ -179,6 +198,8 @@ export class ClientRequests {
       const error = this.#ports.executor.facts.refusalOfReserved(message);
       if (error !== undefined) return { kind: "answer", outcome: { ok: false, error } };
     }
+    if (known === undefined && isLate)
+      return this.#refuseHeavyOwner(request) ?? { kind: "run", input: { ...input, isLate } };
     if (known === undefined) return this.#refuseHeavyOwner(request) ?? this.#admitNew(request, input, state);
     if (!isRepetition(known.fingerprint, fingerprint, service))
       return refuse("MK_KEY_REUSED", "this Idempotency-Key was used for another request");

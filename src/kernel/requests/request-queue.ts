@@ -1,6 +1,6 @@
 /**
  * The order of the requests from outside that wait for their turns. Owners take turns (round robin), and the requests to one owner keep
- * the order of their arrival. In an app whose requests all keep that order, only live queries have owners, because they promise no order.
+ * the order of their arrival here (postponed-requests.ts may change it). In an app whose requests all keep that order, only live queries have owners, because they promise no order.
  */
 import { assert } from "../../base/assert.ts";
 import type { AppDefinition } from "../../service/app.ts";

@@ -14,7 +14,7 @@ import type { TurnWatch } from "../../turn/contract/turn-ports.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-input.ts";
-import type { ClientRequests, RequestLimits } from "../requests/client-requests.ts";
+import { type ClientRequests, keyOf, type RequestLimits } from "../requests/client-requests.ts";
 import type { RequestQueue } from "../requests/request-queue.ts";
 import type { Condition } from "./conditions.ts";
 import { type Lane, type Lanes, makeLane } from "./lanes.ts";
@@ -59,7 +59,7 @@ export class RequestLane {
   add(request: ExternalRequest): void {
     const { mustRead } = request;
     if (mustRead instanceof LiveRead && this.#ports.watch?.lastTurnMs !== undefined) mustRead.turnMs = 0;
-    this.#queue.push(request);
+    this.#ports.requests.add(request);
     this.#lanes.wake(this.lane);
   }
 
@@ -78,15 +78,22 @@ export class RequestLane {
       }
       queue.shift();
       lane.misses = 0;
-      if (admission.kind === "answer") this.#ports.answer(request.request, admission.outcome);
+      this.#endWithoutTurn(request, admission.kind === "answer" ? admission.outcome : undefined);
     }
     return undefined;
+  }
+
+  /** For a request that has left its queue. Without an `outcome`, it gets its answer later. */
+  #endWithoutTurn(request: ExternalRequest, outcome: Outcome<unknown> | undefined): void {
+    if (request.session !== undefined) this.#ports.requests.lateCalls.remove(keyOf(request), false);
+    if (outcome !== undefined) this.#ports.answer(request.request, outcome);
   }
 
   // ---- yielding
 
   /** Call it when a request from outside has had its turn, in this lane or in a side lane. */
-  consumed(lane: Lane, { mustRead }: Extract<TurnInput, { kind: "request" }>): void {
+  consumed(lane: Lane, { mustRead, request: { origin } }: Extract<TurnInput, { kind: "request" }>): void {
+    if (origin.kind === "external") this.#ports.requests.lateCalls.remove(origin.key, true);
     const { watch } = this.#ports;
     if (watch?.lastTurnMs === undefined) return;
     if (mustRead instanceof LiveRead) mustRead.turnMs = watch.lastTurnMs;
@@ -116,7 +123,7 @@ export class RequestLane {
   /** Refuses the requests that were accepted before memory became short. */
   refuseAll(why: string): void {
     for (let request = this.#queue.shift(); request !== undefined; request = this.#queue.shift())
-      this.#ports.answer(request.request, backpressureOutcome(request, why));
+      this.#endWithoutTurn(request, backpressureOutcome(request, why));
   }
 
   /** Refuses a request that can wait no longer for an earlier deferred message. Returns false for a live query, which has no order. */
@@ -152,8 +159,7 @@ export class RequestLane {
 
   #postponeBehindOthers(request: ExternalRequest): void {
     if (!this.#postponed.isFull) this.#postponed.add(request, this.#ports.now(), false);
-    else
-      this.#ports.answer(request.request, backpressureOutcome(request, "too many requests wait for lists or erasures"));
+    else this.#endWithoutTurn(request, backpressureOutcome(request, "too many requests wait for lists or erasures"));
   }
 
   refusePostponed(forMs: number): void {

@@ -19,6 +19,10 @@ export class CallNumbers {
     return this.#last;
   }
 
+  get unacknowledged(): number {
+    return this.#last - this.#acknowledged;
+  }
+
   begin(): number {
     return ++this.#last;
   }

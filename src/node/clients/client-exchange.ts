@@ -45,6 +45,13 @@ type Try =
   /** A permanent failure, which a retry would not fix. */
   | { readonly kind: "never"; readonly reason: string; readonly error?: unknown };
 
+/** All tries of one call. */
+export interface CallTries {
+  readonly timeoutMs: number;
+  /** Set by `ask`: whether a try may have arrived, and the node has not answered the call. */
+  mayStillWait: boolean;
+}
+
 type SendRequest = (options: RequestOptions, onResponse: (response: IncomingMessage) => void) => ClientRequest;
 
 export class Exchange {
@@ -76,26 +83,36 @@ export class Exchange {
   }
 
   /** `head`: the headers for each try, beside those for the body. */
-  async ask(path: string, body: Buffer, head: () => Readonly<Record<string, string>>): Promise<Outcome<unknown>> {
-    const { deadlineMs, retryDelayMs } = this.#options;
+  async ask(
+    path: string,
+    body: Buffer,
+    tries: CallTries,
+    head: () => Readonly<Record<string, string>>,
+  ): Promise<Outcome<unknown>> {
+    const { retryDelayMs } = this.#options;
     const begunMs = performance.now();
-    const until = begunMs + deadlineMs;
+    const until = begunMs + tries.timeoutMs;
     let last = "";
     let cause: unknown;
-    let mayHaveArrived = false;
     for (;;) {
       const result = await this.#try(path, body, head(), until - performance.now());
       const isNameMissing = result.kind === "again" && result.isNameMissing === true;
       this.#wasNameFound ||= !isNameMissing;
-      if (result.kind === "outcome")
-        return mayHaveArrived && result.isForeign === true ? mayHaveRun(result.outcome) : result.outcome;
-      if (result.kind === "waiting") throw this.#stillWaiting(path);
+      if (result.kind === "outcome") {
+        tries.mayStillWait &&= result.isForeign === true;
+        return tries.mayStillWait ? mayHaveRun(result.outcome) : result.outcome;
+      }
+      if (result.kind === "waiting") {
+        tries.mayStillWait = true;
+        throw this.#stillWaiting(path, last);
+      }
       // The deadline may end an attempt that has only just begun. The reason why the previous one failed then says
       // more.
       last = result.reason === this.#noAnswer && last !== "" ? `${result.reason}; before that: ${last}` : result.reason;
       cause = result.error ?? cause;
       if (result.kind === "never") break;
-      mayHaveArrived ||= !isNameMissing && (result.error as NodeJS.ErrnoException | undefined)?.code !== "ECONNREFUSED";
+      tries.mayStillWait ||=
+        !isNameMissing && (result.error as NodeJS.ErrnoException | undefined)?.code !== "ECONNREFUSED";
       const { afterMs = 0, isBinding = false } = result;
       const leftMs = until - performance.now();
       const backoffMs = Math.max(retryDelayMs, isBinding ? afterMs : pauseWithinDeadlineMs(afterMs, leftMs));
@@ -109,11 +126,15 @@ export class Exchange {
     });
   }
 
-  /** Programs that compare the code with MK_CLIENT_UNREACHABLE get another one only if they ask for it. */
-  #stillWaiting(path: string): MaceKenError {
+  /**
+   * Programs that compare the code with MK_CLIENT_UNREACHABLE get another one only if they ask for it. `earlier`: why the try before
+   * has failed, if there was one. The node may refuse this try for the same reason, when nobody listens any more.
+   */
+  #stillWaiting(path: string, earlier: string): MaceKenError {
     const url = `${this.#origin.origin}${path}`;
     const details = { url, reason: this.#noAnswer };
-    const message = `${url}: ${this.#noAnswer}; the node is running, and the call is still waiting there`;
+    const before = earlier === "" ? "" : `; before that: ${earlier}`;
+    const message = `${url}: ${this.#noAnswer}; the node is running, and the call is still waiting there${before}`;
     const cause = new MaceKenError("MK_CLIENT_WAITING", message, { details });
     if (this.#options.reportWaiting) return cause;
     return new MaceKenError("MK_CLIENT_UNREACHABLE", message, { cause, details, remedy: cause.remedy });

@@ -12,13 +12,12 @@ import type { Widened } from "../../service/widened.ts";
 import type { Client } from "../../service/messages.ts";
 import { callingEffects, effectsHeader } from "../effects/effect-context.ts";
 import { asMistake, forCaller } from "./call-errors.ts";
-import { CallNumbers } from "./call-numbers.ts";
-import type { Exchange } from "./client-exchange.ts";
+import type { CallTries, Exchange } from "./client-exchange.ts";
+import { sessionsWith } from "./client-sessions.ts";
 import { encodeArgumentValues, formatSession, sessionHeader } from "../http/http-protocol.ts";
 import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
 import { askForHeaders } from "./given-headers.ts";
 import { methodProxy } from "./method-proxy.ts";
-import { randomName } from "../process/random-name.ts";
 import { queryForLostSegments } from "./service-url.ts";
 import type { OptionsParameter, OrErased } from "../../service/foreign-options.ts";
 
@@ -32,7 +31,7 @@ import type { OptionsParameter, OrErased } from "../../service/foreign-options.t
  */
 export interface ClientOptions<Time extends DurationLike = number> {
   /**
-   * Time limit for a call, including the time that the handler takes; then the call throws MK_CLIENT_UNREACHABLE. Default "30 s". If the name of
+   * Time limit for a call, including the time that `headers` and the handler take; then the call throws MK_CLIENT_UNREACHABLE. Default "30 s". If the name of
    * the host was never found, the limit is 2 s.
    */
   readonly deadlineMs?: Time | undefined;
@@ -62,6 +61,7 @@ export interface ClientOptions<Time extends DurationLike = number> {
 }
 
 type HeaderValues = Readonly<Record<string, string>>;
+type Ask = (head: () => HeaderValues) => Promise<Outcome<unknown>>;
 
 export interface ClientSettings {
   readonly deadlineMs: number;
@@ -110,20 +110,21 @@ export function client<T, Read = never>(
 
       const effects = callingEffects();
       const asking = effects === undefined ? undefined : { [effectsHeader]: effects };
-      const given =
+      const [given, leftMs] =
         typeof headers === "function"
           ? await askForHeaders(headers, settings.deadlineMs, `${origin.origin}${path}`)
-          : headers;
+          : [headers, settings.deadlineMs];
       validateHeaders(given);
-      const ask = async (head: () => HeaderValues): Promise<Outcome<unknown>> =>
-        (await exchange!).ask(`${path}/${encodedMethod(method)}${query}`, body, () => ({
+      const tries: CallTries = { timeoutMs: leftMs, mayStillWait: false };
+      const ask: Ask = async (head) =>
+        (await exchange!).ask(`${path}/${encodedMethod(method)}${query}`, body, tries, () => ({
           ...given,
           ...asking,
           ...head(),
         }));
       const outcome =
         idempotencyKey === undefined
-          ? await inSession(origin.origin, ask)
+          ? await inSession(origin.origin, ask, tries)
           : await ask(() => ({ "idempotency-key": keyHeader(idempotencyKey) }));
       if (outcome.ok) return outcome.value;
       const { error } = outcome;
@@ -181,52 +182,15 @@ function parseTarget(url: string): { readonly origin: URL; readonly path: string
   }
 }
 
-/**
- * After this many calls, or this long without one, a new session begins. So the client never uses a session that the node
- * has forgotten, and the node can forget old ones.
- */
-const callsPerSession = 50_000;
-const sessionIdleMs = 3_600_000;
-
 /** Numbers the call, so that the node recognises it when it is sent again. */
-async function inSession(
-  address: string,
-  ask: (head: () => HeaderValues) => Promise<Outcome<unknown>>,
-): Promise<Outcome<unknown>> {
-  const session = sessionWith(address);
+async function inSession(address: string, ask: Ask, tries: CallTries): Promise<Outcome<unknown>> {
+  const sessions = sessionsWith(address);
+  const session = sessions.choose(performance.now());
   const number = session.begin();
   try {
-    return await ask(() => ({ [sessionHeader]: formatSession(session.calls.head(number)) }));
+    return await ask(() => ({ [sessionHeader]: formatSession(session.head(number)) }));
   } finally {
-    session.calls.end(number);
-  }
-}
-
-/**
- * Sessions by address, shared by all clients in this process. So a client that is made for a single call also
- * acknowledges the answers to earlier calls, and the node need not keep them.
- */
-const sessions = new Map<string, Session>();
-
-function sessionWith(address: string): Session {
-  const known = sessions.get(address);
-  if (known?.isSpent() === false) return known;
-  for (const [each, session] of sessions) if (session.isSpent()) sessions.delete(each);
-  const session = new Session();
-  sessions.set(address, session);
-  return session;
-}
-
-class Session {
-  readonly calls = new CallNumbers(randomName("base64url"));
-  #usedAt = performance.now();
-
-  isSpent(): boolean {
-    return this.calls.last >= callsPerSession || performance.now() - this.#usedAt > sessionIdleMs;
-  }
-
-  begin(): number {
-    this.#usedAt = performance.now();
-    return this.calls.begin();
+    if (tries.mayStillWait) sessions.giveUp(session, number, performance.now());
+    else session.end(number);
   }
 }

@@ -38,8 +38,12 @@ export function client(url: string, options: ClientOptions<DurationLike> = {}): 
     writeMessageValue(writer, args, `${address}: arguments`);
     const body = writer.view().slice();
     const userOfCall = user;
+    // The deadline uses the wall clock, which also runs while the machine sleeps, because the node forgets keys by that
+    // clock.
+    const untilMs = Date.now() + deadlineMs;
+    const [given] = typeof headers === "function" ? await askForHeaders(headers, deadlineMs, address) : [headers];
     const firstHeaders = {
-      ...(typeof headers === "function" ? await askForHeaders(headers, deadlineMs, address) : headers),
+      ...given,
       "content-type": valueMediaType,
       accept: valueMediaType,
       "idempotency-key": keyHeader(idempotencyKey ?? crypto.getRandomValues(new Uint32Array(4)).join("-")),
@@ -51,9 +55,7 @@ export function client(url: string, options: ClientOptions<DurationLike> = {}): 
         : { ...firstHeaders, accept: `${valueMediaType}; ${userHeader}=${userOfCall}` };
     let reason = "no time was left";
     let isRepeated = false;
-    // The deadline uses the wall clock, which also runs while the machine sleeps, because the node forgets keys by that
-    // clock.
-    for (const untilMs = Date.now() + deadlineMs; Date.now() < untilMs; isRepeated = true) {
+    for (; Date.now() < untilMs; isRepeated = true) {
       const signal = AbortSignal.timeout(Math.ceil(Math.max(1, Math.min(untilMs - Date.now(), 60_000))));
       const request = { method: "POST", body, headers: isRepeated ? laterHeaders : firstHeaders, signal };
       let askedMs = 0;

@@ -89,6 +89,8 @@ export class ConnectionShare {
 export interface BodyLimits {
   readonly maxBytes: number;
   readonly memory: BodyMemory;
+  /** Whether a body that has arrived completely is read although its client has disconnected since. */
+  readonly outlastsClient?: boolean;
 }
 
 /** The limit of a body's size is decided only here, for the length that a request announces and for what arrives. */

@@ -150,6 +150,7 @@ export class HttpEdge implements HttpHandler {
   readonly #http: HttpOptions<unknown>;
   /** Reports failures of the app's `authenticate`. Rate-limited, because any client can cause them. */
   readonly #noteAuthenticate: (note: Note) => void;
+  readonly #noteUnheard: (note: Note) => void;
   readonly #statusOf: StatusChooser;
   readonly #app: AppDefinition;
   readonly #router: Router;
@@ -162,6 +163,7 @@ export class HttpEdge implements HttpHandler {
     this.#options = options;
     const { onNote = () => {} } = options;
     this.#noteAuthenticate = rareNotes(onNote);
+    this.#noteUnheard = rareNotes(onNote);
     this.#statusOf = statusChooser(options.http, onNote);
     this.#http = options.http ?? {};
     this.#app = options.app ?? new AppDefinition({ version: 1 });
@@ -361,7 +363,7 @@ export class HttpEdge implements HttpHandler {
       const missing = exchange.awaitsContinue === true ? this.#options.missing?.(head.target) : undefined;
       if (missing !== undefined) return this.#refuse(exchange, missing, format, isRepeated);
       exchange.readBody(
-        { maxBytes: this.limits.maxBodyBytes, memory: this.memory },
+        { maxBytes: this.limits.maxBodyBytes, memory: this.memory, outlastsClient: isRepeated },
         boundTo(exchange.context, (body) => {
           let args: readonly unknown[];
           try {
@@ -391,12 +393,13 @@ export class HttpEdge implements HttpHandler {
 
   #submit(
     exchange: HttpExchange,
-    { target: { service, method }, format, caller, isStrict, isStandbyRead, trace, effects }: Head,
+    { target, format, caller, isStrict, isStandbyRead, trace, effects }: Head,
     { key, session }: RequestKey,
     args: readonly unknown[],
     repetition?: Repetition,
     skipped?: readonly number[],
   ): void {
+    const { service, method } = target;
     // Another process may run the request, and cannot call `backpressure`.
     const why = this.#backpressure();
     if (why !== undefined)
@@ -426,6 +429,8 @@ export class HttpEdge implements HttpHandler {
     const answered = (outcome: Outcome<unknown>): void => {
       const isRepeatable = mustRead || key !== undefined || session !== undefined;
       let answer = this.#counted(this.#answerTo(outcome, format, isRepeatable));
+      if (answer.status === 503 && isRepeatable && !mustRead && exchange.isAbandoned === true)
+        this.#noteUnheard(unheardRefusal(this.#templateOf(target), outcome));
       if (caller !== undefined && key !== undefined && isPageKey(key)) answer = withUserTag(answer, caller);
       if (isStandbyRead) return exchange.answer(withAge(answer, this.#options.ageMs!()));
       exchange.answer(mustRead ? withNoStore(answer) : key === undefined ? answer : withTurn(answer, this.#options));
@@ -515,6 +520,12 @@ function droppedAnswer(isRepeatable: boolean): MaceKenError {
   if (isRepeatable) return new MaceKenError("MK_HELD_BACK", message, { certainlyDidNotRun: false });
   const remedy = "Send such requests with an Idempotency-Key, so that you can ask for the answer again.";
   return new MaceKenError("MK_HTTP_NOT_ACCEPTABLE", message, { remedy, certainlyDidNotRun: false });
+}
+
+function unheardRefusal(what: string, { error }: Outcome<unknown>): Note {
+  const why = error?.message ?? noBodyMemory;
+  const message = `a call of ${what} was refused after its client had stopped waiting, and may not have run: ${why}`;
+  return { level: "warn", message };
 }
 
 function tooHeavy(): MaceKenError {

@@ -100,6 +100,8 @@ export interface HttpExchange {
   readonly headers: MessageHeaders;
   /** The client has sent `Expect: 100-continue`, and sends the body only when the server asks for it. */
   readonly awaitsContinue?: boolean;
+  /** Whether the client has closed its connection, or has aborted the request. */
+  readonly isAbandoned?: boolean;
   allHeaders(): IncomingHttpHeaders;
   /** The body is a string if it is ASCII and was read as text. Calls either `done` or `refuse`, once; neither if the client has disconnected and nobody waits for an answer. */
   readBody(

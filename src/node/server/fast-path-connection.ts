@@ -232,6 +232,10 @@ class FastPathConnection implements HttpExchange {
     return this.#request!.headers;
   }
 
+  get isAbandoned(): boolean {
+    return !this.#socket.readable;
+  }
+
   allHeaders(): IncomingHttpHeaders {
     return Object.fromEntries(new Headers(this.#headerPairs()));
   }

@@ -54,6 +54,10 @@ export class FetchExchange implements HttpExchange {
     return this.#request.method;
   }
 
+  get isAbandoned(): boolean {
+    return this.#request.signal.aborted;
+  }
+
   allHeaders(): IncomingHttpHeaders {
     return this.headers;
   }

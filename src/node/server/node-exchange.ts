@@ -5,7 +5,14 @@
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { presentContext } from "../../base/async-context-node.ts";
-import { discardBody, readBody, type BodyLimits, type BodyMemory, type ConnectionShare } from "../http/http-body.ts";
+import {
+  discardBody,
+  isTooLarge,
+  readBody,
+  type BodyLimits,
+  type BodyMemory,
+  type ConnectionShare,
+} from "../http/http-body.ts";
 import {
   longBodyBytes,
   offHeap,
@@ -71,6 +78,10 @@ export class NodeExchange implements HttpExchange {
     return this.#request.headers;
   }
 
+  get isAbandoned(): boolean {
+    return !this.#request.socket.readable;
+  }
+
   allHeaders(): IncomingHttpHeaders {
     const { headers } = this.#request;
     const host = hostOf(this.#request);
@@ -81,6 +92,11 @@ export class NodeExchange implements HttpExchange {
     const request = this.#request;
     if (this.awaitsContinue) this.#response.writeContinue();
     if (!request.readableDidRead && !request.readableEnded) {
+      // The client has left while `authenticate` ran. Such a stream emits nothing, but still has its data.
+      if (limits.outlastsClient === true && request.destroyed && request.complete) {
+        const body = (request.read() as Buffer | null) ?? Buffer.alloc(0);
+        return isTooLarge(body.length, limits.maxBytes) ? refuse("tooLarge") : done(body);
+      }
       const share = limits.memory.shareOf(request.socket);
       const arrived = (body: Buffer): void => {
         this.#share = share;

@@ -288,13 +288,14 @@ class ReferenceNode {
   }
 
   /** Decides without the kernel whether the call may run, so that a call which the kernel has run twice is noticed (K10). */
-  #callInput({ client, number, acknowledged, request }: Extract<Consumed, { kind: "call" }>, now: number): TurnInput {
+  #callInput(consumed: Extract<Consumed, { kind: "call" }>, now: number): TurnInput {
+    const { client, number, acknowledged, request, isLate } = consumed;
     const { state } = this;
     const call = this.#calls.get(client)![number - 1]!;
     const { service } = call;
     const key = sessionKey(client, number);
     const keptUntil = (this.#begun.get(key) ?? -Infinity) + defaultLimits.idempotencyKeepMs;
-    if (now < keptUntil || number <= (state.sessions.get(client)?.acknowledged ?? acknowledged))
+    if (now < keptUntil || (!isLate && number <= (state.sessions.get(client)?.acknowledged ?? acknowledged)))
       throw new MaceKenError(
         "MK_KEY_REUSED",
         `call ${number} of ${formatClientId(client)} ran, and would not have without failures`,
@@ -305,6 +306,7 @@ class ReferenceNode {
       kind: "request",
       request: { service, method, args, origin: { kind: "external", request, key }, sender: { kind: "client" } },
       fingerprint: fingerprintOf({ service: askedName(this.#app, service), method, args }),
+      isLate,
       prepare: (at) => acknowledgeSession(state, { id: client, acknowledged }, at, defaultLimits.idempotencyKeepMs),
     };
   }

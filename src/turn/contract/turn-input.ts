@@ -62,6 +62,8 @@ export type TurnInput =
       readonly context?: AsyncContext | undefined;
       /** Runs in the turn that consumes the request. */
       readonly prepare?: ((now: number) => void) | undefined;
+      /** The client has given up the call and has acknowledged it, so its answer is not kept. */
+      readonly isLate?: boolean;
     }
   /** The outcome of a call to another node. */
   | { readonly kind: "outcome"; readonly call: number; readonly outcome: Outcome<unknown>; readonly node: string }

@@ -54,7 +54,7 @@ export function consume(
 /** The answer releases the key again if a repetition may get a better answer. */
 export function takeIdempotencyKey({ state, now }: ActiveTurn, input: TurnInput & { kind: "request" }): void {
   const { origin } = input.request;
-  if (origin.kind === "external" && origin.key !== null)
+  if (origin.kind === "external" && origin.key !== null && input.isLate !== true)
     state.keys.set(origin.key, new KeyState(input.fingerprint ?? "", now));
 }
 

@@ -73,6 +73,11 @@ export function sessionKey(id: string, number: number): string {
   return `s ${id} ${number}`;
 }
 
+export function parseSessionKey(key: string): { readonly id: string; readonly number: number } {
+  const at = key.lastIndexOf(" ");
+  return { id: key.slice(2, at), number: Number(key.slice(at + 1)) };
+}
+
 /** A short digest, for places that have to tell keys apart but do not need the keys themselves. */
 export function digestOfKey(key: string): string {
   scratch.reset();
