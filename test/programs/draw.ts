@@ -19,8 +19,8 @@ import type {
 } from "./program.ts";
 
 type Operation = Step["op"];
-/** `withOverload` draws the others. */
-type Happening = Exclude<Event["op"], "pause" | "backlog">;
+/** `withOverload` and `withImpatience` draw the others. */
+type Happening = Exclude<Event["op"], "pause" | "backlog" | "giveUp">;
 
 const hourMs = 3_600_000;
 const maxDepth = 3;
@@ -108,10 +108,9 @@ const tinyLimits: Readonly<Record<string, readonly number[]>> = {
 
 export function drawProgram(seed: number): Program {
   const defaults = new Random(seed + 2 ** 28).from([undefined, undefined, "all", "odd", "even"] as const);
-  const program = {
-    ...withOverload(new Drawing(seed).program(), new Random(seed + 2 ** 30)),
-    ...(defaults && { defaults }),
-  };
+  const drawing = new Drawing(seed);
+  const overloaded = withOverload(drawing.program(), new Random(seed + 2 ** 30));
+  const program = withImpatience({ ...overloaded, ...(defaults && { defaults }) }, drawing, new Random(seed + 2 ** 27));
   const random = new Random(seed + 2 ** 29);
   if (random.chance(75)) return program;
   const at = random.below(program.history.length + 1);
@@ -132,6 +131,21 @@ function withOverload(program: Program, random: Random): Program {
   for (let pauses = random.below(3); pauses > 0; pauses--)
     insert({ op: "pause", mayFinish: random.chance(75), gap: random.below(12) });
   return { ...program, fair, limits: { ...program.limits, ...budget }, history };
+}
+
+/** Draws clients that give up, and the setting under which the requests to one owner overtake those to another. */
+function withImpatience(program: Program, drawing: Drawing, random: Random): Program {
+  if (random.chance(50)) return program;
+  const history = [...program.history];
+  for (let count = 1 + random.below(3); count > 0; count--) {
+    const calls = Array.from({ length: 2 + random.below(5) }, () => ({
+      ...drawing.callToShop(),
+      parts: Array.from({ length: random.from([1, 1, 2]) }, () => random.below(2)),
+    }));
+    const repeat = random.chance(60) && { repeatMs: random.from([0, 5, 2_000]) };
+    history.splice(random.below(history.length + 1), 0, { op: "giveUp", calls, ...repeat, gap: random.below(30) });
+  }
+  return { ...program, history, ...(random.chance(75) && { setting: "0.7" }) };
 }
 
 /** A rebuild of so few keys is over before a request from outside arrives, so the upgrade itself sends the readers. */
@@ -204,6 +218,11 @@ class Drawing {
       }),
       ...(random.chance(60) && { effects: this.#effectSetup() }),
     };
+  }
+
+  callToShop(): Message {
+    const { to, via, body } = this.#message(0);
+    return { to: to === "peer" ? "orgs/b" : to, via, body };
   }
 
   #effectSetup(): EffectSetup {

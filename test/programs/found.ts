@@ -263,6 +263,26 @@ export const found: Readonly<Record<string, Program>> = {
       { ...request("orgs/a/items/2", "alone", "join"), client: "session" },
     ],
   },
+  "a call runs although its acknowledgement has overtaken it in the round robin": {
+    ...plain,
+    fair: true,
+    defaults: "all",
+    setting: "0.7",
+    history: [
+      { op: "giveUp", calls: ["orgs/a", "orgs/a", "orgs/b"].map((to) => ({ ...message(to, "plain"), parts: [0] })) },
+    ],
+  },
+  "a call runs although its acknowledgement has overtaken it between parts": {
+    ...plain,
+    parts: 2,
+    history: [
+      {
+        op: "giveUp",
+        calls: [1, 0, 1, 0].map((part) => ({ ...message("orgs/a", "plain"), parts: [part] })),
+        repeatMs: 5,
+      },
+    ],
+  },
   "deferred messages that wait for a list stay in order": {
     ...plain,
     seed: 2203614,

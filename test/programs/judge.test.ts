@@ -84,6 +84,8 @@ const plants: Readonly<Record<string, Plant>> = {
   "6, 8: a request was never answered": (_, { requests }) => requests[0]!.answers.splice(0),
   "6: a repeated request has got another answer": (_, { requests }) =>
     requests[0]!.answers.push({ value: "r0.9", askedAfter: 2 }),
+  "6: an accepted call has never run": (_, { givenUp }) =>
+    givenUp.push({ id: "r99", outcomes: ["MK_KEY_REUSED"], wasInterrupted: false }),
   "7: an effect has never run": (_, { effectsDone }) => effectsDone.delete("r4.1"),
   "7: an effect has no idempotency key of its own": (_, { effectStarts }) =>
     effectStarts.push({ ...effectStarts[0]!, id: "r0.2", idempotencyKey: "9" }),

@@ -91,6 +91,7 @@ class Judge {
     this.#checkEffects();
     this.#checkEffectLimits();
     this.#checkRequests();
+    this.#checkGivenUp();
     this.#checkFinal(final);
     return this.#found;
   }
@@ -568,6 +569,15 @@ class Judge {
       const last = answers.at(-1);
       if (last?.error?.didNotRun === true && last.askedAfter === answers.length - 1)
         this.#expect(!hasRun, "a call has run although its error says that it certainly did not", id);
+    }
+  }
+
+  /** The node may refuse such a call as it would any other, but not as one that was answered. */
+  #checkGivenUp(): void {
+    for (const { id, outcomes, wasInterrupted } of this.#ledger.givenUp) {
+      const hasRun = this.#commit("begin", id) !== undefined;
+      const isRefused = outcomes.some((code) => code !== "ok" && code !== "MK_KEY_REUSED");
+      this.#expect(hasRun || isRefused || wasInterrupted, "6: an accepted call has never run", id);
     }
   }
 

@@ -60,6 +60,15 @@ export interface Request {
   readonly answers: (Answer & { readonly askedAfter: number })[];
 }
 
+/** A call that had reached the node when its client gave up. */
+export interface GivenUpCall {
+  readonly id: string;
+  /** What the node would have answered to these tries: "ok", or the code of an error. */
+  readonly outcomes: string[];
+  /** Whether a process has ended before the first of these outcomes. A crash loses the requests that have had no turn. */
+  wasInterrupted: boolean;
+}
+
 export interface EffectRun {
   readonly name: string;
   readonly isOfShop: boolean;
@@ -101,6 +110,7 @@ export interface FinalState {
 export class Ledger {
   readonly entries: Entry[] = [];
   readonly requests: Request[] = [];
+  readonly givenUp: GivenUpCall[] = [];
   readonly backlogs: BacklogTrial[] = [];
   readonly effectStarts: EffectRun[] = [];
   readonly effectsDone = new Set<string>();

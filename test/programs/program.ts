@@ -121,6 +121,15 @@ export type Client = "key" | "session" | "http" | "once";
 
 export type Event =
   | ({ readonly op: "request"; readonly client: Client } & Message)
+  /**
+   * A client makes these calls in one session, and gives up each when it makes the next, as the clients of earlier releases do. Each call is
+   * sent to one or two `parts`. After `repeatMs`, copies of all tries arrive that were delayed on their way.
+   */
+  | {
+      readonly op: "giveUp";
+      readonly calls: readonly (Message & { readonly parts: readonly number[] })[];
+      readonly repeatMs?: number;
+    }
   /** The first and only message to a key, which changes the key in one way and does nothing else. */
   | { readonly op: "firstWrite"; readonly change: number }
   /** The process dies before its n-th operation from now. */
@@ -161,6 +170,8 @@ export interface Program {
   readonly fair?: boolean;
   /** The versions of the app that have `defaults`. With "odd" and "even", each upgrade adds the setting or takes it back. */
   readonly defaults?: "all" | "odd" | "even" | undefined;
+  /** The value of `defaults` in those versions, if it is not "0.6". With `fair`, requests then go round robin. */
+  readonly setting?: "0.7" | undefined;
   /** A night is long enough for idempotency keys to expire after two of them, or it is short, which costs less. */
   readonly nightMs: number;
   /** The limits of the kernel that differ from the usual ones. */

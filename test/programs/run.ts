@@ -2,6 +2,7 @@
  * Runs a generated program on simulated machines, and has it judged. After the program's history everything is repaired, and time passes
  * until all work has ended. Then the state is read, all keys are erased, and the nodes are searched for what is left.
  */
+import type { Outcome } from "#maceken/base/rejection.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { Throttled } from "#maceken/index.js";
 import { setImmediate } from "node:timers/promises";
@@ -12,7 +13,7 @@ import { idOf } from "#maceken/heap/objects/mark.js";
 import { awaitedEvents, waitingCalls } from "#maceken/turn/state/waiting-calls.js";
 import { changes } from "./first-writes.ts";
 import { judge, type Violation } from "./judge.ts";
-import { type Answer, type FinalState, Ledger, type Request } from "./ledger.ts";
+import { type Answer, type FinalState, type GivenUpCall, Ledger, type Request } from "./ledger.ts";
 import { findLeftovers, findOpenWork } from "./leftovers.ts";
 import { Machines, maxTurns } from "./machines.ts";
 import { servedProbes } from "./meters.ts";
@@ -75,9 +76,12 @@ class Run {
   readonly #machines: Machines;
   readonly #requests: OpenRequest[] = [];
   readonly #firstWrites: [cell: string, change: string][] = [];
+  /** Notes in the ledger what is known only when all work has ended. */
+  readonly #atEnd: (() => void)[] = [];
   readonly #withHttp = new WeakSet<object>();
   #system!: SystemUnderTest;
   #outageUntil = 0;
+  #impatientCalls = 0;
   #heal: (() => void) | undefined;
 
   constructor(program: Program, ledger: Ledger, logs: boolean) {
@@ -102,6 +106,7 @@ class Run {
     await this.#finishWork();
     report("8: work has never ended", machines.all.flatMap(findOpenWork));
     if (found.length > 0) return found;
+    for (const note of this.#atEnd) note();
     this.final = await this.#readState();
     found.push(...judge(this.#ledger, program, this.final));
     if (found.length > 0) return found;
@@ -189,6 +194,8 @@ class Run {
     switch (event.op) {
       case "request":
         return this.#request(id, event.client, event);
+      case "giveUp":
+        return this.#giveUp(id, event);
       case "firstWrite": {
         const change = Object.keys(changes)[event.change % Object.keys(changes).length]!;
         const cell = `orgs/c/cells/${id}`;
@@ -345,6 +352,42 @@ class Run {
     // The client of a session repeats its calls by itself.
     this.#requests.push({ request, ask, isOver: client === "once" || client === "session" });
     await ask();
+  }
+
+  /** All calls arrive in one round of their parts, so that they wait for their turns together. */
+  async #giveUp(eventId: string, { calls, repeatMs }: Event & { op: "giveUp" }): Promise<void> {
+    const { shop } = this.#machines;
+    const processes = shop.map(({ isReady, process }) => (isReady ? process : null));
+    const repetitions: (() => void)[] = [];
+    for (const [index, { to, via, body, parts }] of calls.entries()) {
+      const id = `${eventId}c${index}`;
+      const number = ++this.#impatientCalls;
+      const session = { id: "impatient", number, acknowledged: number - 1 };
+      const service = to.includes("/") ? nameOfPath(to.split("/")) : to;
+      const send = (part: number, answered: (outcome: Outcome<unknown>) => void) => {
+        const { isReady, process } = shop[part % shop.length]!;
+        const request = { service, method: via, args: [id, structuredClone(body)], via: "client", session } as const;
+        if (isReady) process!.scheduler.nextRound(() => process!.driver!.submit(request, answered, true));
+      };
+      const call: GivenUpCall = { id, outcomes: [], wasInterrupted: true };
+      const isSame = () => shop.every(({ process }, part) => process === processes[part]);
+      const answered = ({ error }: Outcome<unknown>) => {
+        if (call.outcomes.length === 0) call.wasInterrupted = !isSame();
+        call.outcomes.push(error === undefined ? "ok" : failureOf(error).code);
+      };
+      this.#ledger.requests.push({ id, to, relay: undefined, isRepeated: false, answers: [] });
+      this.#ledger.givenUp.push(call);
+      this.#atEnd.push(() => {
+        if (call.outcomes.length === 0) call.wasInterrupted = !isSame();
+      });
+      for (const part of parts) {
+        send(part, answered);
+        repetitions.push(() => send(part, () => {}));
+      }
+    }
+    if (repeatMs === undefined) return;
+    await this.#advance(repeatMs);
+    for (const repeat of repetitions) repeat();
   }
 
   /** Resolves when the node has the request. No simulated event happens meanwhile, so that a seed always takes the same course. */

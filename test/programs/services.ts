@@ -730,7 +730,7 @@ const listsOf = (version: number) => lists[version % lists.length]!;
 
 export function shopOf(
   version: number,
-  { sleep: when, holds, fair = false, defaults: versions, effects: setup = {} }: Program,
+  { sleep: when, holds, fair = false, defaults: versions, setting, effects: setup = {} }: Program,
 ) {
   const { concurrency, rate, markStarts, lanes } = setup;
   const perKey = lanes === undefined ? undefined : { key: (id: string) => `${id.length % lanes}`, concurrency: 1 };
@@ -739,7 +739,8 @@ export function shopOf(
   Org.lists = listsOf(version).orgs;
   Item.lists = listsOf(version).items;
   Task.lists = listsOf(version).tasks;
-  const defaults = versions === "all" || versions === (version % 2 === 1 ? "odd" : "even") ? "0.6" : undefined;
+  const defaults =
+    versions === "all" || versions === (version % 2 === 1 ? "odd" : "even") ? (setting ?? "0.6") : undefined;
   /** Leaves an option that is true to the setting, if there is one. */
   const option = (value: boolean): boolean | undefined => (value && defaults !== undefined ? undefined : value);
   return app({ version, defaults, fair: option(fair), failure: holds ? "hold" : "answer" })

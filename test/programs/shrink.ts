@@ -22,6 +22,7 @@ export function* simplerPrograms(program: Program): Iterable<Program> {
   if (program.parts > 1) yield { ...program, parts: 1 };
   if (program.sleep !== "never") yield { ...program, sleep: "never" };
   if (program.defaults) yield { ...program, defaults: undefined };
+  if (program.setting) yield { ...program, setting: undefined };
   if (program.fair) yield { ...program, fair: false };
   if (program.holds) yield { ...program, holds: false };
   for (const name of Object.keys(program.limits)) yield { ...program, limits: without(program.limits, name) };
@@ -47,8 +48,12 @@ function* simplerScripts(script: Script): Iterable<Script> {
 }
 
 function* simplerSteps<T extends object>(step: T): Iterable<T> {
-  for (const name of ["gap", "relay", "isFinal"]) if (name in step) yield without(step, name);
+  for (const name of ["gap", "relay", "isFinal", "repeatMs"]) if (name in step) yield without(step, name);
   const { op, body, cleanup, ms } = step as Step;
+  const { calls = [] } = step as { calls?: readonly object[] };
+  for (const fewer of shorter(calls)) yield { ...step, calls: fewer };
+  for (const [index, call] of calls.entries())
+    for (const simpler of simplerSteps(call)) yield { ...step, calls: calls.with(index, simpler) };
   for (const simpler of simplerScripts(cleanup ?? [])) yield { ...step, cleanup: simpler };
   if (ms !== undefined && ms > 0) yield { ...step, ms: 0 };
   if (body !== undefined && op !== "flood")
