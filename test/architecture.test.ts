@@ -15,6 +15,7 @@ import {
   allowed,
   allowedPackages,
   crowdRule,
+  closedTurnRule,
   cycleRule,
   deadFileRule,
   doorRule,
@@ -256,6 +257,12 @@ describe("rooms and imports", () => {
     finds(turnFieldsRule, withField("#count = 0"), /count of ActiveTurn has no rule/);
     finds(turnFieldsRule, withField("readonly #seen = new Set()"), /seen of ActiveTurn has no rule/);
     finds(turnFieldsRule, withField("count = 0"), /can assign the field count/);
+    holds(closedTurnRule);
+    const keys = 'import "../contract/field-rules.ts";\nexport class Keys {\n  count = 0;\n}\n';
+    const own = "src/turn/current/keys.ts";
+    finds(closedTurnRule, { [own]: keys, "src/turn/a.ts": "let keys: Keys;" }, /a\.ts: the fields of Keys can be/);
+    finds(closedTurnRule, { [own]: `${keys}export type Entered = Keys;` }, /keys\.ts: the fields of Keys can be/);
+    finds(closedTurnRule, { [own]: `${keys}export function find(): Keys {}` }, /keys\.ts: the fields of Keys can be/);
   });
 
   test("no two rooms export the same name", () => {

@@ -432,6 +432,25 @@ export const deadFileRule =
     return files.filter(({ path }) => !named.has(path)).map(({ path }) => `${path} is imported by nothing`);
   };
 
+/**
+ * Other files get the state of a turn only as `Readonly`: they do not name its classes in another way, and the file of such a class does
+ * not give it out as a result, a field or an alias.
+ */
+export const closedTurnRule: Rule = (files) =>
+  files
+    .filter(({ path, text }) => path.includes("/turn/current/") && text.includes('/field-rules.ts"'))
+    .flatMap((own) =>
+      [...own.text.matchAll(/^(?:export )?class (\w+)/gm)].flatMap(([, type]) => {
+        const givenOut = new RegExp(`(?:\\): |type \\w+ = |^ {2}(?:readonly )?\\w+: )(?:readonly )?${type}\\b`, "m");
+        const named = new RegExp(`(?<!Readonly<|new |\`)\\b${type}\\b`);
+        const isOpenIn = (file: SourceFile): boolean =>
+          file === own ? givenOut.test(file.text) : named.test(file.text.replaceAll(/^import [^;]*;/gm, ""));
+        return files
+          .filter((file) => file.text.includes(type!) && isOpenIn(file))
+          .map(({ path }) => `${path}: the fields of ${type} can be assigned, because it is not Readonly`);
+      }),
+    );
+
 /** The compiler asks for a rule for each public field of a turn's state, but cannot see private ones. Nor may `ActiveTurn` have an open field. */
 export const turnFieldsRule: Rule = (files) =>
   files.flatMap(({ path, text }) => {

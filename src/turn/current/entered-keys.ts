@@ -1,7 +1,9 @@
 /**
  * What one turn knows about keyed services: the keys that it has entered, and the one whose code runs now. It ends with the turn, so
  * an undone turn leaves nothing behind. keys/key-opener.ts enters keys, and keys/finishing.ts acts on them at the end of the turn.
+ * Other files read the fields, and change them only through the methods.
  */
+import { assert } from "../../base/assert.ts";
 import { appended, none } from "../../base/short-list.ts";
 import type { CopyImage } from "../../heap/images/copy-image.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
@@ -73,7 +75,9 @@ export interface Owned {
   owner?: object | null;
 }
 
-export class EnteredKey {
+export type EnteredKey = Readonly<KeyInTurn>;
+
+class KeyInTurn {
   readonly service: object;
   /** Whether the turn's input is for the key. Any other key is the callee of direct calls. */
   readonly isOwn: boolean;
@@ -137,13 +141,117 @@ export class EnteredKey {
     const values = this.watched.length === 0 ? none : this.watched.map((value) => ({ ...value }));
     return () => {
       rollBackFields();
-      this.computedRows = undefined;
+      this.forgetRows();
       for (const [at, value] of values.entries()) Object.assign(this.watched[at]!, value);
     };
   }
+
+  // ---- who has changed the key
+
+  /** The turn's own message only reads. Hooks may still change a key that is in the heap, and a copy has to wake for that. */
+  noteOnlyRead(): void {
+    this.changedBy = this.state === "asleep" ? "nothing" : "hooks";
+  }
+
+  /** Other code than a handler has changed the key. A handler that has changed it too stays to blame. */
+  noteChange(): void {
+    if (this.changedBy === "nothing") this.changedBy = "hooks";
+  }
+
+  blameHandler(): void {
+    this.changedBy = "handler";
+  }
+
+  /** The turn commits without this new key. */
+  dropUnborn(): void {
+    assert(this.isNew, "only a new key can be left out of a commit");
+    this.changedBy = "nothing";
+  }
+
+  // ---- sleep
+
+  beginWaking(): void {
+    assert(this.state === "asleep", "only a sleeping key begins to wake");
+    this.state = "waking";
+  }
+
+  rollBackWaking(): void {
+    this.state = "asleep";
+  }
+
+  finishWaking(): void {
+    assert(this.state === "waking", "a key is in the node's tables before it leaves the sorted files");
+    this.state = "awake";
+  }
+
+  sleepFromBirth(copy: KeyCopy): void {
+    assert(this.isNew, "only a new key falls asleep in a turn that has entered it");
+    this.state = "asleep";
+    this.copy = copy;
+  }
+
+  sleepOnWith(image: CopyImage): void {
+    assert(this.state === "asleep", "a key that has begun to wake gets no new image");
+    this.visit = { image, rows: new Map(), stored: undefined };
+  }
+
+  // ---- the key's code
+
+  /** Begins to watch the values that `select` returns. The key counts as prepared even if that throws. */
+  prepare<Ports>(select: (service: object, ports: Ports) => readonly WatchedValue[], ports: Ports): void {
+    this.isPrepared = true;
+    this.watched = select(this.service, ports);
+  }
+
+  beginRestart(): void {
+    this.hasUndoableRestart = true;
+  }
+
+  /** `hasChanged`: whether the hook has stored or started anything. */
+  finishRestart(hasChanged: boolean): void {
+    this.hasStarted = true;
+    this.hasUndoableRestart = hasChanged;
+  }
+
+  /** A `restarted()` that has changed nothing counts as done, although the savepoint around it was rolled back. */
+  keepRestart(): void {
+    this.hasStarted = true;
+  }
+
+  /** A direct call begins, which may change the key's rows. The call that has made the key gives no `path`. */
+  beginCall(path?: KindKey): void {
+    if (path !== undefined) this.knownPath = path;
+    this.forgetRows();
+    this.depth++;
+  }
+
+  /** The handler of a direct call that may write has returned, and the key's rows are staged. */
+  finishWrite(): void {
+    this.isErasedByCall = this.fate === "erased";
+  }
+
+  endCall(): void {
+    this.depth--;
+    assert(this.depth >= 0, "only a call that has begun ends");
+  }
+
+  // ---- rows that need not be computed again at the end of the turn
+
+  rememberAllRows(rows: Map<DeclaredList, StoredRows | undefined>): void {
+    this.computedRows = rows;
+  }
+
+  rememberRows(list: DeclaredList, rows: StoredRows | undefined): void {
+    this.computedRows ??= new Map();
+    this.computedRows.set(list, rows);
+  }
+
+  forgetRows(): void {
+    this.computedRows = undefined;
+  }
 }
 
-const saveKeyFields = saverOf<EnteredKey>({
+const saveKeyFields = saverOf<KeyInTurn>({
   service: "fixed",
   isOwn: "fixed",
   isNew: "fixed",
@@ -243,7 +351,7 @@ export class EnteredKeys {
   getOrAdd(service: object, isOwn = true): EnteredKey {
     const known = this.find(service);
     if (known !== undefined) return known;
-    const key = new EnteredKey(service, isOwn);
+    const key = new KeyInTurn(service, isOwn);
     if (this.all.length === 1) this.byService = new Map([[this.all[0]!.service, this.all[0]!]]);
     this.byService?.set(service, key);
     this.all = appended(this.all, key);
@@ -251,13 +359,20 @@ export class EnteredKeys {
   }
 
   addCopy(copy: KeyCopy, isOwn: boolean): EnteredKey {
-    const key = this.getOrAdd(copy.service, isOwn);
+    const key: KeyInTurn = this.getOrAdd(copy.service, isOwn);
     key.state = "asleep";
     key.copy = copy;
     if (isOwn) return key;
     this.copiedCallees ??= new Map();
     this.copiedCallees.set(copy.name, key);
     return key;
+  }
+
+  /** Adds a key whose stored work the first turn of a process continues. No message is to blame for its rows. */
+  addAtStart(service: object): void {
+    if (this.find(service) !== undefined) return;
+    const key: KeyInTurn = this.getOrAdd(service);
+    key.changedBy = "hooks";
   }
 
   /** Finds a key that the table of awake keys does not have: a copy, or the turn's own new key. */
@@ -279,6 +394,12 @@ export class EnteredKeys {
     this.copiedCallees?.delete(key.name!);
   }
 
+  /** Takes out the current key, whose upgraded copy the pass stores by itself. */
+  leave(key: EnteredKey): void {
+    this.remove(key);
+    this.currentKey = undefined;
+  }
+
   /** Returns a function that takes back the writing calls and removals from now on. */
   save(): Rollback {
     const rollBackFields = saveFields(this);
@@ -293,6 +414,30 @@ export class EnteredKeys {
   enter(service: object): EnteredKey {
     this.currentKey = service;
     return this.getOrAdd(service);
+  }
+
+  /** Like `enter`, for a key that was added already. A callee is current until `returnTo`. */
+  switchTo(key: EnteredKey): void {
+    this.currentKey = key.service;
+  }
+
+  /** No key is current while the callee of a direct call is opened. */
+  beginCallee(name: string): void {
+    this.currentKey = undefined;
+    this.calleeName = name;
+  }
+
+  /** Ends a direct call. The arguments are `currentKey` and `calleeName` from before `beginCallee`. */
+  returnTo(caller: object | undefined, calleeName: string | undefined): void {
+    this.currentKey = caller;
+    this.calleeName = calleeName;
+  }
+
+  /** Call it before the handler of a direct call that may write. */
+  beginWrite(callee: EnteredKey): void {
+    assert(callee.depth > 0, "a callee is written only during a call of it");
+    callee.blameHandler();
+    this.hasWritingCalls = true;
   }
 
   /** Runs `run` with this current key, and then returns to the one before. */
@@ -316,7 +461,23 @@ export class EnteredKeys {
       this.unowned = undefined;
     }
     for (const work of unowned) work.owner = this.currentKey;
-    return this.getOrAdd(this.currentKey, isOwn);
+    const key: KeyInTurn = this.getOrAdd(this.currentKey, isOwn);
+    key.isNew = true;
+    key.hasStarted = true;
+    return key;
+  }
+
+  noteNewborn(newborn: NewKey): void {
+    this.newborn = newborn;
+  }
+
+  /** The `restarted()` of the turn's own key has changed something. */
+  noteRestart(key: EnteredKey): void {
+    if (key.changedBy === "hooks") this.restartedReader = key;
+  }
+
+  expectUnknownCode(): void {
+    this.runsUnknownCode = true;
   }
 
   /** Stores in a new promise or deferred reply which key it belongs to. Where that is unknown, work/key-of-work.ts finds it later. */
@@ -331,17 +492,55 @@ export class EnteredKeys {
   }
 
   end(service: object): void {
-    const key = this.getOrAdd(service);
+    const key: KeyInTurn = this.getOrAdd(service);
     if (key.fate === "kept") key.fate = "ended";
     this.hasRemovals = true;
   }
 
   erase(service: object, name: string): void {
-    this.getOrAdd(service).fate = "erased";
+    const key: KeyInTurn = this.getOrAdd(service);
+    key.fate = "erased";
     this.erasedNames ??= new Set();
     if (!this.erasedNames.has(name)) this.erasedInOrder = appended(this.erasedInOrder, name);
     this.erasedNames.add(name);
     this.hasRemovals = true;
+  }
+
+  // ---- waking
+
+  /** Returns true only the first time in a turn. */
+  claimRoom(): boolean {
+    if (this.hasRoom) return false;
+    this.hasRoom = true;
+    return true;
+  }
+
+  beginTrial(trial: WakingWatch): void {
+    assert(this.all.length === 0, "a trial has a turn of its own");
+    this.trial = trial;
+  }
+
+  whileUpgrading(upgrade: () => void): void {
+    assert(!this.isUpgrading, "an upgrade wakes no other key");
+    this.isUpgrading = true;
+    try {
+      upgrade();
+    } finally {
+      this.isUpgrading = false;
+    }
+  }
+
+  /** No handler has run on this copy, so only the code of its upgrade can change it. */
+  noteLoaded(key: KeyInTurn, upgradeRunsCode: boolean): void {
+    // A trial is strict about rows, because it is there to find failures before a deployment.
+    if (upgradeRunsCode) key.changedBy = this.trial === undefined ? "hooks" : "handler";
+    else key.changedBy = "nothing";
+    key.isRemovedByUpgrade = !key.isOwn && key.fate !== "kept";
+  }
+
+  noteWokenCall(call: number): void {
+    this.wokenCalls ??= new Set();
+    this.wokenCalls.add(call);
   }
 }
 

@@ -15,7 +15,7 @@ export interface TurnBase {
   readonly turnNumber: number;
   readonly sender: Sender;
   readonly outputs: TurnOutputs;
-  readonly entered: EnteredKeys;
+  readonly entered: Readonly<EnteredKeys>;
   readonly request: Readonly<TurnRequest>;
   /** The reply of a new call to this node or another one. */
   newReply(node: string, what: string): ReplyState;

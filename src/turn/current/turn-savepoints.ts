@@ -8,7 +8,7 @@ import type { EnteredKey, EnteredKeys } from "./entered-keys.ts";
 import { assert } from "../../base/assert.ts";
 
 interface SavedTurn {
-  readonly entered: EnteredKeys;
+  readonly entered: Readonly<EnteredKeys>;
   /** How many objects the turn has changed, and how many messages, effects and timers it has started. */
   readonly changeCount: number;
   /** Returns a function that takes back what the turn collects from now on. */

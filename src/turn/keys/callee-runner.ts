@@ -87,15 +87,13 @@ export class CalleeRunner {
     const { entered } = turn;
     const { lastFacadeService } = turn.code;
     const { currentKey: caller, calleeName } = entered;
-    entered.currentKey = undefined;
-    entered.calleeName = name;
+    entered.beginCallee(name);
     turn.savepoints.callers.push(caller);
     try {
       return this.#jobs.call(caller, run);
     } finally {
       turn.savepoints.callers.pop();
-      entered.currentKey = caller;
-      entered.calleeName = calleeName;
+      entered.returnTo(caller, calleeName);
       turn.code.noteFacade(lastFacadeService);
     }
   }
@@ -104,23 +102,21 @@ export class CalleeRunner {
     const key = this.#callees.open(call.request, call.entry, call.what);
     if (key === undefined)
       return this.#turn.savepoints.atomically(undefined, () => withCopiedError(call, () => this.#makeAndWrite(call)));
-    this.#turn.entered.currentKey = key.service;
-    key.knownPath = call.path;
-    key.computedRows = undefined;
-    key.depth++;
+    this.#turn.entered.switchTo(key);
+    key.beginCall(call.path);
     try {
       return this.#opener.needsRestart(key) ? this.#restartAndHandle(call, key) : this.#handle(call, key);
     } finally {
-      key.depth--;
+      key.endCall();
     }
   }
 
   #makeAndWrite(call: CalleeCall): unknown {
     const earlier = this.#failuresSoFar();
     const key = this.#callees.make(call.request.service);
-    key.depth++;
+    key.beginCall();
     const result = this.#write(call, key, earlier);
-    key.depth--;
+    key.endCall();
     return result;
   }
 
@@ -134,8 +130,7 @@ export class CalleeRunner {
     const turn = this.#turn;
     this.#opener.prepare(turn, key);
     const handle = this.#dispatch(call, key);
-    key.changedBy = "handler";
-    turn.entered.hasWritingCalls = true;
+    turn.entered.beginWrite(key);
     const result = copyResult(handle(), call.what);
     if (key.isCalledBack) {
       this.#jobs.keepFor(key.service);
@@ -144,7 +139,7 @@ export class CalleeRunner {
       this.#settle(key, earlier);
       this.#lists.stage(turn, key);
     }
-    key.isErasedByCall = key.fate === "erased";
+    key.finishWrite();
     return result;
   }
 
@@ -182,7 +177,7 @@ export class CalleeRunner {
       handled === undefined ? hasChanged : call.entry.readOnly !== true;
     const handled = turn.savepoints.atomically(key, restart, keeps);
     if (handled !== undefined) return handled.result;
-    key.hasStarted = true;
+    key.keepRestart();
     return this.#handle(call, key);
   }
 
@@ -198,7 +193,7 @@ export class CalleeRunner {
       this.#settle(key, earlier);
     };
     if (!this.#opener.restart(turn, key, () => withCopiedError(call, runHook))) return false;
-    if (key.changedBy === "nothing") key.changedBy = "hooks";
+    key.noteChange();
     if (key.state !== "awake") this.#opener.requireRoom(turn);
     this.#opener.adopt(turn, key);
     return true;

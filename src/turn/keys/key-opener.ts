@@ -109,7 +109,7 @@ export class KeyOpener {
     turn.ports.watch?.begins(name, "waking");
     if (cached === undefined) return wakeKey(turn, this.#ports, sleeper);
     const key = turn.entered.addCopy(cached, true);
-    key.changedBy = "nothing";
+    turn.entered.noteLoaded(key, false);
     this.adopt(turn, key);
     finishWaking(turn, sleepers, key);
   }
@@ -128,7 +128,6 @@ export class KeyOpener {
   upgradeCallee(turn: ActiveTurn, sleeper: Sleeper): EnteredKey {
     const wake = (): EnteredKey => {
       const key = adoptSleeper(turn, this.#ports, sleeper, false);
-      key.isRemovedByUpgrade = key.fate !== "kept";
       this.#ports.heap.requireStorable(key.copy!.group.roots);
       watchGroup(key.copy!.group);
       turn.savepoints.noteUpgraded(key.copy!.group.objects);
@@ -152,8 +151,6 @@ export class KeyOpener {
   make(turn: ActiveTurn, name: string, isOwn: boolean, admit: (key: EnteredKey) => void): EnteredKey {
     const construct = (): object => turn.code.within("constructing", name, () => this.#construct(name));
     const key = turn.entered.construct(construct, isOwn);
-    key.isNew = true;
-    key.hasStarted = true;
     admit(key);
     callHook(key.service, "born");
     return key;
@@ -173,8 +170,7 @@ export class KeyOpener {
   prepare(turn: ActiveTurn, key: EnteredKey): void {
     if (key.isPrepared) return;
     this.#ports.indexes().lists.enter(turn, key);
-    key.isPrepared = true;
-    key.watched = watchedBy(key.service, turn.ports);
+    key.prepare(watchedBy, turn.ports);
   }
 
   /** Whether the key has a `restarted()`, and this is its first use since the process began or the key was loaded. */
@@ -191,14 +187,13 @@ export class KeyOpener {
     const rejectionCount = unhandledRejections().length;
     const run = (): boolean => {
       if (key.hasUndoableRestart) this.#ports.volatiles.beforeSecondRestart(turn, key);
-      key.hasUndoableRestart = true;
+      key.beginRestart();
       runHook();
       const hasLeftWork = hasReadyJobs() || unhandledRejections().length > rejectionCount;
       return hasLeftWork || turn.startedCount !== startedCount || key.fate !== "kept" || savepoints.hasStoredWrites;
     };
     const hasChanged = savepoints.atomically(undefined, run, (changed) => changed);
-    key.hasStarted = true;
-    key.hasUndoableRestart = hasChanged;
+    key.finishRestart(hasChanged);
     if (!hasChanged) this.#ports.started.add(key.service);
     return hasChanged;
   }
@@ -207,8 +202,7 @@ export class KeyOpener {
 
   /** Before the turn brings a key into the heap: has it wait while the sweep is behind. Only its first such key can make it wait. */
   requireRoom(turn: ActiveTurn): void {
-    if (turn.entered.hasRoom) return;
-    turn.entered.hasRoom = true;
+    if (!turn.entered.claimRoom()) return;
     if (turn.ports.isCrowded?.() !== true) return;
     if (turn.isRepeatable) throw waitForDisk(turn, { kind: "room" });
     this.#owesRoom = true;

@@ -53,8 +53,8 @@ export class OwnKeys {
     if (key === undefined) return this.#make(turn, request);
     const { service } = key;
     if (!this.#indexes().isLive) noteKeyed(service, name);
-    turn.entered.currentKey = service;
-    if (onlyReads(classOfService(service), method)) key.changedBy = key.state === "asleep" ? "nothing" : "hooks";
+    turn.entered.switchTo(key);
+    if (onlyReads(classOfService(service), method)) key.noteOnlyRead();
     this.prepare(turn, key);
     return service;
   }
@@ -77,7 +77,7 @@ export class OwnKeys {
     // What `born()` has made ready must not count as the doing of a handler that only reads.
     if (entry?.readOnly === true && hasAsyncWork()) turn.work.run();
     this.#opener.prepare(turn, key);
-    turn.entered.newborn = new Newborn(turn, this.#heap, key, entry, firstDirty);
+    turn.entered.noteNewborn(new Newborn(turn, this.#heap, key, entry, firstDirty));
     return key.service;
   }
 
@@ -88,7 +88,7 @@ export class OwnKeys {
     const runHook = (): void => callHook(key.service, "restarted");
     if (!turn.savepoints.uncounted(() => this.#opener.restart(turn, key, runHook))) return;
     if (key.changedBy === "nothing") this.#wakeReader(turn, key);
-    if (key.changedBy === "hooks") turn.entered.restartedReader = key;
+    turn.entered.noteRestart(key);
   }
 
   /**
@@ -108,7 +108,7 @@ export class OwnKeys {
     if (restartedReader === undefined || !isLive || !lists.mayEnterOccupied(turn, restartedReader)) return true;
     if (turn.request.outcome !== undefined) return false;
     // A request that has to wait must be stored, so its key is checked like one that a handler has changed.
-    restartedReader.changedBy = "handler";
+    restartedReader.blameHandler();
     return true;
   }
 
@@ -121,7 +121,7 @@ export class OwnKeys {
     const name = key.name!;
     if (!isLive || hasWork(key.copy!) || kinds.keyOf(name) === undefined)
       throw waitForDisk(turn, { kind: "keys", name });
-    key.changedBy = "hooks";
+    key.noteChange();
     this.#opener.adopt(turn, key);
   }
 }
@@ -135,6 +135,6 @@ function hasDoneMore(turn: ActiveTurn, { fate, state, copy }: EnteredKey): boole
 /** An undo would also take back the upgrades of callees, which the answer may show. Returns false if the new key has left something that needs one. */
 function dropWithoutUndo({ entered, hasWork }: ActiveTurn, { key, isSelfContained }: NewKey): boolean {
   if (entered.all.length === 1 || !isSelfContained || hasWork) return false;
-  key.changedBy = "nothing";
+  key.dropUnborn();
   return true;
 }

@@ -74,7 +74,7 @@ export class SleeperUpgrades {
     const copy = { name, service: group.roots[0]!, sleeper, group };
     noteKeyed(copy.service, name);
     const key = entered.addCopy(copy, true);
-    key.changedBy = "hooks";
+    entered.noteLoaded(key, true);
     if (hasWork(copy)) adoptKey(turn, this.#ports, key);
     const { changeCount } = turn;
     upgradeWoken(turn, this.#ports, sleeper, group);
@@ -86,8 +86,7 @@ export class SleeperUpgrades {
       finishWaking(turn, this.#ports.sleepers, key);
       return undefined;
     }
-    entered.remove(key);
-    entered.currentKey = undefined;
+    entered.leave(key);
     this.#suspect = undefined;
     watchGroup(group);
     return { ...copy, sleeper: withImage(state, copy, image) };

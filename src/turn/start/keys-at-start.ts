@@ -35,7 +35,7 @@ export function beginKeys(
   if (state.sorted?.erasedUpTo !== undefined) delete touch(state.sorted).erasedUpTo;
   adoptEndedOfOldReleases(state, suspects);
   adoptLastEffects(state, keys.indexes, suspects);
-  turn.entered.runsUnknownCode = true;
+  turn.entered.expectUnknownCode();
 }
 
 function storeKinds(state: NodeState, { all }: Kinds): void {
@@ -55,8 +55,7 @@ function storeKinds(state: NodeState, { all }: Kinds): void {
 export function enterAtStart({ entered, state }: ActiveTurn, service: object | undefined): void {
   if (service === undefined) return;
   requireVolatiles(service);
-  if (state.lists === undefined) return;
-  if (entered.find(service) === undefined) entered.getOrAdd(service).changedBy = "hooks";
+  if (state.lists !== undefined) entered.addAtStart(service);
 }
 
 /** Runs a hook of one key, with the functions that it makes ready, so that the work which they start belongs to that key. */

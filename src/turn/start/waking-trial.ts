@@ -28,7 +28,7 @@ export function wakeOnTrial(
     trial.loaded(stored);
   };
   try {
-    turn.entered.trial = { ...trial, loaded };
+    turn.entered.beginTrial({ ...trial, loaded });
     keyed.wake(turn, name);
     turn.settleSends();
     finishEntered(turn, keyed.indexes, heap);
