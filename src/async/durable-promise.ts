@@ -28,6 +28,10 @@ export class DurablePromise {
   declare isWatched?: true;
   /** The program has passed this promise to `this.turn.cancel`, so its end with MK_CANCELLED is no failure. */
   declare isCancelled?: true;
+  /** Only in the result of a barrier (join-barrier.ts). `settle` does nothing until the barrier removes this field. */
+  declare cancellation?: Cancellation;
+  /** The function was cancelled in a call that has a barrier, and has not gone on since, except in `catch` and `finally` blocks. */
+  declare mayCleanUp?: true;
   /** Only in a promise that `closePromise` has settled: the source that it had. */
   declare closedSource?: object;
   /** In an app with keys, for the promise of a reply or timer: the keyed service that waits, or null for a named one (turn/work/key-of-work.ts). */
@@ -38,6 +42,11 @@ export class DurablePromise {
     if (typeof source === "function")
       throw new MaceKenError("MK_AWAIT_CALLBACK", "`new Promise(…)` was called in durable code");
     this.source = source;
+  }
+
+  /** True for the promise of `this.turn.within`. */
+  get hasTimeLimit(): boolean {
+    return false;
   }
 
   /** Lets a promise that was closed wait for its source again. */
@@ -64,6 +73,19 @@ export class DurablePromise {
 registerClass(DurablePromise, "maceken#DurablePromise");
 describeAs(DurablePromise, "a promise");
 
+/** The state of a barrier (join-barrier.ts). */
+export interface Cancellation {
+  readonly error: Error;
+  /** Whether `allSettled` or `any` is among the joins. They pass on no error of an operand, so the barrier rejects with `error`. */
+  readonly absorbsErrors: boolean;
+  /** The joins and their other operands, such as effects and sleeps. The call stops waiting for them if the barrier rejects. */
+  readonly waits: readonly DurablePromise[];
+  /** The number of functions that have caught the error and have not ended. */
+  survivors: number;
+  /** The barrier will reject with this error. */
+  failure: { readonly error: unknown } | undefined;
+}
+
 /** The source of a race or a join. */
 export interface Combination {
   /** Returns a new promise over the same operands. */
@@ -75,6 +97,7 @@ export function closePromise(promise: DurablePromise): void {
   const written = touch(promise);
   if (written.source !== null) written.closedSource = written.source;
   written.waiters = null;
+  if (written.cancellation !== undefined) delete written.cancellation;
   settle(promise, true, undefined);
 }
 
@@ -212,10 +235,10 @@ export function replaceWaiter(promise: DurablePromise, before: Waiter, after: Wa
   }
 }
 
-/** Returns the waiter that has waited longest. */
+/** Returns the waiter that has waited longest, preferring those that still need the outcome. */
 export function firstWaiterOf(promise: DurablePromise): Waiter | undefined {
   const waiters = waitersOf(promise);
-  return waiters.find((each) => !isVacancy(each)) ?? waiters[0];
+  return waiters.find(needsOutcome) ?? waiters.find((each) => !isVacancy(each)) ?? waiters[0];
 }
 
 export function waitersOf({ waiters }: DurablePromise): readonly Waiter[] {
@@ -224,12 +247,16 @@ export function waitersOf({ waiters }: DurablePromise): readonly Waiter[] {
 
 /** False if nothing waits for the promise, or only a race, a join or a time limit that is decided already. */
 export function isOutcomeNeeded(promise: DurablePromise): boolean {
-  return waitersOf(promise).some(({ passesTo }) => passesTo === undefined || passesTo.state === pending);
+  return waitersOf(promise).some(needsOutcome);
+}
+
+function needsOutcome({ passesTo }: Waiter): boolean {
+  return passesTo === undefined || passesTo.state === pending;
 }
 
 /** Settles the promise with a plain value or an error. Does nothing if it has settled already. */
 export function settle(promise: DurablePromise, ok: boolean, value: unknown): void {
-  if (promise.state !== pending) return;
+  if (promise.state !== pending || promise.cancellation !== undefined) return;
   const written = touch(promise);
   const { waiters, source } = written;
   written.state = ok ? fulfilled : rejected;
@@ -275,7 +302,9 @@ class Adoption implements Waiter {
   }
 
   settled(): void {
-    subscribe(this.#inner, new Forward(this.#promise));
+    // A cancellation may have put a barrier between the two.
+    const { source } = this.#promise;
+    subscribe(source instanceof DurablePromise ? source : this.#inner, new Forward(this.#promise));
   }
 }
 

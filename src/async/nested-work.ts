@@ -4,7 +4,7 @@
  */
 import { saveLeftPromises } from "./left-promises.ts";
 import { appendJobs, type Jobs, saveUnhandled, swapJobs } from "./ready-jobs.ts";
-import { saveCancellations } from "./suspended-calls.ts";
+import { saveCancellations } from "./cancel-call.ts";
 
 /** Returns a function that forgets the rejections and cancellations from now on. Promises and frames are in the heap, which undoes them itself. */
 export function saveAsyncWork(): () => void {

@@ -6,13 +6,14 @@
 import { touch, touchKey } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import { abortCount, throwIfAbortedSince } from "./aborted-turn.ts";
+import { barrierOf, settleOperand } from "./join-barrier.ts";
 import { type Combination, DurablePromise, Forward, promiseOf, settle, subscribe } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
 
 type JoinKind = "all" | "allSettled" | "any";
 
 /** The state of one `Promise.all`, `allSettled` or `any`. */
-class Join implements Combination {
+export class Join implements Combination {
   readonly kind: JoinKind;
   readonly result: DurablePromise;
   readonly values: unknown[] = [];
@@ -43,7 +44,7 @@ class Join implements Combination {
   }
 }
 
-class JoinPart implements Waiter {
+export class JoinPart implements Waiter {
   readonly join: Join;
   readonly index: number;
 
@@ -58,6 +59,7 @@ class JoinPart implements Waiter {
 
   settled(ok: boolean, value: unknown): void {
     const { join } = this;
+    if (barrierOf(join.result) === join) return settleOperand(join, this.index, ok, value);
     if (join.kind !== "allSettled" && ok !== (join.kind === "all")) return settle(join.result, ok, value);
     const entry =
       join.kind !== "allSettled" ? value : ok ? { status: "fulfilled", value } : { status: "rejected", reason: value };

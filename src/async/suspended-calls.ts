@@ -1,33 +1,24 @@
 /**
  * Suspended calls, seen from outside: which functions a promise waits for, where they wait and with what variables, and
- * how they are cancelled. Reads frames (the stored state of one call of a function, call-frame.ts) and nothing else of
+ * how they are ended. Reads frames (the stored state of one call of a function, call-frame.ts) and nothing else of
  * the node.
  */
 import { splitClassName } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { classOfInstance, isOfUnloadedClass, StandInRecord } from "../heap/classes/class-registry.ts";
-import {
-  type CallFrame,
-  frameFields,
-  isRunning,
-  runningFrame,
-  whenNoneRuns,
-  afterStepCount,
-  keepAfterSteps,
-} from "./call-frame.ts";
+import { type CallFrame, frameFields } from "./call-frame.ts";
 import {
   DurablePromise,
   isOutcomeNeeded,
   pending,
-  rejected,
   settle,
   subscribe,
   unsubscribe,
   waitersOf,
 } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";
-import { leave, noteCancelledWait } from "./left-promises.ts";
-import { enqueue, type Waiter, wasThrownHere } from "./ready-jobs.ts";
+import { leave } from "./left-promises.ts";
+import type { Waiter } from "./ready-jobs.ts";
 import { beginUnwinding, type UndoneRuns } from "./unwinding.ts";
 
 /** The suspended functions that a promise waits for, callers before what they call. */
@@ -68,7 +59,7 @@ export function childrenOf(source: object): (DurablePromise | null)[] {
  * Throws `error` at the await of the frame, as a job, so that its `catch` and `finally` blocks run. The frame no longer
  * waits for its promise. Does nothing if the function has ended.
  */
-function cancelFrame(frame: CallFrame, error: unknown): void {
+export function cancelFrame(frame: CallFrame, error: unknown): void {
   if (frame.$result.state !== pending) return;
   const reason = new DurablePromise(null);
   if (frame.$awaits !== null) {
@@ -81,95 +72,6 @@ function cancelFrame(frame: CallFrame, error: unknown): void {
 }
 
 /**
- * Cancels a call at the awaits of its innermost functions. The error reaches the outer functions as any error does. A
- * call whose function has ended, and has returned a promise, ends with the error. If a function of the call is running,
- * it first goes on to its next await or to its end.
- */
-export function cancelCall(promise: DurablePromise, error: Error): void {
-  const frames = [...framesBelow(promise)];
-  const running = frames.find(isRunning);
-  if (running !== undefined) {
-    const caller = waiterAbove(running, (waiter): waiter is CallFrame => frames.includes(waiter as CallFrame));
-    selfCancelled = running;
-    whenNoneRuns(() => cancelAfterStep(promise, error, running, caller));
-    return;
-  }
-  noteWaitsOf(promise, frames);
-  if (frames.length === 0) {
-    abandonCall(promise);
-    settle(promise, false, error);
-  }
-  for (const frame of frames) if (isEmpty(framesBelow(frame.$awaits))) cancelFrame(frame, error);
-}
-
-function noteWaitsOf(call: DurablePromise, frames: readonly CallFrame[]): void {
-  const privates = new Set(frames.filter(awaitsNewTimer).map(({ $awaits }) => $awaits));
-  const promises = new Set([call, ...frames.map(({ $awaits }) => $awaits)]);
-  // The loop also visits the promises that it adds.
-  for (const promise of promises) {
-    if (promise === null || promise.source === null || isFrame(promise.source)) continue;
-    noteCancelledWait({ promise, source: promise.source, isPrivate: privates.has(promise) });
-    for (const child of childrenOf(promise.source)) promises.add(child);
-  }
-}
-
-/** Whether the function waits at `await this.turn.sleep(…)` or `await this.turn.within(…)`. A stopped node has no code to tell by. */
-function awaitsNewTimer({ $facts, $at }: Partial<CallFrame>): boolean {
-  const [, , text = ""] = $facts?.sites?.().find(([at]) => at === $at) ?? [];
-  return /^this\.turn\.(?:sleep|within)\(/.test(text);
-}
-
-let selfCancelled: CallFrame | undefined;
-
-/** Returns a function that forgets the cancellations of running functions from now on. */
-export function saveCancellations(): () => void {
-  const frame = selfCancelled;
-  const count = afterStepCount();
-  return () => {
-    selfCancelled = frame;
-    keepAfterSteps(count);
-  };
-}
-
-/** Whether the running function has cancelled its own call, so that its next await throws. */
-export function isCancellationPending(): boolean {
-  return selfCancelled !== undefined && selfCancelled === runningFrame();
-}
-
-/** `frame` has cancelled the call while it was running. `caller`: the function of that call that waited for it. */
-function cancelAfterStep(promise: DurablePromise, error: Error, frame: CallFrame, caller: CallFrame | undefined): void {
-  selfCancelled = undefined;
-  if (hasJustThrown(frame.$result)) {
-    enqueue(new LaterCancellation(promise, error), true, undefined, null);
-    return;
-  }
-  cancelCall(promise, error);
-  // The caller may wait for other functions too, and the result would still decide a `Promise.race`.
-  if (caller !== undefined && frame.$result.state !== pending) cancelFrame(caller, error);
-}
-
-function hasJustThrown(promise: DurablePromise | null): boolean {
-  return promise?.state === rejected && wasThrownHere(promise.value);
-}
-
-/** The job that cancels a call after a thrown error has reached its functions, so that it hides no bug. It never persists. */
-class LaterCancellation implements Waiter {
-  readonly #promise: DurablePromise;
-  readonly #error: Error;
-
-  constructor(promise: DurablePromise, error: Error) {
-    this.#promise = promise;
-    this.#error = error;
-  }
-
-  settled(): void {
-    const isUnderWay = [...framesBelow(this.#promise)].some(({ $awaits }) => hasJustThrown($awaits));
-    if (isUnderWay) enqueue(this, true, undefined, null);
-    else cancelCall(this.#promise, this.#error);
-  }
-}
-
-/**
  * Ends a call after the turn in which `error` was thrown was undone: only `catch` and `finally` blocks run, to clean up
  * (unwinding.ts). Returns false if no function waits there.
  */
@@ -177,7 +79,7 @@ export function unwindCall(promise: DurablePromise, error: unknown, before: Undo
   const frames = [...framesBelow(promise)];
   beginUnwinding(frames, error, before);
   for (const frame of frames)
-    if (isEmpty(framesBelow(frame.$awaits)) && !frame.$facts.inBlocks.includes(frame.$at)) cancelFrame(frame, error);
+    if (isInnermost(frame) && !frame.$facts.inBlocks.includes(frame.$at)) cancelFrame(frame, error);
   return frames.length > 0;
 }
 
@@ -189,6 +91,7 @@ export function unwindCall(promise: DurablePromise, error: unknown, before: Undo
 export function abandonCall(promise: DurablePromise): void {
   const { source } = promise;
   if (source === null) return;
+  if (promise.cancellation !== undefined) delete touch(promise).cancellation;
   if (isFrame(source)) {
     const { $awaits } = source;
     if ($awaits === null) return;
@@ -254,9 +157,9 @@ export function waiterAbove<T extends Waiter>(
   return undefined;
 }
 
-function isEmpty(list: Iterable<unknown>): boolean {
-  for (const _ of list) return false;
-  return true;
+/** Whether the function waits for no other function. */
+export function isInnermost(frame: CallFrame): boolean {
+  return framesBelow(frame.$awaits).next().done === true;
 }
 
 export interface SuspendedFunction {

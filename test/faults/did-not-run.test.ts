@@ -60,6 +60,7 @@ class Till extends Service<typeof effects> {
     cannotBeSent: true,
     onlyWaits: true,
     onlySleeps: true,
+    onlySleepsInJoin: true,
     paysWhenCancelled: true,
     isHeldAfterItOnlyWaited: { failure: "hold" },
     open: true,
@@ -156,6 +157,9 @@ class Till extends Service<typeof effects> {
   async onlySleeps(): Promise<void> {
     await this.turn.sleep("1 d");
     this.paid++;
+  }
+  async onlySleepsInJoin(): Promise<void> {
+    await Promise.all([this.onlySleeps(), this.turn.within("2 d", this.onlySleeps())]);
   }
   async paysWhenCancelled(): Promise<void> {
     try {
@@ -273,6 +277,7 @@ const expected: Readonly<Record<Way, string | Readonly<Record<string, string>>>>
   isPutOff: { final: "never ran", outside: "may have run", else: "may have run" },
   onlyWaits: { final: "never ran", outside: "may have run", else: "may have run" },
   onlySleeps: { final: "never ran", outside: "may have run", else: "may have run" },
+  onlySleepsInJoin: { final: "never ran", outside: "may have run", else: "may have run" },
   paysWhenCancelled: "may have run",
   isHeldAfterItOnlyWaited: { outside: "may have run", else: "nothing" },
   isGuarded: "never ran",
@@ -303,7 +308,7 @@ describe("what callers are told of a call that", () => {
         const told = call(open_, way);
         test.pass(100);
         if (way === "isPutOff") b.ask("till.open");
-        if (way === "sleeps" || way === "onlySleeps" || way === "paysWhenCancelled")
+        if (way === "sleeps" || way.startsWith("onlySleeps") || way === "paysWhenCancelled")
           for (const { promise } of waitingCalls(b.kernel.state))
             test.world.operate(b.node, { kind: "cancelCall", id: idOf(promise) });
         test.pass(10_000);

@@ -3,6 +3,7 @@
  * calls the method of a service.
  */
 import { DurablePromise, pending, reopenIfClosed, settle, subscribe } from "../../async/durable-promise.ts";
+import { cancellationBehind } from "../../async/join-barrier.ts";
 import { leave } from "../../async/left-promises.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -57,6 +58,10 @@ export class Deadline extends TimedPromise implements Waiter {
     return this;
   }
 
+  override get hasTimeLimit(): boolean {
+    return true;
+  }
+
   begin(timer: TimerState): void {
     this.timer = timer;
     subscribe(this.source as DurablePromise, this);
@@ -76,8 +81,10 @@ export class Deadline extends TimedPromise implements Waiter {
   due(): void {
     // Releases before 0.6.0 have kept the timer of a time limit that was cancelled.
     if (this.state !== pending) return;
-    leave(this.source as DurablePromise);
-    settle(this, false, this.outcome.error);
+    const inner = this.source as DurablePromise;
+    leave(inner);
+    // The limit also ends the wait for a clean-up, but must not turn the cancellation into a timeout.
+    settle(this, false, cancellationBehind(inner) ?? this.outcome.error);
   }
 
   override get outcome(): Outcome<unknown> {

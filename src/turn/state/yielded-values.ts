@@ -8,7 +8,7 @@
  */
 import { awaited, type DurablePromise, fulfilled, pending, settle } from "../../async/durable-promise.ts";
 import { leftPromises } from "../../async/left-promises.ts";
-import { isCancellationPending } from "../../async/suspended-calls.ts";
+import { isCancellationPending } from "../../async/cancel-call.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { describeAs } from "../../codec/value-path.ts";
