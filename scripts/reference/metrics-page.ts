@@ -7,6 +7,7 @@ import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { noCounts } from "#maceken/log/writing/turn-log-options.js";
 import {
   backlogMetricsText,
+  inputMetricsText,
   keyMetricsText,
   scanMetricsText,
   sleepMetricsText,
@@ -54,6 +55,7 @@ export function metricsPage(): string {
   return (
     page +
     backlogMetricsText([{ queue: "effect:sendMail", count: 0, oldestMs: null }]) +
+    inputMetricsText([]) +
     ofKeys +
     sleepMetricsText({ ...stored, upgradeDue: 0, upgradeFailed: 0, failures: { read: 0, sweep: 0, merge: 0 } }, false)
   );

@@ -19,6 +19,7 @@ import {
   type GatheredInput,
 } from "../kernel/contract/kernel-input.ts";
 import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
+import type { InputWait } from "../kernel/kernel-view.ts";
 import { defaultSnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import { Callers } from "./callers.ts";
@@ -508,6 +509,20 @@ export class Driver {
   /** Requests and operations from outside that have no answer yet. */
   get unanswered(): number {
     return this.#callers.size;
+  }
+
+  /** What the inputs wait for that are outside of the kernel. A count may be 0. */
+  get waits(): InputWait[] {
+    if (!this.#begun) return [];
+    const reason = this.#isSuspended ? "stop" : "round";
+    const gathered = (kind: GatheredInput["kind"]): number =>
+      this.#gathered.filter((each) => each.kind === kind).length;
+    return [
+      { input: "requests", reason, count: gathered("request") },
+      { input: "outcomes", reason, count: gathered("effectDone") },
+      { input: "requests", reason: "part", count: this.#forwarded?.requestCount ?? 0 },
+      { input: "requests", reason: "lease", count: this.#performer.answersAwaitingLease },
+    ];
   }
 
   /**

@@ -9,7 +9,7 @@ import type { KernelEffect } from "../kernel/contract/kernel-effect.ts";
 import type { KernelInput } from "../kernel/contract/kernel-input.ts";
 import { isExhaustion } from "../log/disk/log-error.ts";
 import type { ForwardedRequests } from "./forwarded-requests.ts";
-import type { DrivenNode, DriverPorts, Scheduled } from "./ports.ts";
+import type { DrivenNode, DriverPorts, Ownership, Scheduled } from "./ports.ts";
 import type { SortedEffects } from "./sorted-effects.ts";
 
 const defaultMaxAlarmMs = 10_000;
@@ -38,6 +38,7 @@ export class EffectPerformer {
   readonly #sorted: SortedEffects | undefined;
   #alarm: Scheduled | undefined;
   #isTickQueued = false;
+  #answersAwaitingLease = 0;
 
   constructor(
     ports: DriverPorts,
@@ -54,6 +55,10 @@ export class EffectPerformer {
   /** Whether a step has left work for the next round of the event loop. */
   get isTickQueued(): boolean {
     return this.#isTickQueued;
+  }
+
+  get answersAwaitingLease(): number {
+    return this.#answersAwaitingLease;
   }
 
   /**
@@ -138,7 +143,7 @@ export class EffectPerformer {
         const { ownership } = this.#ports;
         // Durability is not enough: without the lease, what a turn has read may be stale.
         if (ownership === undefined || ownership.isOurs) this.#loop.answer(effect.request, effect.outcome);
-        else ownership.whenOurs(() => this.#loop.orFail(() => this.#loop.answer(effect.request, effect.outcome)));
+        else this.#answerWithLease(ownership, effect.request, effect.outcome);
         break;
       }
       case "outside":
@@ -169,6 +174,14 @@ export class EffectPerformer {
       default:
         unreachable(effect, "unknown effect");
     }
+  }
+
+  #answerWithLease(ownership: Ownership, request: number, outcome: Outcome<unknown>): void {
+    this.#answersAwaitingLease++;
+    ownership.whenOurs(() => {
+      this.#answersAwaitingLease--;
+      this.#loop.orFail(() => this.#loop.answer(request, outcome));
+    });
   }
 
   /**

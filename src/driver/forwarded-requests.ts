@@ -170,6 +170,14 @@ export class ForwardedRequests {
     return this.#waiting;
   }
 
+  /** Like `size`, without the commands of operators. */
+  get requestCount(): number {
+    let count = 0;
+    for (const { waiting } of this.#links)
+      for (const { asked } of waiting.values()) if (typeof asked !== "string") count++;
+    return count;
+  }
+
   /** Whether another part has not answered a request of this one that could not be sent again. */
   get awaitsAnswer(): boolean {
     const isAtRisk = ({ asked, sequence }: Waiting): boolean =>

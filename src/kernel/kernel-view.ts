@@ -11,9 +11,9 @@ import type { Reach } from "./peers/peers.ts";
 import type { RunLedger } from "./records/run-ledger.ts";
 import type { HeapSweeper } from "./sleep/sweeper.ts";
 import type { MemoryUse } from "./waiting/memory-use.ts";
-import type { WaitingInputs } from "./waiting/waiting-inputs.ts";
+import type { DueTimers, InputWait, WaitingInputs } from "./waiting/waiting-inputs.ts";
 
-export type { EffectBacklog, EffectProgress, Reach };
+export type { DueTimers, EffectBacklog, EffectProgress, InputWait, Reach };
 
 export interface KernelView {
   readonly options: Readonly<KernelOptions>;
@@ -83,7 +83,9 @@ export interface KernelView {
 export interface SleepView {
   readonly wokenCount: number;
   readonly visitCount: number;
-  readonly sweeper: Readonly<Pick<HeapSweeper, "sleptCount" | "flushCount" | "stuck" | "hasMeasuredKeys" | "isBehind">>;
+  readonly sweeper: Readonly<
+    Pick<HeapSweeper, "sleptCount" | "flushCount" | "stuck" | "hasMeasuredKeys" | "needsSweep">
+  >;
   pathOfShared(stuck: StuckKeys): string;
 }
 

@@ -304,6 +304,7 @@ export class PartUnderTest {
       notReady: () => process.driver?.heldBack,
       figures: () => ({
         unanswered: process.driver!.unanswered,
+        waits: () => process.driver!.waits,
         hasBackpressure: process.driver!.heldBack !== undefined,
       }),
       onRefused() {},

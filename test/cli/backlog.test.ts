@@ -12,7 +12,8 @@ import { call, Folder } from "./harness.ts";
 const shop = `import { app, effect, ref, Service } from "maceken";
 const effects = { mail: effect(() => new Promise(() => {}), { concurrency: 1, timeoutMs: 3_600_000 }) };
 class Org extends Service {
-  static messages = { mailAll: true, renewAll: true, renew: true, remind: true };
+  static messages = { mailAll: true, renewAll: true, renew: true, remind: true, open: { guard: () => false, otherwise: "defer" } };
+  open() {}
   mailAll(count) { for (let at = 0; at < count; at++) void this.turn.outside("mail"); }
   async renewAll() { await ref(Org, this.turn.self.key).renew(); }
   renew() { throw new Error("no price"); }
@@ -56,10 +57,23 @@ for (const parts of ["1", "2"])
     );
     assert.ok(owners[0]!.pinnedBytes! > 0 && owners[0]!.oldestMs! >= 1_000);
 
+    // Some of these owners are in the part that has not received the request.
+    for (let at = 0; at < 24; at++) void call(url, `/orgs/closed${at}/open`).catch(() => {});
+    const waits = async (): Promise<string[]> =>
+      (await backlog())
+        .inputs!.map(({ input, reason, count }) => `${input} ${reason}${reason === "part" ? "" : ` ${count}`}`)
+        .sort();
+    const expected = ["deferred guard 24", ...(parts === "1" ? [] : ["requests part"])];
+    await until("the deferred messages", async () => (await waits()).join() === expected.join());
+    assert.match((await folder.run("backlog", "data")).stdout, /^INPUT .*\n(.*\n)?deferred +24 +a guard/);
+    const page = await (await fetch(`${url}/metrics`)).text();
+    assert.equal(/^maceken_waiting_inputs.*reason="part"\} [1-9]/m.test(page), parts !== "1");
+
     await call(url, "/orgs/late/remind");
     await node.kill("SIGTERM");
     await until("the timer is due", async () => (await backlog()).queues.some(({ queue }) => queue === "timers"));
     const { stdout } = await folder.run("backlog", "data", "--limit", "1");
+    assert.match(stdout, /^deferred +24 +the node's start\ntimers +1 +the node's start$/m);
     assert.match(stdout, /^effect:mail +36 .* the node's start/m);
     assert.match(stdout, /\nOWNER .*\norgs\/big +31 .* effect:mail +the node's start\n$/);
   });

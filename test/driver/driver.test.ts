@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { MaceKenError } from "#maceken/base/error.js";
 import { Driver } from "#maceken/driver/driver.js";
-import type { DrivenNode, DriverPorts } from "#maceken/driver/ports.js";
+import type { DrivenNode, DriverPorts, Ownership } from "#maceken/driver/ports.js";
 import type { ExternalRequest, KernelInput } from "#maceken/kernel/contract/kernel-input.js";
 import { DiskError } from "#maceken/log/disk/disk.js";
 import { withLogErrors } from "#maceken/log/disk/log-error.js";
@@ -15,6 +15,7 @@ import { withLogErrors } from "#maceken/log/disk/log-error.js";
 function wanting(
   read: () => Uint8Array,
   early: (driver: Driver) => void = () => {},
+  ownership?: Ownership,
 ): {
   readonly driver: Driver;
   readonly inputs: KernelInput[];
@@ -34,7 +35,8 @@ function wanting(
       view: { options: {}, executed: 0, durable: 0 },
       step(input: KernelInput) {
         inputs.push(input);
-        return [];
+        if (ownership === undefined || input.kind !== "request") return [];
+        return [{ kind: "answer", request: input.request, outcome: { ok: true, value: null } }];
       },
       addRequest(request: ExternalRequest) {
         inputs.push(request);
@@ -47,6 +49,7 @@ function wanting(
     clock: { now: () => 0, readMs: 0 },
     watch: { stepBegins() {} },
     random: () => 0,
+    ownership,
     scheduler: {
       after: (_: number, action: () => void) => later.push(action),
       nextRound: (action: () => void) => later.push(action),
@@ -127,6 +130,23 @@ test("requests that come together are one step, in their order, and before what 
   pass();
   const names = inputs.map((input) => (input.kind === "request" ? input.method : input.kind));
   assert.deepEqual([names, joined.count], [["a", "b", "c", "d", "e", "closed"], 3]);
+});
+
+test("a request is shown while it waits for the end of the round, and its answer while it waits for the lease", () => {
+  const renewals: (() => void)[] = [];
+  const ownership: Ownership = {
+    isOurs: false,
+    whenOurs: (action) => renewals.push(action),
+    unavailableReason: undefined,
+  };
+  const { driver, pass } = wanting(() => Uint8Array.of(1), undefined, ownership);
+  const waits = (): unknown[] => driver.waits.filter(({ count }) => count > 0);
+  driver.submit({ service: "bank", method: "pay", args: [], via: "http" }, () => {}, true);
+  assert.deepEqual(waits(), [{ input: "requests", reason: "round", count: 1 }]);
+  pass();
+  assert.deepEqual(waits(), [{ input: "requests", reason: "lease", count: 1 }]);
+  for (const action of renewals) action();
+  assert.deepEqual([waits(), driver.unanswered], [[], 0]);
 });
 
 test("the operations of a bulk command are one step, so that they cannot take a time slice each", () => {

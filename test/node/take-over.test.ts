@@ -104,6 +104,22 @@ describe("A node that another process takes over", { skip: process.platform === 
     await third.node.stop();
   });
 
+  it("shows in its metrics how long clients waited for the hand-over", async () => {
+    const secondsAt = async (port: number): Promise<number> => {
+      const page = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+      return Number(/^maceken_hand_over_seconds (.*)$/m.exec(page)?.[1]);
+    };
+    const first = await start("measured", 1);
+    assert.equal(await secondsAt(first.port), 0);
+    const beganMs = performance.now();
+    const second = await start("measured", 2, { takeOver: true });
+    const startSeconds = (performance.now() - beganMs) / 1000;
+    await first.taken;
+    const seconds = await secondsAt(second.port);
+    await second.node.stop();
+    assert.ok(seconds > 0 && seconds < startSeconds, `${seconds} of ${startSeconds} s`);
+  });
+
   it("stays where it is if its new version fails in the rehearsal, or after that", async (context) => {
     const old = await start("broken", 1);
     const clients = load(context, old.port);

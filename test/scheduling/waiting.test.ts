@@ -4,6 +4,7 @@ import { describe, test } from "node:test";
 import { Conditions, type ConditionWait } from "#maceken/kernel/waiting/conditions.js";
 import { activeTurn } from "#maceken/turn/running/active-turn.js";
 import { shown } from "../sleep/kernel-on-files.ts";
+import { shownWaits } from "./shown-waits.ts";
 import { org, range, Tenants } from "./tenants.ts";
 
 function duringRebuild(seats: number): Tenants {
@@ -34,6 +35,7 @@ test("a request passes one that only reads and waits for a list", () => {
   const ping = node.ask(`${org("a")}.ping`);
   node.settleUntil(() => ping() !== undefined);
   assert.deepEqual([shown(ping()), shown(seats())], [1, "no answer"]);
+  assert.match(shownWaits(node.kernel), /\b1 requests: list/);
   node.settle();
   assert.equal(shown(seats()), 3_000);
   assert.equal(node.kernel.waitingRequests, 0);

@@ -180,9 +180,9 @@ test("with one slot, no effect overtakes one whose key waits for room", () => {
   renew("a0 a1");
   node.call(`${nameOf("a2")}.renew`);
   const { sweeper } = node.kernel.sleep!;
-  sweeper.isBehind = () => true;
+  sweeper.needsSweep = () => true;
   assert.equal(finish(), "a0");
-  sweeper.isBehind = () => false;
+  sweeper.needsSweep = () => false;
   node.operate({ kind: "flushSorted" });
   node.step(0);
   assert.equal(finish(), "a1 a2");
@@ -207,12 +207,12 @@ test("`effects retry` wakes no sleeping keys while the sweep is behind", async (
   fail(60_000);
   const operate: NodeWriter["operate"] = async (operation) => node.operate(operation);
   const { sweeper } = node.kernel.sleep!;
-  sweeper.isBehind = () => true;
+  sweeper.needsSweep = () => true;
   const writer = { kernel: node.kernel.view, operate } as NodeWriter;
   const answer = operateOnEffects(writer, "retry", { ids: [asleep()[0]!.id] });
   await delay(20);
   assert.equal(node.kernel.state.keyed!.size, 0);
-  sweeper.isBehind = () => false;
+  sweeper.needsSweep = () => false;
   assert.deepEqual([(await answer).done, node.tries.length], [1, 1]);
 });
 

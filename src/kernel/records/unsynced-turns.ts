@@ -43,6 +43,11 @@ export class UnsyncedTurns<Output> {
     return this.#bytes > this.#maxBytes;
   }
 
+  /** The outputs that wait. Read them between two steps. */
+  *outputs(): Iterable<Output> {
+    for (const { outputs } of this.#steps) yield* outputs;
+  }
+
   /** Called when a turn of this step has sent a message on the channel, or consumed one. */
   addChannel(channel: Channel): void {
     if (channel.hasNewMarks) return;

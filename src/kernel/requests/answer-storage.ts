@@ -65,6 +65,8 @@ const visitedPerTurn = 10_000;
 export class AnswerStorage {
   /** Whether `flush` may have anything to do. */
   hasWork = true;
+  /** How many requests have waited for their answer to be read from a file. */
+  readCount = 0;
   readonly #limits: AnswerLimits;
   readonly #ports: AnswerPorts;
   /** Keys whose long answers were in memory when they were added, the oldest first. */
@@ -205,6 +207,7 @@ export class AnswerStorage {
   /** Reads the answer to this request from its file. */
   read(request: number, position: number): void {
     const file = Math.floor(position / answersInFile);
+    this.readCount++;
     // The answer's own length is not known before it is read, so the length of its file stands for it.
     this.#ports.unsentAnswers.add(this.#ports.state().answers?.files.get(file)?.bytes ?? 0);
     const waiting = this.#reading.get(file);

@@ -10,7 +10,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { none } from "../../base/short-list.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Addressed } from "../../service/message-table.ts";
-import type { Need } from "../../turn/contract/turn-result.ts";
+import type { AnswersNeed, Need } from "../../turn/contract/turn-result.ts";
 import { IdempotencyLookup } from "../../turn/sorted/idempotency-entries.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import { decodeAnswer, isOpenKey, type KnownKey } from "../../turn/state/kept-answers.ts";
@@ -70,7 +70,7 @@ export type Admission =
    */
   | { readonly kind: "join" }
   /** The request stays at the head of its lane, until a read is done, or keys or answers have left the heap. */
-  | { readonly kind: "wait"; readonly need: Need };
+  | { readonly kind: "wait"; readonly need: Need | AnswersNeed };
 
 /** A read of the sorted files leaves its need here, as it would in a turn. */
 class Lookup {
@@ -81,7 +81,8 @@ class Lookup {
   }
 }
 
-const waitForRoom: Admission = { kind: "wait", need: { kind: "room" } };
+const waitForSweep: Admission = { kind: "wait", need: { kind: "sweep" } };
+const waitForAnswers: Admission = { kind: "wait", need: { kind: "answers" } };
 
 /** How many requests a client may be ahead of the last answer that it has acknowledged. */
 const sessionWindow = 100_000;
@@ -213,7 +214,7 @@ export class ClientRequests {
 
   /** `answer`: the bytes of a kept answer, or its position in a file. */
   #repeatAnswer(request: number, answer: Uint8Array | number): Admission {
-    if (this.#unsent.isFull) return waitForRoom;
+    if (this.#unsent.isFull) return waitForAnswers;
     if (typeof answer === "number") {
       this.#answers.read(request, answer);
       return { kind: "join" };
@@ -230,7 +231,7 @@ export class ClientRequests {
 
   #admitNew(request: ExternalRequest, input: TurnInput, state: NodeState): Admission {
     if (request.request === this.#lastAdmitted || forgetsOne(request, state)) return { kind: "run", input };
-    if (this.#memory.requestRoom()) return waitForRoom;
+    if (this.#memory.requestRoom()) return waitForSweep;
     const why = this.#memory.refusal() ?? this.#answers.refusal(state);
     if (why !== undefined) return refuse("MK_KEYS_FULL", why);
     this.#lastAdmitted = request.request;
@@ -270,6 +271,13 @@ export class ClientRequests {
     if (caller === undefined || key === undefined || !isPageKey(key)) return false;
     const holder = this.#onDisk.holderOf(lookup, key) ?? stored;
     return holder !== stored || !this.#pageIdempotency.claim(key, stored, state);
+  }
+
+  /** The number of repetitions that wait for the answer to the first request with their key. */
+  get joinedCount(): number {
+    let count = 0;
+    for (const { length } of this.#waiters.values()) count += length;
+    return count;
   }
 
   #join(key: string, request: number): void {

@@ -18,7 +18,7 @@ export interface UnsentAnswerPorts {
   readonly memory: { makeRoom(bytes: number): void };
   readonly executed: number;
   readonly durable: number;
-  readonly queue: { resume(kind: "room"): void };
+  readonly queue: { resume(kind: "answers"): void };
   emitWhenDurable(answer: Extract<KernelEffect, { kind: "answer" }>): void;
 }
 
@@ -77,7 +77,7 @@ export class UnsentAnswers {
     this.hadAny = this.#bytes > 0;
     const answers = this.#answers;
     while (answers.length > 0 && answers.peek()!.turn <= this.#ports.durable) this.#count(-answers.shift()!.bytes);
-    if (wasFull && !this.isFull) this.#ports.queue.resume("room");
+    if (wasFull && !this.isFull) this.#ports.queue.resume("answers");
   }
 
   /**

@@ -36,6 +36,8 @@ export interface InputFilter {
   pauses(): void;
   /** Whether inputs have to wait until more turns are durable. */
   readonly isWaiting: boolean;
+  /** Set if no input will run, because the process has written its last record. */
+  readonly isStopped?: true;
 }
 
 export interface PoisonInputPorts {
@@ -63,7 +65,13 @@ const watchGrowthFactor = 4;
 const slowNoteDivisor = 10;
 
 /** The filter of a node that is stopped, which lets no input run. */
-export const nothingRuns: InputFilter = { next: () => undefined, ran: () => {}, pauses: () => {}, isWaiting: true };
+export const nothingRuns: InputFilter = {
+  next: () => undefined,
+  ran: () => {},
+  pauses: () => {},
+  isWaiting: true,
+  isStopped: true,
+};
 
 export class PoisonInputs implements InputFilter {
   readonly #ports: PoisonInputPorts;

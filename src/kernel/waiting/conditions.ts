@@ -12,7 +12,8 @@ import { LinkedMap } from "../../turn/collections/linked-map.ts";
 
 export type ConditionKind =
   | "read"
-  | "room"
+  | "sweep"
+  | "answers"
   | "list"
   | "erasure"
   /** Nothing signals it, so it lasts until the next probe. */

@@ -10,7 +10,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { OwnerLoad } from "./owner-load.ts";
-import { type Lane, type Lanes, makeLane } from "./lanes.ts";
+import { type Lane, type LaneSize, type Lanes, makeLane } from "./lanes.ts";
 import type { RetryLanes } from "./retry-lanes.ts";
 
 export interface InboxPorts {
@@ -50,6 +50,10 @@ export class Inboxes {
     lane.channel = channel;
     this.#channelLanes.set(channel, lane);
     return lane;
+  }
+
+  sizes(): LaneSize[] {
+    return Array.from(this.#channelLanes, ([{ inbox }, lane]) => ({ lane, count: inbox.length }));
   }
 
   /** Called when messages that had to stay in their channels may run. */

@@ -39,6 +39,12 @@ export interface Lane {
   queued: boolean;
 }
 
+/** How many inputs are in a lane. */
+export interface LaneSize {
+  readonly lane: Lane;
+  readonly count: number;
+}
+
 export function makeLane(
   name: string,
   retries: boolean,

@@ -29,6 +29,10 @@ export class OutcomeQueue {
     return this.#waiting.length;
   }
 
+  get passedCount(): number {
+    return this.#passed.length;
+  }
+
   /** `isPoison`: the effect has crashed the process too often, and becomes a dead letter. */
   add(key: string, outcome: Outcome<unknown>, isPoison: boolean): void {
     this.#waiting.push({ key, input: { kind: "effect", key, outcome, isPoison } });

@@ -6,7 +6,7 @@
 import { Queue } from "../../base/queue.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
-import { type Lane, makeLane } from "./lanes.ts";
+import { type Lane, type LaneSize, makeLane } from "./lanes.ts";
 
 const maxRequests = 1_000;
 /** After this time, the caller gets MK_HELD_BACK with the cause. */
@@ -51,6 +51,10 @@ export class PostponedRequests {
 
   lanes(): Iterable<Lane> {
     return this.#byLane.keys();
+  }
+
+  *sizes(): Iterable<LaneSize> {
+    for (const { lane, requests } of this.#byLane.values()) yield { lane, count: requests.length };
   }
 
   deadlineOf(lane: Lane): number {

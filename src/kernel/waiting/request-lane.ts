@@ -17,7 +17,7 @@ import { backpressureOutcome, type ExternalRequest } from "../contract/kernel-in
 import { type ClientRequests, keyOf, type RequestLimits } from "../requests/client-requests.ts";
 import type { RequestQueue } from "../requests/request-queue.ts";
 import type { Condition } from "./conditions.ts";
-import { type Lane, type Lanes, makeLane } from "./lanes.ts";
+import { type Lane, type LaneSize, type Lanes, makeLane } from "./lanes.ts";
 import { PostponedRequests } from "./postponed-requests.ts";
 import type { NeedPorts } from "./work-on-disk.ts";
 
@@ -87,6 +87,11 @@ export class RequestLane {
   #endWithoutTurn(request: ExternalRequest, outcome: Outcome<unknown> | undefined): void {
     if (request.session !== undefined) this.#ports.requests.lateCalls.remove(keyOf(request), false);
     if (outcome !== undefined) this.#ports.answer(request.request, outcome);
+  }
+
+  /** This lane, and those of the postponed requests. */
+  sizes(): LaneSize[] {
+    return [{ lane: this.lane, count: this.#queue.length }, ...this.#postponed.sizes()];
   }
 
   // ---- yielding

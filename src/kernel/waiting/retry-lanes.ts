@@ -13,7 +13,7 @@ import type { LocalMessage, NodeState } from "../../turn/state/node-state.ts";
 import { lengthOfArguments } from "../../turn/state/payload.ts";
 import { callOfInput, serviceName, type TurnInput, requestOf } from "../../turn/contract/turn-input.ts";
 import { keyToWake, isUpkeep } from "../../turn/running/upkeep-messages.ts";
-import { makeLane, type Lane, type Lanes } from "./lanes.ts";
+import { makeLane, type Lane, type LaneSize, type Lanes } from "./lanes.ts";
 import { LinkedMap } from "../../turn/collections/linked-map.ts";
 
 /**
@@ -84,6 +84,14 @@ export class RetryLanes {
   /** Undefined if this is no retry lane, or its first message is still in its channel. */
   headOf(lane: Lane): TurnInput | undefined {
     return this.#byLane.get(lane)?.inputs.peek();
+  }
+
+  /** All inputs of a lane are of the same kind as its head, and from the same sender. */
+  *sizes(): Iterable<LaneSize & { readonly head: AsideInput }> {
+    for (const { lane, inputs } of this.#groups.values()) {
+      const head = inputs.peek();
+      if (head !== undefined) yield { lane, head, count: inputs.length - (this.#isPending(head) ? 0 : 1) };
+    }
   }
 
   /** The lane of the input's group; undefined if none of the group has failed. `peer`: the sender, for a peer's message. */

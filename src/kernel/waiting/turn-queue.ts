@@ -84,7 +84,7 @@ export interface TurnQueuePorts extends Required<Omit<DeferredPorts, "waitsAside
 
 export interface SleepingKeySource extends SleepingTimerSource {
   readonly sweeper: {
-    isBehind(isForRequest: boolean): boolean;
+    needsSweep(isForRequest: boolean): boolean;
     pinnedKeys(): Iterable<readonly [name: string, bytes: number]>;
   };
 }
@@ -400,9 +400,9 @@ export class TurnQueue {
   }
 
   /** Whether the running input has to wait for a sweep before it brings another key into the heap. */
-  get isCrowded(): boolean {
+  get needsSweep(): boolean {
     const isForRequest = this.#current === this.requests.lane;
-    return this.#mayStay && this.#ports.sleep()?.sweeper.isBehind(isForRequest) === true;
+    return this.#mayStay && this.#ports.sleep()?.sweeper.needsSweep(isForRequest) === true;
   }
 
   /**
@@ -441,13 +441,13 @@ export class TurnQueue {
   }
 
   /** The input stays at the head of its lane until `resume`, so nothing overtakes it. */
-  stay(lane: Lane, kind: "read" | "room"): void {
+  stay(lane: Lane, kind: "read" | "sweep" | "answers"): void {
     if (kind === "read") lane.misses++;
     this.lanes.pause(lane, { kind, topic: "" }, Infinity, this.#ports.now());
   }
 
   /** Call it when a read is done, or when keys or answers have left the heap. */
-  resume(kind: "read" | "room"): void {
+  resume(kind: "read" | "sweep" | "answers"): void {
     this.lanes.conditions.broadcast(kind);
   }
 
@@ -590,6 +590,14 @@ export class TurnQueue {
     if (this.#ports.memory.verdict.isPaused) return this.ownerLoad.dueAt;
     const timersAt = this.#laneOf.timer.pausedUntil === 0 ? this.timers.dueAt : Infinity;
     return Math.min(timersAt, this.lanes.nextResumeAt, this.ownerLoad.dueAt);
+  }
+
+  laneOf(kind: "local" | "timer" | "effect"): Lane {
+    return this.#laneOf[kind];
+  }
+
+  get outcomes(): Readonly<Pick<OutcomeQueue, "length" | "passedCount">> {
+    return this.#effectOutcomes;
   }
 
   /** Whether the timer has failed or has to wait, and so is in a side lane. */

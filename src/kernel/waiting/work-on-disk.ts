@@ -3,7 +3,7 @@
  * no lane in which to wait. This waits for a condition in their place, and the work of awake keys goes on meanwhile.
  */
 import { MaceKenError } from "../../base/error.ts";
-import type { DueKeyNeed, Need } from "../../turn/contract/turn-result.ts";
+import type { AnswersNeed, DueKeyNeed, Need } from "../../turn/contract/turn-result.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { ConditionKind, InputSource } from "./conditions.ts";
 import type { Lane } from "./lanes.ts";
@@ -16,7 +16,7 @@ export type NeedWaiter = Lane | WorkOnDisk;
 /** What the queues need of turn-runner.ts. */
 export interface NeedPorts {
   wakeFor(need: DueKeyNeed, work: WorkOnDisk): boolean;
-  wait(waiter: NeedWaiter, need: Need): void;
+  wait(waiter: NeedWaiter, need: Need | AnswersNeed): void;
 }
 
 interface WorkOnDiskPorts {
@@ -39,9 +39,9 @@ export class WorkOnDisk implements InputSource {
     this.#ports = ports;
   }
 
-  /** A lack of room keeps keys from waking, but their entries can still be read. */
+  /** A sweep that is behind keeps keys from waking, but their entries can still be read. */
   get isReadable(): boolean {
-    return this.waitsFor === undefined || this.waitsFor === "room";
+    return this.waitsFor === undefined || this.waitsFor === "sweep";
   }
 
   resume(): void {

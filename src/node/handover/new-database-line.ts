@@ -4,6 +4,7 @@
  * standby has begun.
  */
 import type { Socket } from "node:net";
+import { performance } from "node:perf_hooks";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
@@ -26,6 +27,8 @@ const silentMs = 5_000;
 export class OwnerLine {
   /** The times of this node's recent handovers, including this one, in ms since 1970. */
   takenOver: readonly number[] = [];
+  handOverMs: number | undefined;
+  #askedToEndAtMs = 0;
   readonly #directory: string;
   readonly #onNote: (note: Note) => void;
   #server: Promise<DirectServer | undefined> | undefined;
@@ -123,6 +126,7 @@ export class OwnerLine {
   isReady(rehearsedMs: number, http: HttpAddresses, reversibleVersion?: number): void {
     if (this.#channel === undefined || this.#phase !== "read") return;
     this.#phase = "end";
+    this.#askedToEndAtMs = performance.now();
     this.#channel.send({ say: "end", rehearsedMs, http, reversibleVersion });
   }
 
@@ -144,6 +148,7 @@ export class OwnerLine {
    */
   begun(http: HttpAddresses, node: RequestTaker): void {
     this.#node = node;
+    if (this.#phase === "ended") this.handOverMs = performance.now() - this.#askedToEndAtMs;
     this.#phase = "begun";
     this.takenOver = [...this.takenOver, wallMs()];
     sayBegun((message) => this.#channel?.send(message), http, node, this.#read);

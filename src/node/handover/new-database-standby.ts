@@ -388,6 +388,10 @@ export class Standby implements Predecessor {
     return this.#options.line?.isOpen === true;
   }
 
+  get handOverMs(): number | undefined {
+    return this.#options.line?.handOverMs;
+  }
+
   get takenOver(): readonly number[] {
     return this.#options.line?.takenOver ?? [];
   }

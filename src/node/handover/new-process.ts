@@ -46,6 +46,8 @@ export interface TakenNode {
 export interface Predecessor {
   /** The times of this node's recent handovers, including this one, in ms since 1970. */
   readonly takenOver: readonly number[];
+  /** The time from the request that the other process end to the first record of this one. Undefined without such a handover. */
+  readonly handOverMs: number | undefined;
   /** Whether the other process is still there, and may send requests or wait for answers. */
   readonly isConnected: boolean;
   /** Why requests are refused while this process waits. */

@@ -66,6 +66,8 @@ type Read = Extract<FromOld, { say: "read" }>;
 
 export class TakeOver implements Predecessor {
   takenOver: readonly number[] = [];
+  handOverMs: number | undefined;
+  #askedToEndAtMs = 0;
   readonly #disk = new NodeDisk();
   readonly #directory: string;
   readonly #channel: HandleChannel<FromNew, FromOld>;
@@ -241,6 +243,7 @@ export class TakeOver implements Predecessor {
       if (!this.#channel.isOpen) throw this.#again();
       await catchUp(follower, memory);
     }
+    this.#askedToEndAtMs = performance.now();
     this.#channel.send({ say: "end", rehearsedMs: gate?.firstTurnsMs ?? rehearsedMs, reversibleVersion });
     const { turn } = await this.#next("ended", answerMs);
     this.#hasEnded = true;
@@ -263,6 +266,7 @@ export class TakeOver implements Predecessor {
     this.#node = node;
     this.#hasEnded = false;
     this.takenOver = [...this.#old!.takenOver, wallMs()];
+    this.handOverMs = performance.now() - this.#askedToEndAtMs;
     sayBegun((message) => this.#channel.send(message), addresses, node, this.#old);
     try {
       await this.#next("listen", answerMs);

@@ -4,7 +4,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
-import type { KernelView } from "../../kernel/kernel-view.ts";
+import type { InputWait, KernelView } from "../../kernel/kernel-view.ts";
 import type { PartCommands } from "../parts/part-commands.ts";
 import type { KeptCopies } from "../../observe/kept-copies.ts";
 
@@ -16,6 +16,8 @@ export interface NodeReader {
   readonly process?: {
     /** More fields for the answer to `status`, such as the node's addresses. */
     status?(): object;
+    /** See `Driver.waits`. */
+    waits?(): readonly InputWait[];
     /** Only in a node with parts. */
     readonly part?: Promise<PartCommands> | undefined;
   };

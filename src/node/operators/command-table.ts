@@ -263,7 +263,7 @@ async function backlogOf({ kernel, process }: NodeReader, limit: number): Promis
       return !isLate;
     });
   }
-  return count.report(kernel, moment, limit);
+  return count.report(kernel, moment, limit, process?.waits?.() ?? []);
 }
 
 function noSuchCall({ state }: NodeReader["kernel"], id: number | string): MaceKenError {

@@ -8,7 +8,7 @@ import type { Outcome } from "../../base/rejection.ts";
 import { clearTimeout, delay, setTimeout } from "../../base/timers-node.ts";
 import type { BackupNames } from "../../driver/backup-names.ts";
 import type { Operation } from "../../kernel/contract/kernel-input.ts";
-import type { KernelView } from "../../kernel/kernel-view.ts";
+import type { InputWait, KernelView } from "../../kernel/kernel-view.ts";
 import {
   type AnyRow,
   type BlanksAnswer,
@@ -40,6 +40,8 @@ export interface ControlTarget extends PartTarget {
   readonly isStopped?: true;
   /** More fields for the answer to `status`, such as the node's addresses. */
   status(): object;
+  /** Only in a running node. See `Driver.waits`. */
+  waits?(): readonly InputWait[];
 }
 
 /** A running node can do nothing else while it answers. Reaching any of these limits takes about ten milliseconds. */
@@ -59,7 +61,7 @@ export function controlHandler(target: ControlTarget): (request: unknown) => Pro
   const node: NodeWriter = {
     kernel,
     limits: runningLimits,
-    process: { status: () => target.status(), part },
+    process: { status: () => target.status(), waits: () => target.waits?.() ?? [], part },
     operate: (operation) => operateDurably(target, operation),
     snapshot: sharedSnapshot(target, () => target.snapshot()),
     purge: () => target.purge(node),

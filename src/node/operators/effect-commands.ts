@@ -108,12 +108,12 @@ export async function operateOnEffects(
     letter === undefined
       ? operate({ kind: isRetry ? "hurryEffect" : "dropEffect", key: effect.key, id: effect.call })
       : operate({ kind: isRetry ? "retryDeadLetter" : "dropDeadLetter", id: letter });
-  const isCrowded = (): boolean => kernel.sleep?.sweeper.isBehind(false) === true;
+  const needsSweep = (): boolean => kernel.sleep?.sweeper.needsSweep(false) === true;
   const todo = chosen.filter((each) => !isUnderWay(each));
   const sleeping = todo.filter(({ isAsleep }) => isAsleep === true);
   await Promise.all(todo.filter(({ isAsleep }) => isAsleep !== true).map(operateOn));
   await inBatches(sleeping, batches, async (batch) => {
-    for (let polls = 0; polls < maxSweepPolls && isCrowded(); polls++) await delay(sweepPollMs);
+    for (let polls = 0; polls < maxSweepPolls && needsSweep(); polls++) await delay(sweepPollMs);
     await Promise.all(batch.map(operateOn));
   });
   return { done: todo.length, underWay: chosen.length - todo.length, cannotRun };

@@ -145,6 +145,8 @@ export class RunningNode {
       figures: () => ({
         standbyAgeMs: this.#phase === "starting" ? old?.ageMs : undefined,
         unanswered: driver.unanswered,
+        waits: () => driver.waits,
+        handOverMs: old?.handOverMs,
         hasBackpressure: driver.heldBack !== undefined,
         slowTurns: watch.slowTurns,
         turnTimes: watch.times,
@@ -235,6 +237,7 @@ export class RunningNode {
       names:
         this.storage.log && new BackupNames({ kernel: this.kernel, snapshot: this.snapshot, pause: () => delay(1) }),
       status: () => this.status(),
+      waits: () => this.driver.waits,
       get keepsHistory() {
         return lockedLog.keepsHistory;
       },

@@ -8,7 +8,10 @@ const waitReasons = {
   start: "the node's start",
   backlog: "less waiting work of their owner",
   memory: "memory",
+  sweep: "keys to fall asleep",
+  /** The released name of `sweep` in the fields `waitsFor`. */
   room: "keys to fall asleep",
+  idempotency: "idempotency keys to move to disk",
   read: "a read from disk",
   disk: "a disk that works",
   list: "the rebuild of a list",
@@ -16,7 +19,16 @@ const waitReasons = {
   erasure: "an erasure",
   outbox: "room in an outbox",
   letters: "room for a dead letter",
-  guard: "a guard",
+  guard: "a guard or an `exclusive` group",
+  postponed: "earlier messages that are postponed",
+  original: "an earlier request with the same idempotency key",
+  answers: "large answers to leave",
+  log: "the log, which is too far behind",
+  sync: "a sync of the log",
+  lease: "the lease on the log",
+  part: "another part",
+  round: "the end of the event loop's round",
+  stop: "the end of a hand-over or a stop",
 } as const;
 
 export type WaitReason = keyof typeof waitReasons;
@@ -25,3 +37,7 @@ export type WaitReason = keyof typeof waitReasons;
 export function formatWaitReasons(reasons: readonly WaitReason[]): string {
   return reasons.map((reason) => waitReasons[reason] ?? reason).join(", ");
 }
+
+/** For a report of a node that is, or has a part that is, too old to have `inputs`. */
+export const missingInputsText =
+  "A release before 0.8.0 runs this node or some of its parts. It does not report what its inputs wait for.";

@@ -1,12 +1,12 @@
 /**
  * Describes the work that could run and does not: effects without a slot, timers that are due, messages of the node to itself,
- * and held calls. The totals are cheap, and go into the metrics. Finding the owners takes a scan of what waits, which the
- * caller runs in slices. Changes nothing, and wakes no key.
+ * and held calls; and what each sort of input waits for. The totals are cheap, and go into the metrics. Finding the owners
+ * takes a scan of what waits, which the caller runs in slices. Changes nothing, and wakes no key.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName, topOfName } from "../../base/service-key.ts";
 import { wallMs } from "../../base/timers-node.ts";
-import type { KernelView } from "../../kernel/kernel-view.ts";
+import type { DueTimers, InputWait, KernelView } from "../../kernel/kernel-view.ts";
 import { serviceName } from "../../turn/contract/turn-input.ts";
 import { isPausedFor } from "../../turn/state/node-state.ts";
 import { nameOfLetter, serviceOfWork } from "../../turn/work/key-of-work.ts";
@@ -42,6 +42,10 @@ export interface BacklogReport {
   readonly owners: readonly OwnerReport[];
   /** True if there was too much to count it all by owner. The figures of the owners, and that of the timers, are then lower bounds. */
   readonly isPartial: boolean;
+  /** Each sort of input and reason for which some wait, the largest first. Absent in the answer of a release before 0.8.0. */
+  readonly inputs?: readonly InputWait[];
+  /** True if parts of such a release are missing from `inputs`. */
+  readonly lacksInputs?: boolean;
 }
 
 export interface WaitingEntry {
@@ -59,8 +63,8 @@ export function timeOfBacklog({ clock }: KernelView): number {
   return Math.max(clock.now, wallMs());
 }
 
-/** For a kernel that runs. It reads the dead letters and the due timers, but no other entry. */
-export function queueFigures(kernel: KernelView): QueueFigures[] {
+/** For a kernel that runs. It reads the dead letters, but no other entry. */
+export function queueFigures(kernel: KernelView, dueTimers: DueTimers | undefined): QueueFigures[] {
   const { effects, backlog, state } = kernel;
   const now = timeOfBacklog(kernel);
   const figures = (queue: string, count: number, oldestAt: number | undefined): QueueFigures => ({
@@ -69,7 +73,6 @@ export function queueFigures(kernel: KernelView): QueueFigures[] {
     oldestMs: count === 0 || oldestAt === undefined ? null : Math.max(0, now - oldestAt),
   });
   const { messages } = backlog;
-  const dueTimers = dueTimersOf(kernel);
   const held = { count: 0, oldestAt: Infinity };
   for (const letter of state.dead.values()) {
     if (!isHeldLetter(letter)) continue;
@@ -84,8 +87,27 @@ export function queueFigures(kernel: KernelView): QueueFigures[] {
   ];
 }
 
+/** For a kernel that runs. `outside`: the waits in its driver. */
+export function inputFigures(
+  kernel: KernelView,
+  dueTimers: DueTimers | undefined,
+  outside: readonly InputWait[],
+): InputWait[] {
+  return summedWaits([...outside, ...kernel.backlog.waits(dueTimers)]);
+}
+
+/** There may be a wait for each of many thousand lanes. */
+function summedWaits(waits: readonly InputWait[]): InputWait[] {
+  const sums = new Map<string, InputWait>();
+  for (const { input, reason, count } of waits) {
+    const key = `${input} ${reason}`;
+    if (count > 0) sums.set(key, { input, reason, count: count + (sums.get(key)?.count ?? 0) });
+  }
+  return largestFirst([...sums.values()]);
+}
+
 /** Undefined if the sorted files cannot be read. The other metrics are needed most at such a time. */
-function dueTimersOf({ backlog }: KernelView): KernelView["backlog"]["dueTimers"] | undefined {
+export function dueTimersOf({ backlog }: KernelView): DueTimers | undefined {
   try {
     return backlog.dueTimers;
   } catch (error) {
@@ -211,9 +233,18 @@ export class BacklogCount {
     return [...this.#owners].sort(([, a], [, b]) => b.count - a.count).slice(0, count);
   }
 
-  report(kernel: KernelView, { now, isRunning }: BacklogMoment, limit: number): BacklogReport {
+  /** `outside`: the waits in the driver of a kernel that runs. */
+  report(
+    kernel: KernelView,
+    { now, isRunning }: BacklogMoment,
+    limit: number,
+    outside: readonly InputWait[],
+  ): BacklogReport {
+    const dueTimers = isRunning ? dueTimersOf(kernel) : undefined;
+    const inputs = isRunning ? inputFigures(kernel, dueTimers, outside) : this.#storedInputs(kernel);
+    this.#correctReasons(inputs);
     for (const { kind, owner } of isRunning ? kernel.backlog.conditions() : [])
-      this.#owners.get(owner)?.waitsFor.add(kind);
+      this.#owners.get(owner)?.waitsFor.add(releasedName(kind));
     const pinned = isRunning ? kernel.backlog.pinned : undefined;
     const owners = this.#largest(limit).map(([name, tally]): OwnerReport => {
       const { messages = 0, work = 0 } = pinned?.get(name) ?? {};
@@ -221,11 +252,33 @@ export class BacklogCount {
       return { owner: formatName(name), ...tally.report(now), queues: Object.fromEntries(tally.queues), pinnedBytes };
     });
     const counted = Array.from(this.#queues, ([queue, tally]): QueueReport => ({ queue, ...tally.report(now) }));
-    const totals = isRunning && this.isPartial ? queueFigures(kernel).filter(({ count }) => count > 0) : [];
+    const totals = isRunning && this.isPartial ? queueFigures(kernel, dueTimers).filter(({ count }) => count > 0) : [];
     const known = totals.map((figures): QueueReport => ({ ...figures, waitsFor: [] }));
     const queues = joinedBy<QueueReport>(({ queue }) => queue, { count: maxOf, oldestMs: maxOf })([counted, known]);
-    return { queues: largestFirst(queues), owners, isPartial: this.isPartial };
+    return { queues: largestFirst(queues), owners, isPartial: this.isPartial, inputs, lacksInputs: false };
   }
+
+  #storedInputs({ state }: KernelView): InputWait[] {
+    return summedWaits([
+      { input: "messages", reason: "start", count: state.local.size },
+      { input: "timers", reason: "start", count: this.#queues.get("timers")?.count ?? 0 },
+      { input: "deferred", reason: "start", count: state.deferred.size },
+    ]);
+  }
+
+  /** The scan does not see the lanes, so it takes every message and timer for ready unless memory holds it back. */
+  #correctReasons(inputs: readonly InputWait[]): void {
+    for (const queue of ["messages", "timers"]) {
+      const waitsFor = this.#queues.get(queue)?.waitsFor;
+      const own = inputs.filter(({ input }) => input === queue);
+      if (own.length > 0) waitsFor?.delete("turn");
+      for (const { reason } of own) waitsFor?.add(releasedName(reason));
+    }
+  }
+}
+
+function releasedName(reason: InputWait["reason"]): WaitReason {
+  return reason === "sweep" ? "room" : reason;
 }
 
 export function mergeBacklogs(reports: readonly BacklogReport[], limit: number): BacklogReport {
@@ -235,6 +288,8 @@ export function mergeBacklogs(reports: readonly BacklogReport[], limit: number):
     queues: largestFirst(queues),
     owners: largestFirst(owners).slice(0, limit),
     isPartial: reports.some(({ isPartial }) => isPartial),
+    inputs: summedWaits(reports.flatMap(({ inputs = [] }) => inputs)),
+    lacksInputs: reports.some(({ inputs }) => inputs === undefined),
   };
 }
 

@@ -5,12 +5,12 @@
 import { performance } from "node:perf_hooks";
 import { histogramBounds, type Histogram, type Histograms } from "../../base/histogram.ts";
 import { wallMs } from "../../base/timers-node.ts";
-import type { ChannelView, KernelView } from "../../kernel/kernel-view.ts";
+import type { ChannelView, InputWait, KernelView } from "../../kernel/kernel-view.ts";
 import type { ScanFigures } from "../../turn/view/key-view.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import type { ProgramMetric } from "./program-metrics.ts";
 import { type KeyFigures, keyFigures, type ListFigures } from "./key-figures.ts";
-import { type QueueFigures, queueFigures } from "./backlog.ts";
+import { dueTimersOf, inputFigures, type QueueFigures, queueFigures } from "./backlog.ts";
 import { causeTexts, type PartView } from "./missing-parts.ts";
 import { awakeReasonTexts, type SleepFigures } from "../format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "./sleep-figures.ts";
@@ -31,6 +31,10 @@ export interface DriverFigures {
   /** On a standby: the age of its state (replication lag). A standby reports no other figures of the node. */
   readonly standbyAgeMs?: number | undefined;
   readonly unanswered: number;
+  /** See `Driver.waits`. */
+  readonly waits?: () => readonly InputWait[];
+  /** How long clients waited for the hand-over to this process, if there was one. */
+  readonly handOverMs?: number | undefined;
   readonly hasBackpressure: boolean;
   /** Turns that took longer than slowTurnMs. */
   readonly slowTurns?: number;
@@ -132,6 +136,16 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
     [...(driver.effectTries ?? [])].flatMap(([name, counts]) => byOutcome(counts, `effect=${quoted(name)},`)),
   );
   gauge("requests_unanswered", "Requests from clients that have no answer yet.", driver.unanswered);
+  counter(
+    "answer_reads",
+    "Repeated requests that have waited while their long stored answer was read from its file.",
+    kernel.backlog.answerReads,
+  );
+  gauge(
+    "hand_over_seconds",
+    "How long clients waited while this process took over from a running one; 0 if it did not.",
+    (driver.handOverMs ?? 0) / 1000,
+  );
   gauge(
     "held_back",
     "1 while requests from clients are refused: all of them, or those that send to a peer for which too many messages wait.",
@@ -180,7 +194,11 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   if (kernel.hasState && kernel.state.lists !== undefined) text += scanMetricsText(kernel.keys.scanFigures);
   if (kernel.hasState && (kernel.options.app.hasSleepingKeys || hasSleepFigures(kernel)))
     text += sleepMetricsText(sleepFigures(kernel), kernel.memory.verdict.shortage !== undefined);
-  if (kernel.hasState) text += backlogMetricsText(queueFigures(kernel));
+  if (kernel.hasState) {
+    const dueTimers = dueTimersOf(kernel);
+    text += backlogMetricsText(queueFigures(kernel, dueTimers));
+    text += inputMetricsText(inputFigures(kernel, dueTimers, driver.waits?.() ?? []));
+  }
   if (driver.log) logMetrics(counter, gauge, driver.log);
   text += histogramText("turn_seconds", "How long turns took, by handler.", byLabel("handler", driver.turnTimes));
   text += histogramText("effect_seconds", "How long tries of effects took.", [
@@ -275,6 +293,18 @@ export function backlogMetricsText(queues: readonly QueueFigures[]): string {
     ],
   ];
   return gauges.map((gauge) => metricText("gauge", ...gauge)).join("");
+}
+
+/** One series is always there, so that a sum over an idle node is 0. */
+export function inputMetricsText(waits: readonly InputWait[]): string {
+  const hasRequests = waits.some(({ input, reason }) => input === "requests" && reason === "turn");
+  const all = hasRequests ? waits : [{ input: "requests", reason: "turn", count: 0 }, ...waits];
+  return metricText(
+    "gauge",
+    "waiting_inputs",
+    "Inputs that wait, by sort (requests, messages, peerMessages, timers, outcomes, deferred) and by what they wait for. Most series appear only while some wait.",
+    all.map(({ input, reason, count }): Sample => [`{input="${input}",reason="${reason}"}`, count]),
+  );
 }
 
 export function sleepMetricsText(figures: SleepFigures, isMemoryShort: boolean): string {

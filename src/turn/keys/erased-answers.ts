@@ -63,8 +63,8 @@ export function eraseAnswersOnDisk(
   const counts = state.idempotency;
   if (counts === undefined || (counts.periods.length === 0 && counts.expiredBytes === 0)) return 0;
   const found = store.readInTurn(turn, range, max, damaged);
-  if (found.length > 0 && turn.ports.isCrowded?.() === true && turn.isRepeatable)
-    throw waitForDisk(turn, { kind: "room" });
+  if (found.length > 0 && turn.ports.needsSweep?.() === true && turn.isRepeatable)
+    throw waitForDisk(turn, { kind: "sweep" });
   for (const [entryKey, value] of found) {
     const { key } = parseErasureEntryKey(entryKey);
     store.delete(entryKey);

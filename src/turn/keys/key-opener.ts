@@ -203,8 +203,8 @@ export class KeyOpener {
   /** Before the turn brings a key into the heap: has it wait while the sweep is behind. Only its first such key can make it wait. */
   requireRoom(turn: ActiveTurn): void {
     if (!turn.entered.claimRoom()) return;
-    if (turn.ports.isCrowded?.() !== true) return;
-    if (turn.isRepeatable) throw waitForDisk(turn, { kind: "room" });
+    if (turn.ports.needsSweep?.() !== true) return;
+    if (turn.isRepeatable) throw waitForDisk(turn, { kind: "sweep" });
     this.#owesRoom = true;
   }
 

@@ -61,7 +61,7 @@ export class KeyBatch {
 
   /** The turn waits if the sweep is behind. */
   constructor(turn: ActiveTurn, indexes: PassIndexes) {
-    if (turn.ports.isCrowded?.() === true) throw waitForDisk(turn, { kind: "room" });
+    if (turn.ports.needsSweep?.() === true) throw waitForDisk(turn, { kind: "sweep" });
     this.#turn = turn;
     this.#indexes = indexes;
     this.#lists = indexes.lists.stored;

@@ -54,7 +54,7 @@ export class Referee implements Stage {
 
   /** `need`: what the input waits for, if it will be tried again. */
   endsTry(need: string | undefined): void {
-    const isForDisk = need === "read" || need === "room";
+    const isForDisk = need === "read" || need === "sweep";
     const isAllowed = need === "list" || need === "erasure" || (isForDisk && !this.#hasEnteredVolatile);
     if (this.#turn !== undefined && need !== undefined && !isAllowed)
       this.complain(`a handler runs again after a wait for "${need}"`);
