@@ -148,6 +148,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "expired-entries",
     "falling-asleep",
     "final-calls",
+    "formats",
     "global-rows",
     "group-census",
     "idempotency-counts",

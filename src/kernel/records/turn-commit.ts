@@ -23,6 +23,7 @@ import {
   RecordNames,
 } from "./record.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import { isFormatRaised } from "../../turn/state/formats.ts";
 
 /**
  * The *skew* is how far the wall clock is ahead of node time. A smaller change of it is noise, which is not recorded.
@@ -72,9 +73,9 @@ export class TurnCommit {
 
   /** The format of the state as it is now. It rises with the turn that first needs a newer one. */
   get format(): number {
-    const { minFormat, sleep, sorted } = this.#heap.root as NodeState;
-    if (sleep?.hasHadWork === true || sorted?.buffer !== undefined) return workRecordFormat;
-    return minFormat === undefined ? this.#baseFormat : kindsRecordFormat;
+    const state = this.#heap.root as NodeState;
+    if (state.sleep?.hasHadWork === true || state.sorted?.buffer !== undefined) return workRecordFormat;
+    return isFormatRaised(state) ? kindsRecordFormat : this.#baseFormat;
   }
 
   get recorded(): { readonly now: number; readonly skew: number; readonly lastId: number } {

@@ -24,6 +24,7 @@ import type { KeyState, NodeState } from "../../turn/state/node-state.ts";
 import type { KernelEffect } from "../contract/kernel-effect.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import type { UnsentAnswers } from "./unsent-answers.ts";
+import { mayUseNewFormats } from "../../turn/state/formats.ts";
 
 export interface AnswerLimits {
   /**
@@ -86,9 +87,10 @@ export class AnswerStorage {
 
   /** Called after birth or recovery. */
   begin(): void {
-    const { answers, keys, usesFormatsOf } = this.#ports.state();
+    const state = this.#ports.state();
+    const { answers, keys } = state;
     this.#lastFile = answers?.lastFile ?? 0;
-    const mayHaveLongValues = usesFormatsOf === undefined;
+    const mayHaveLongValues = !mayUseNewFormats(state);
     if (!mayHaveLongValues && (answers?.memoryBytes ?? 0) === 0) return;
     for (const [key, entry] of keys) {
       if (typeof entry.answer === "object") this.#inMemory.push(key);

@@ -9,6 +9,7 @@ import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { isSessionKey } from "../../turn/state/request-keys.ts";
 import type { KernelLimits, KernelOptions, MemoryVerdict } from "../contract/kernel-options.ts";
+import { mayUseNewFormats } from "../../turn/state/formats.ts";
 
 /** Measured memory of an entry with a key of 36 characters and a short answer, and of a session. */
 const keyBytes = 512;
@@ -51,7 +52,7 @@ export class IdempotencyMemory {
   get #mayMove(): boolean {
     const { options, state } = this.#ports;
     if (options.sorted === undefined || !options.durable) return false;
-    return state.usesFormatsOf !== undefined || state.sorted !== undefined || options.app.hasSleepingKeys;
+    return mayUseNewFormats(state) || state.sorted !== undefined || options.app.hasSleepingKeys;
   }
 
   // ---- admission

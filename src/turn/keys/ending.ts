@@ -40,7 +40,7 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
   if (canRun && entry !== undefined) return;
   const answers = openAnswersAmong(work.objectsOf(name, service), service);
   if (canRun) {
-    noteEnded(state, service, name, false);
+    addEndedKey(state, service, name, false);
     if (answers.some(hasCaller)) noteWaitingCaller(turn, name);
     if (turn.ports.warnOfMistake !== undefined) warnOfOutlivingCalls(turn, work, name, service);
     return;
@@ -52,7 +52,7 @@ export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string,
   // Events are rejected only once, because a loop that catches the error and waits for a new event would run for ever.
   if (resumesKey && entry?.hasRejected !== true) {
     for (const event of events) event.reject(endedError(name));
-    noteEnded(state, service, name, true);
+    addEndedKey(state, service, name, true);
     return;
   }
   for (const event of events) {
@@ -90,7 +90,7 @@ function endedError(name: string): MaceKenError {
   });
 }
 
-function noteEnded(state: NodeState, service: object, name: string, hasRejected: boolean): void {
+export function addEndedKey(state: NodeState, service: object, name: string, hasRejected: boolean): void {
   if (state.ended === undefined) touch(state).ended = new Map();
   state.ended!.set(service, { name, hasRejected });
 }
@@ -174,12 +174,6 @@ export function* endedOfOldReleases(state: NodeState, suspects: WorkTables): Ite
     if (isUnlisted(state, service) && findService(state, splitHandler(what).service) === undefined)
       yield [service, splitHandler(what).service];
   }
-}
-
-/** In the first turn of a process. Releases before 0.4.0 also kept the timers of ended keys until they were due. */
-export function adoptEndedOfOldReleases(state: NodeState, suspects: WorkTables): void {
-  for (const [id, { service }] of suspects.timers) if (isUnlisted(state, service)) state.timers.delete(id);
-  for (const [service, name] of [...endedOfOldReleases(state, suspects)]) noteEnded(state, service, name, false);
 }
 
 /** Whether the value is a service that the state no longer lists, because a release before 0.4.0 has ended its key. */

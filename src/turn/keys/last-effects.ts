@@ -4,8 +4,7 @@
  */
 import { touch } from "../../heap/changes/barrier.ts";
 import { isPersistent } from "../../heap/objects/mark.ts";
-import type { EffectState, NodeState, PendingEffect, WorkTables } from "../state/node-state.ts";
-import type { KeyIndexes } from "./key-indexes.ts";
+import type { PendingEffect } from "../state/node-state.ts";
 import type { KeyWork } from "../work/key-work.ts";
 import { unawaitedEffectOf } from "../work/letter-view.ts";
 
@@ -23,30 +22,4 @@ export function markEffectsOfEnded(work: KeyWork, name: string): void {
   const failed = work.dead.of(name).map(([, letter]) => unawaitedEffectOf(letter));
   for (const effect of [...running, ...failed])
     if (effect !== undefined && effect.isLast === undefined) touch(effect).isLast = false;
-}
-
-/**
- * In the first turn of a process. Release 0.4.0 has marked no effects, so an effect without a mark counts as a last one if its key is gone. The
- * key may also have ended, but the data do not say so, and an effect that runs does less harm than one that is lost.
- */
-export function adoptLastEffects(state: NodeState, { work, sleepers }: KeyIndexes, suspects: WorkTables): void {
-  const { keyed, services } = state;
-  if (keyed === undefined) return;
-  const ended = new Set(Array.from(state.ended?.values() ?? [], ({ name }) => name));
-  const isLeftBehind = ({ service: name, isLast }: EffectState): boolean => {
-    if (name === undefined || isLast !== undefined) return false;
-    return !services.has(name) && !keyed.has(name) && !ended.has(name) && !sleepers.mayHave(name);
-  };
-  // The index follows the entries of the tables, and would not notice the mark.
-  for (const [key, effect] of suspects.effects ?? state.effects) {
-    if (!isLeftBehind(effect)) continue;
-    work.effects.remove(key, effect);
-    touch(effect).isLast = true;
-  }
-  for (const [id, letter] of suspects.dead) {
-    const effect = unawaitedEffectOf(letter);
-    if (effect === undefined || !isLeftBehind(effect)) continue;
-    work.dead.remove(id, letter);
-    touch(effect).isLast = true;
-  }
 }

@@ -2,7 +2,6 @@
 import { MaceKenError } from "../../base/error.ts";
 import { isName } from "../../base/address.ts";
 import { formatName, isPathName } from "../../base/service-key.ts";
-import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
 import { UnstoredImage } from "../../heap/images/unstored-image.ts";
 import { entryOf, requireEntry } from "../../service/message-table.ts";
@@ -11,6 +10,7 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import type { EnteredKey, NewKey } from "../current/entered-keys.ts";
 import type { RequestMessage } from "../state/node-state.ts";
 import { shellWord } from "../../base/visible-text.ts";
+import { isFormatRaised, raiseFormat } from "../state/formats.ts";
 
 const creatingMessages = new WeakMap<ServiceClass, readonly string[]>();
 
@@ -35,7 +35,7 @@ export function requireCreating(type: ServiceClass, request: RequestMessage): vo
 
 export function addKey({ state, outputs }: ActiveTurn, name: string, service: object): void {
   state.keyed!.set(name, service);
-  if (state.minFormat === undefined && (isPathName(name) || !isName(name))) touch(state).minFormat = "kinds";
+  if (!isFormatRaised(state) && (isPathName(name) || !isName(name))) raiseFormat(state);
   if (state.pausedOwners?.has(name) !== true) return;
   const owner = formatName(name);
   outputs.note({

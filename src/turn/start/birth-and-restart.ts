@@ -10,10 +10,8 @@ import type { KindDefinition } from "../../service/kinds.ts";
 import { type KeyChanges, noKeyChanges } from "../rebuild/changed-fields.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";
 import { callHook } from "../running/call-handler.ts";
-import { endDeadlocks } from "../running/deadlocks.ts";
 import { checkExclusive } from "../running/exclusive.ts";
 import { namePausedEffects } from "../work/failed-effects.ts";
-import { repairHeldKeys } from "../work/held-keys.ts";
 import type { LostWork } from "../work/lost-work.ts";
 import { resumeElsewhere, type ResumedFrame } from "../work/outdated-frames.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
@@ -31,11 +29,13 @@ import { serviceOfFrame } from "../work/key-of-work.ts";
 import type { KeyIndexes } from "../keys/key-indexes.ts";
 import type { StateSurvey } from "./state-survey.ts";
 import { validateEntries } from "../../service/message-table.ts";
+import { markNewNode } from "../state/formats.ts";
+import { repairOlderData } from "./older-data.ts";
 
 /** Errors: MK_START_FAILED, with what the program threw as cause. */
 export function runBirth(turn: ActiveTurn, app: AppDefinition, keys: KeyedServices | undefined): void {
   const { part } = turn.ports;
-  touch(turn.state).usesFormatsOf = "0.4.0";
+  markNewNode(turn.state);
   if (part !== undefined) touch(turn.state).part = { index: part.index, count: part.count };
   if (keys !== undefined) {
     touch(turn.state).keyed = new Map();
@@ -93,24 +93,24 @@ export function runRestart(
   const { state } = turn;
   const from = state.version;
   work.admitVersion?.(turn.now);
-  const suspects = work.survey?.suspects ?? state;
+  const older = { turn, keys, suspects: work.survey?.suspects ?? state };
   const ofKeys = work.survey?.keyPrototypes ?? [...(state.keyed?.values() ?? [])];
   const examples = [...state.services.values(), ...ofKeys, ...(work.sleepingServices ?? [])];
   for (const type of new Set(examples.map(classOfService))) {
     validateEntries(type, app.defaults);
     checkExclusive(type, app.failure);
   }
-  if (keys !== undefined) beginKeys(turn, keys, work.changesOf ?? (() => noKeyChanges), suspects);
+  if (keys !== undefined) beginKeys(turn, keys, work.changesOf ?? (() => noKeyChanges));
+  repairOlderData("beforeNewFields", older);
   work.bringUpToDate();
-  // Data without `constructed` come from a release that kept no history. Its operators rely on a snapshot to erase deleted data.
-  if (state.constructed === undefined) touch(state).keepsNoHistory = true;
+  repairOlderData("afterNewFields", older);
   noteConstructed(state, work.unset, work.left ?? new Map());
   const { incarnation } = state;
   work.adoptIncarnation();
   if (state.incarnation !== incarnation) touch(state).restoredAt = turn.now;
   if (state.restoredWith?.lastId === Infinity) takeArrivals(turn, state.restoredWith);
   namePausedEffects(state, Object.keys(app.effects));
-  repairHeldKeys(turn, suspects);
+  repairOlderData("beforeHooks", older);
   // No code may run in a key that is being erased, and its work goes with it anyway.
   const isErased = (owner: object | undefined): boolean => isBeingErased(state, app.kinds, owner);
   // A frame shows its key only until the promise that it waits for is settled.
@@ -150,12 +150,7 @@ export function runRestart(
     if (owner === undefined) resume();
     else runAsKey(turn, owner, resume);
   }
-  // Releases before 0.5.0 have not detected deadlocks.
-  if (state.deferred.size > 0)
-    endDeadlocks(
-      turn,
-      Array.from(state.holds?.values() ?? [], ({ call }) => call.promise),
-    );
+  repairOlderData("beforeRestarted", older);
   // Services that were created in this turn have not been restarted. A key's `restarted()` runs when the key is next used.
   for (const name of stayed)
     runStartStep("MK_START_FAILED", `restarted() of ${name}`, () => callNamedHook(turn, name, "restarted"));

@@ -7,10 +7,10 @@ import type { KeyChanges } from "../rebuild/changed-fields.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import type { StoredKind } from "../state/key-tables.ts";
 import type { NodeState, WorkTables } from "../state/node-state.ts";
-import { adoptEndedOfOldReleases, settleEnded } from "../keys/ending.ts";
+import { settleEnded } from "../keys/ending.ts";
 import { finishEntered } from "../keys/finishing.ts";
 import type { KeyedServices } from "../keys/keyed-services.ts";
-import { adoptLastEffects } from "../keys/last-effects.ts";
+import { raiseFormat } from "../state/formats.ts";
 import { scheduleErasure, scheduleListPass, scheduleUpgrade } from "../keys/upkeep.ts";
 import { adoptPromises } from "../work/key-of-work.ts";
 import { requireVolatiles } from "../state/postponed-volatiles.ts";
@@ -20,21 +20,18 @@ export function beginKeys(
   turn: ActiveTurn,
   keys: KeyedServices,
   changesOf?: (kind: KindDefinition) => KeyChanges,
-  suspects: WorkTables = turn.state,
 ): void {
   const { state } = turn;
   storeKinds(state, keys.kinds);
   if (keys.isUndivided && state.isUndivided !== true) touch(state).isUndivided = true;
   else if (!keys.isUndivided && state.isUndivided === true) delete touch(state).isUndivided;
   // An older release would change keys without their rows.
-  if (keys.kinds.lists.size > 0 && state.minFormat === undefined) touch(state).minFormat = "kinds";
+  if (keys.kinds.lists.size > 0) raiseFormat(state);
   keys.lists.review.declare(turn, changesOf);
   if (changesOf === undefined) return;
   // The damaged file may have been replaced.
   if (state.sorted?.stalledErasures !== undefined) delete touch(state.sorted).stalledErasures;
   if (state.sorted?.erasedUpTo !== undefined) delete touch(state.sorted).erasedUpTo;
-  adoptEndedOfOldReleases(state, suspects);
-  adoptLastEffects(state, keys.indexes, suspects);
   turn.entered.expectUnknownCode();
 }
 

@@ -24,6 +24,7 @@ import type { FirstFiring, Planned, Timetable } from "./timetable.ts";
 import { allServices } from "./service-table.ts";
 import type { SuspendedCall } from "./suspended-call.ts";
 import type { EndedKey, IdempotencyState, SleepState, SortedState, StoredKind, StoredList } from "./key-tables.ts";
+import { mayUseNewFormats } from "./formats.ts";
 
 export class NodeState {
   /** The version of the app that ran last. */
@@ -66,7 +67,7 @@ export class NodeState {
   declare sleep?: SleepState;
   /** Facts about the idempotency keys in those files (sorted/idempotency-counts.ts). Absent until one has moved there. */
   declare idempotency?: IdempotencyState;
-  /** Given once the state has had lists, sorted files, or a name that releases before 0.4.0 do not know. They must not open it. */
+  /** Given once releases before 0.4.0 must not open the state (formats.ts). */
   declare minFormat?: "kinds";
   /** Which part of the node this is. Absent in a node in one piece. */
   declare part?: { readonly index: number; readonly count: number };
@@ -132,7 +133,7 @@ export class NodeState {
    * unless it is given a quota. Absent otherwise.
    */
   declare keepsNoHistory?: true;
-  /** The node was born in 0.4.0 or later, so nobody needs to go back to 0.3.0, and it may use the formats of 0.4.0. */
+  /** Given if the node was born in 0.4.0 or later (formats.ts). */
   declare usesFormatsOf?: "0.4.0";
 
   constructor(version: number, incarnation: string) {
@@ -545,20 +546,12 @@ describeAs(TimerState, "a timer");
 describeAs(ReplyState, "a reply, which has a value where it is awaited");
 describeAs(DeferredState, "a deferred reply");
 
-/** Closes the data to releases before 0.4.0. Call it in a turn. Returns false if they are closed already. */
-export function raiseFormat(root: object): boolean {
-  const state = root as NodeState;
-  if (state.minFormat !== undefined) return false;
-  touch(state).minFormat = "kinds";
-  return true;
-}
-
 /**
  * Tells the heap that the system's tables are read by key only, which makes undoing a delete cheap, and which formats it
  * may write. Called at birth and after each recovery.
  */
 export function declareTables(heap: Heap, state: NodeState): void {
-  if (state.usesFormatsOf !== undefined) heap.allowAppending();
+  if (mayUseNewFormats(state)) heap.allowAppending();
   if (state.keyed !== undefined) heap.declareUnordered(state.keyed);
   for (const table of [
     state.timers,
