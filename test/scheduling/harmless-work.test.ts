@@ -32,6 +32,9 @@ class Shared extends Service<typeof effects> {
 
 class Member extends Service<typeof effects> {
   static readonly messages: Messages<Member> = { deliver: true, nap: true };
+  constructor(_org: string, _id: string) {
+    super();
+  }
   deliver(): void {
     counts.mails++;
     void this.turn.outside("mail", "x".repeat(4_000));
@@ -56,6 +59,9 @@ class Tenant extends Service<typeof effects> {
     effectLoop: true,
     selfMessages: true,
   };
+  constructor(_org: string) {
+    super();
+  }
   mail(): void {
     counts.mails++;
     void this.turn.outside("mail", "x".repeat(4_000));
@@ -70,13 +76,13 @@ class Tenant extends Service<typeof effects> {
   begin(): void {
     this.turn.every(this.second, "1 s");
   }
-  second(): void {
+  private second(): void {
     counts.seconds++;
   }
   repeat(method: "ping" | "echo" | "pingPeer" | "page" | "pageToPeer", everyMs: number, detour: Detour = "none"): void {
     this.turn.every(this.fire, everyMs, method, detour);
   }
-  fire(method: "ping" | "echo" | "pingPeer" | "page" | "pageToPeer", detour: Detour): void {
+  private fire(method: "ping" | "echo" | "pingPeer" | "page" | "pageToPeer", detour: Detour): void {
     counts.beats++;
     if (method === "page") this.newsletter(20, detour);
     else if (method === "pingPeer") void ref<Shared>("peer/shared").ping();
