@@ -100,10 +100,10 @@ const ticket = (id: string) => callee(Ticket, "a", id);
 const valueOf = ({ value }: Plain) => value;
 
 /** All keys that `setUp` makes are asleep, and no key falls asleep later. `runs` counts the runs of the last request's handler. */
-function start(setUp: Code) {
+function start(setUp: Code, limits = {}) {
   for (const name of Object.keys(hooks)) delete hooks[name as keyof typeof hooks];
   let sleeps = true;
-  const node = new KernelOnFiles(appOf(1), { sleepsNow: () => sleeps });
+  const node = new KernelOnFiles(appOf(1), { sleepsNow: () => sleeps, limits });
   const counted = (code: Code) => {
     started.runs = 0;
     return [numberOf((key) => (started.runs++, code(key)))];
@@ -124,8 +124,8 @@ function start(setUp: Code) {
   sleeps = false;
   return started;
 }
-const withTickets = (count: number, value: unknown = 0) =>
-  start(() => range(count).map((id) => ticket(id).make((key) => void (key.value = value))));
+const withTickets = (count: number, value: unknown = 0, limits = {}) =>
+  start(() => range(count).map((id) => ticket(id).make((key) => void (key.value = value))), limits);
 
 test("a loop takes the first or the last row until none is left, over small and large sleepers", () => {
   for (const [value, reverse] of [
@@ -199,9 +199,10 @@ for (const removal of ["end", "erase"] as const) {
   };
   for (const [how, [code, expected]] of Object.entries(cases))
     test(`a creating call makes a key again that its upgrade ${removal}s, ${how}`, () => {
-      const keys = withTickets(300, 5);
+      const keys = withTickets(300, 5, { turnsPerStep: 1 });
       hooks.upgraded = (key) => /^[89].$/.test(key.id) && key.turn[removal]();
       assert.deepEqual(keys.upgradeAndCall("orgs.--a.run", code), expected);
+      assert.ok(keys.runs > 1 || how === "after an await", "the call has come before the pass");
       keys.node.restart();
       assert.equal(
         keys.call("orgs.--a.read", () => ticket("99").read(valueOf)),
@@ -210,7 +211,7 @@ for (const removal of ["end", "erase"] as const) {
     });
 
   test(`a one-way message is not lost if it creates a key that its upgrade ${removal}s`, () => {
-    const keys = withTickets(300, 5);
+    const keys = withTickets(300, 5, { turnsPerStep: 1 });
     hooks.upgraded = (key) => key.id === "99" && key.turn[removal]();
     const book = numberOf(() => make("99"));
     keys.upgradeAndCall("orgs.--a.run", (org) => void org.turn.send(org.run, book));
@@ -221,7 +222,7 @@ for (const removal of ["end", "erase"] as const) {
   });
 
   test(`a creating call is still refused if a call of its own turn ${removal}s the upgraded key`, () => {
-    const keys = withTickets(300);
+    const keys = withTickets(300, 5, { turnsPerStep: 1 });
     const seen = keys.upgradeAndCall("orgs.--a.run", () => {
       ticket("99").run((key) => key.turn[removal]());
       return codeOf(ticket("99").make);

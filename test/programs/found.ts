@@ -265,6 +265,7 @@ export const found: Readonly<Record<string, Program>> = {
   },
   "a call runs although its acknowledgement has overtaken it in the round robin": {
     ...plain,
+    seed: 3,
     fair: true,
     defaults: "all",
     setting: "0.7",
