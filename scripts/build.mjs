@@ -6,14 +6,17 @@
 // `--from-scratch` reuses nothing from a build that was incremental; packing and CI use it.
 import { createHash } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
 import { fileURLToPath } from "node:url";
 import { basename, dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import remapping from "@jridgewell/remapping";
+import { parseSync } from "oxc-parser";
 import { transformSync } from "oxc-transform";
 import { rolldown } from "rolldown";
 import { IncrementalCompiler } from "./incremental-compiler.mjs";
 import { waitForLock } from "./lock-file.mjs";
+import { findMachinePaths } from "./machine-paths.mjs";
 import { describeStartScript } from "./start-script.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -44,6 +47,16 @@ const inlinedPackages = {
   },
 };
 
+const inlining = {
+  name: "inlined packages",
+  // Under its bare name, because the bundle names each module, and must not depend on where this one is installed.
+  resolveId: {
+    filter: { id: /^(?:croner|sorted-btree.*)$/ },
+    handler: (id) => ({ id: `\0${id}`, moduleSideEffects: false }),
+  },
+  load: { filter: { id: /^.(?:croner|sorted-btree.*)$/ }, handler: (id) => inlinedPackages[id.slice(1)]() },
+};
+
 function packageText(name, licence, wrap) {
   const file = fileURLToPath(import.meta.resolve(name));
   return `/*! ${name}:\n${readFileSync(join(file, licence), "utf8")}*/\n${wrap(readFileSync(file, "utf8"))}`;
@@ -61,7 +74,18 @@ if (!upToDate.includes(stamped) || !existsSync(join(dist, "bundle"))) {
   const compiler = new IncrementalCompiler(root, settings, options["from-scratch"] === true);
   console.error(compiler.isFromScratch ? "Building dist/ from src/." : "Building what has changed in src/.");
   await build(compiler);
+  refuseMachinePaths();
   writeFileSync(stamp, compiler.isFromScratch ? `${source} from scratch` : source);
+} else if (options["from-scratch"]) {
+  // The documents and examples may have changed since the last build.
+  refuseMachinePaths();
+}
+
+function refuseMachinePaths() {
+  const found = findMachinePaths(root);
+  if (found.length === 0) return;
+  console.error(`These files of the package have a path of this machine, which users lack:\n${found.join("\n")}`);
+  process.exit(1);
 }
 
 /** The bundles need only the JavaScript, so they are made while the types are checked. */
@@ -102,6 +126,7 @@ function hashOfSettings() {
     "scripts/build.mjs",
     "scripts/bundle-entries.json",
     "scripts/incremental-compiler.mjs",
+    "scripts/machine-paths.mjs",
     "scripts/start-script.mjs",
   ])
     hash.update(readFileSync(join(root, name)));
@@ -245,9 +270,6 @@ async function bundleInto(outdir, entries, shared) {
   const runsWhenLoaded = new Set(bundleEntries.runsWhenLoaded.map(builtFile));
   const findStart = {
     name: "what a start loads",
-    // Under its bare name, because the bundle names each module, and must not depend on where this one is installed.
-    resolveId: { filter: { id: /^(?:croner|sorted-btree.*)$/ }, handler: (id) => `\0${id}` },
-    load: { filter: { id: /^.(?:croner|sorted-btree.*)$/ }, handler: (id) => inlinedPackages[id.slice(1)]() },
     buildEnd() {
       const next = bundleEntries.start.map(builtFile);
       for (let file = next.pop(); file !== undefined; file = next.pop()) {
@@ -266,7 +288,7 @@ async function bundleInto(outdir, entries, shared) {
     makeAbsoluteExternalsRelative: false,
     preserveEntrySignatures: "allow-extension",
     checks: { ineffectiveDynamicImport: false },
-    plugins: shared ? [findStart] : [],
+    plugins: shared ? [inlining, findStart] : [inlining],
   });
   const { output } = await bundled.write({
     dir: outdir,
@@ -279,7 +301,26 @@ async function bundleInto(outdir, entries, shared) {
       : entries.length > 1,
   });
   await bundled.close();
+  refuseUndeclaredImports(output);
   return output;
+}
+
+/** A development dependency is found in the checkout, but not in an installation. */
+function refuseUndeclaredImports(chunks) {
+  const { name, dependencies, peerDependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+  const packages = [name, ...Object.keys({ ...dependencies, ...peerDependencies })];
+  const isInstalled = (id) => isBuiltin(id) || packages.some((each) => `${id}/`.startsWith(`${each}/`));
+  for (const { fileName, code } of chunks) {
+    const { staticImports, staticExports, dynamicImports } = parseSync(fileName, code).module;
+    const imported = [
+      ...[...staticImports, ...staticExports.flatMap(({ entries }) => entries)].map(
+        (each) => each.moduleRequest?.value,
+      ),
+      ...dynamicImports.map(({ moduleRequest: { start, end } }) => /^"(.*)"$/.exec(code.slice(start, end))?.[1]),
+    ];
+    const missing = imported.find((id) => id !== undefined && !id.startsWith(".") && !isInstalled(id));
+    if (missing !== undefined) throw new Error(`${fileName} imports ${missing}, which is no dependency of the package`);
+  }
 }
 
 function builtFile(entry) {
@@ -299,10 +340,9 @@ function ignoreOtherDeclarations() {
     for (const [, imported] of readFileSync(file, "utf8").matchAll(/(?:\bfrom |\bimport(?:\(| ))"(\.[^"]+)"/g))
       next.push(join(dirname(file), imported.replace(/\.[jt]s$/, ".d.ts")));
   }
-  const others = readdirSync(dist, { recursive: true })
-    .filter((name) => name.endsWith(".d.ts") && !published.has(join(dist, name)))
-    .map((name) => `/${name.replaceAll("\\", "/")}\n`);
-  writeFileSync(join(dist, ".npmignore"), others.sort().join(""));
+  // npm tests each line against each file, so the shorter list is written: that of the exceptions.
+  const exceptions = [...published].map((file) => `!${file.slice(dist.length).replaceAll("\\", "/")}\n`);
+  writeFileSync(join(dist, ".npmignore"), `*.d.ts\n${exceptions.sort().join("")}`);
 }
 
 function exportedTypes() {

@@ -124,6 +124,7 @@ export const tiers = [
       "compatibility/",
       "database/",
       "kernel-checking/",
+      "pack/threads.",
       "postgres/",
     ],
   },

@@ -3,9 +3,9 @@
  * warns the operator when archiving fails. The log keeps the files that the thread has not read yet
  * (log/disk/kept-for-archive.ts).
  */
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
-import { MaceKenError } from "../base/error.ts";
+import { MaceKenError, messageOf } from "../base/error.ts";
 import { nameOfPart } from "../base/part.ts";
 import type { SortedFileId } from "../base/sorted-files.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
@@ -13,6 +13,7 @@ import { formatGiven } from "../base/visible-text.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { KeptForArchive } from "../log/disk/kept-for-archive.ts";
+import { endThread, expectEnd, startThread } from "../system/threads.ts";
 import { openStore } from "./archive-location.ts";
 import type { FromThread, ThreadData, ToThread } from "./archive-thread.ts";
 import type { ArchiveOptions } from "./archive-options.ts";
@@ -60,7 +61,11 @@ export class Archiving {
       );
     this.#onNote = onNote;
     this.kept.onOpen = () => this.#start();
-    this.kept.onClose = () => this.#thread?.postMessage("finish" satisfies ToThread);
+    this.kept.onClose = () => {
+      if (this.#thread === undefined) return;
+      expectEnd(this.#thread);
+      this.#thread.postMessage("finish" satisfies ToThread);
+    };
   }
 
   /** Call this when the node is ready and its log is open. */
@@ -79,18 +84,19 @@ export class Archiving {
     if (this.#node === undefined) return;
     let sent = this.#listed();
     const listed = (): SortedFileId[] => Array.from(sent ?? [], ({ number, salt }) => ({ number, salt }));
-    const thread = new Worker(new URL("./archive-thread.js", import.meta.url), {
-      workerData: {
-        ...this.#node,
-        location: this.#location,
-        keepMs: this.#keepMs,
-        listed: listed(),
-      } satisfies ThreadData,
-      // The thread needs none of the modules that the program preloads.
-      execArgv: [],
-    });
+    const data: ThreadData = { ...this.#node, location: this.#location, keepMs: this.#keepMs, listed: listed() };
+    let thread: Worker;
+    try {
+      thread = startThread(new URL("./archive-thread.js", import.meta.url), {
+        name: "archive",
+        directory: data.directory,
+        workerData: data,
+        onFailed: (why) => this.#onThreadFailed(why),
+      });
+    } catch (error) {
+      return this.#onThreadFailed(messageOf(error));
+    }
     this.#thread = thread;
-    thread.unref();
     thread.on("message", (message: FromThread) => {
       // Ignore an earlier thread, which may still be finishing after the log was reopened.
       if (thread !== this.#thread) return;
@@ -111,14 +117,15 @@ export class Archiving {
           message: `the archive in ${this.#location} has a gap: some turns were not archived before the node needed their space, or before it grew. \`maceken archive\` shows it`,
         });
     });
-    thread.on("error", (error) =>
-      this.#onProgress({
-        ...this.kept.progress,
-        waitingSinceMs: this.kept.progress.waitingSinceMs ?? wallMs(),
-        trouble: `its thread has ended: ${error.message}`,
-      }),
-    );
     this.#ended = new Promise((resolve) => thread.once("exit", () => resolve()));
+  }
+
+  /** The node notes a missing thread, so this writes no note. */
+  #onThreadFailed(why: string): void {
+    const { progress } = this.kept;
+    const waitingSinceMs = progress.waitingSinceMs ?? wallMs();
+    this.#isInTrouble = true;
+    this.kept.reached({ ...progress, waitingSinceMs, trouble: `its thread has ended: ${why}` });
   }
 
   #noteLost(names: readonly string[]): void {
@@ -169,12 +176,8 @@ export class Archiving {
 
   /** Call this when the log is closed. Waits until its remainder is archived, or until the timeout. */
   async stop(): Promise<void> {
-    if (this.#isInTrouble) {
-      await this.#thread?.terminate();
-      return;
-    }
-    this.#thread?.ref();
+    if (this.#isInTrouble) return endThread(this.#thread);
     await Promise.race([this.#ended, delay(stopTimeoutMs, undefined, { ref: false })]);
-    await this.#thread?.terminate();
+    await endThread(this.#thread);
   }
 }

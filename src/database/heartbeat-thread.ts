@@ -180,14 +180,13 @@ export class HeartbeatThread {
     // Without a lock timeout, each statement that the thread gives up would occupy a connection for as long as the row
     // is locked.
     const brief = `SET lock_timeout = ${data.mostMs}`;
-    this.#thread = url.ports.thread(program, {
-      ...data,
+    const settings = {
       setUpBeats: `${setUp("maceken beat")}; ${brief}`,
       setUpNotes: `${setUp("maceken running")}; ${brief}; SET synchronous_commit = off`,
-    });
+    };
+    const onFailed = (why: string): void => this.#died(new Error(`the heartbeat thread cannot run: ${why}`));
+    this.#thread = url.ports.thread(program, { ...data, ...settings }, onFailed);
     this.#thread.on("message", (message) => this.#onMessage(message as ThreadMessage));
-    this.#thread.on("error", (error) => this.#died(error));
-    this.#thread.on("exit", (code) => this.#died(new Error(`the thread ended with code ${code}`)));
   }
 
   /** Starts the heartbeats when this process has claimed the log. Returns a function that ends the thread. */

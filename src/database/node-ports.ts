@@ -1,10 +1,10 @@
 /** The ports of a log in a database, implemented with Node and the package `pg`, which the program installs. */
 import { createRequire } from "node:module";
 import { performance } from "node:perf_hooks";
-import { Worker } from "node:worker_threads";
 import type * as Pg from "pg";
 import { clearTimeout, delay, setTimeout, sharedClockNs, wallMs } from "../base/timers-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
+import { endThread, startThread } from "../system/threads.ts";
 import { pathOfPg } from "./path-of-pg.ts";
 import type { DatabaseClient, DatabasePorts } from "./ports.ts";
 import { clearWorkingDirectory } from "./working-directory.ts";
@@ -31,10 +31,13 @@ export const nodePorts: DatabasePorts = {
     client.connectionParameters.query_timeout = false;
     return client;
   },
-  thread(program, data) {
-    const thread = new Worker(program, { eval: true, execArgv: [], workerData: { ...data, path: pathOfPg() } });
-    thread.unref();
-    return thread;
+  thread(program, data, onFailed) {
+    const thread = startThread(program, { name: "heartbeat", workerData: { ...data, path: pathOfPg() }, onFailed });
+    return {
+      postMessage: (message) => thread.postMessage(message),
+      on: (event, listener) => thread.on(event, listener),
+      terminate: () => endThread(thread),
+    };
   },
   disk: new NodeDisk(),
   clear: clearWorkingDirectory,

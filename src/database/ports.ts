@@ -19,7 +19,7 @@ export interface DatabasePorts {
   /** Errors: MK_PACKAGE_MISSING. */
   client(config: Pg.ClientConfig): DatabaseClient;
   /** Runs the text of a CommonJS module in a thread. Errors: MK_PACKAGE_MISSING. */
-  thread(program: string, data: object): DatabaseThread;
+  thread(program: string, data: object, onFailed: (why: string) => void): DatabaseThread;
   /** The disk that has the working directory. */
   readonly disk: Disk;
   /** Removes everything in the working directory but locks. With `keepsSorted`, sorted files may stay too. */
@@ -49,7 +49,5 @@ export interface DatabaseClient {
 export interface DatabaseThread {
   postMessage(message: unknown): void;
   on(event: "message", listener: (message: unknown) => void): unknown;
-  on(event: "error", listener: (error: Error) => void): unknown;
-  on(event: "exit", listener: (code: number) => void): unknown;
   terminate(): unknown;
 }

@@ -46,6 +46,7 @@ import { RunningNode } from "./running/running-node.ts";
 import { openStorage } from "./running/storage.ts";
 import { withSettingsNoted } from "./watching/stored-settings.ts";
 import { labelOf } from "./watching/service-labels.ts";
+import { ThreadNotes } from "./watching/missing-threads.ts";
 import { Tracer } from "./watching/tracer.ts";
 import { TurnStopwatch } from "./watching/turn-stopwatch.ts";
 import { Watchdog } from "./watching/watchdog.ts";
@@ -77,8 +78,11 @@ export async function start<S>(
   const { name, app, durable, part } = options.kernel;
 
   // Open the storage. Another process may still own it.
+  const threadNotes = new ThreadNotes(onNote);
+  opened.closeWith(() => threadNotes.stop());
   const storage = await openStorage(options.storage, onNote);
   const { directory, lock, old } = storage;
+  threadNotes.directory = directory;
   opened.closeWith(
     () => old?.close(),
     () => storage.release(),
@@ -90,7 +94,7 @@ export async function start<S>(
     part && new (await import("./parts/other-parts.ts")).OtherParts(part, () => node);
 
   // The driver is created first, because all other components report to it. It buffers their events until it begins.
-  const watchdog = options.maxTurnMs === 0 ? undefined : new Watchdog(options.maxTurnMs, onNote);
+  const watchdog = options.maxTurnMs === 0 ? undefined : new Watchdog(options.maxTurnMs);
   opened.closeWith(() => watchdog?.stop());
   const watch = new TurnStopwatch({
     slowTurnMs: options.slowTurnMs,
@@ -124,7 +128,7 @@ export async function start<S>(
   const { key, wire } = await openWire(storage, found?.directory, options.isPlain, !isAlone);
 
   // Create the components that the driver drives. They have no state yet.
-  const tracer = Tracer.find(name, app);
+  const tracer = Tracer.find(name, app, onNote);
   const crashNote: CrashNote = storage.log === undefined ? new CrashNoteFile(directory) : storage.log.crashNote;
   const effectWatch = new EffectWatch(crashNote);
   opened.closeWith(

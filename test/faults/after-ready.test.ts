@@ -111,7 +111,7 @@ test("a process that may make no more threads runs without a watchdog, and says 
   await node.until(/warn .*would not be stopped.*EAGAIN/, "stderr");
   for (let i = 0; i < 5; i++) assert.equal((await call(await node.url(), "/bank/balance", "a")).status, 200);
   await worksAndStops(node);
-  assert.equal(node.stderr.match(/EAGAIN/g)?.length, 1, node.stderr);
+  assert.equal(node.stderr.match(/watchdog thread.*EAGAIN/g)?.length, 1, node.stderr);
 });
 
 test("a file system that gives sockets no rights costs the operator's commands, and is noted", {

@@ -19,6 +19,7 @@ import { mergeSortedFiles, writeSortedFile } from "#maceken/log/sorted/whole-fil
 import { type SortedJobResult, SortedJobs } from "#maceken/log/writing/sorted-jobs.js";
 import { mergeProtocol } from "#maceken/node/merging/merge-messages.js";
 import { startMergeWorker, ThreadOffloader } from "#maceken/node/merging/merge-offloader.js";
+import { startThread } from "#maceken/system/threads.js";
 import { findsExpiredBy } from "#maceken/turn/sleep/expired-entries.js";
 import { entriesOf, idOf, valueFor } from "./sorted-harness.ts";
 
@@ -69,8 +70,8 @@ class Rig {
     });
     writeSortedFile(disk, directory, idOf(1), older);
     writeSortedFile(disk, directory, idOf(2), entriesOf(0, 100));
-    const offloader = new ThreadOffloader(() => {
-      workers.push(startWorker());
+    const offloader = new ThreadOffloader((onFailed) => {
+      workers.push(startWorker(onFailed));
       return workers.at(-1)!;
     });
     const reports = { onDirectorySyncFailed: assert.ifError, onGivenUp() {} };
@@ -187,10 +188,10 @@ test("a small container starts no thread", async (t) => {
   assert.equal(rig.workers.length, 0);
 });
 
-const absentThreads: Record<string, () => Worker> = {
+const absentThreads: Record<string, typeof startMergeWorker> = {
   "is forbidden": () => assert.fail("no permission"),
-  "has no file": () => new Worker(new URL("missing.js", program), { execArgv: [] }),
-  "is of another version": () => new Worker(program, { execArgv: [], workerData: "0" }),
+  "has no file": (onFailed) => startThread(new URL("missing.js", program), { name: "merge", onFailed }),
+  "is of another version": (onFailed) => startThread(program, { name: "merge", workerData: "0", onFailed }),
 };
 
 for (const [reason, startWorker] of Object.entries(absentThreads))

@@ -15,7 +15,9 @@ const frames = 14;
 
 const withoutScheme = (file: string): string => file.replace(/^file:\/\//, "").replaceAll("\\", "/");
 /** MaceKen's own code is in the build folder, or in `src/` according to source maps. */
-const ownFolders = [buildUrl, packageUrl("src/")].map(({ href }) => withoutScheme(href));
+const ownUrls = [buildUrl, packageUrl("src/")];
+/** A stack has URLs and paths, which differ if a folder has a space or an accent in its name. */
+const ownFolders = ownUrls.flatMap((url) => [url.href, fileURLToPath(url)]).map(withoutScheme);
 
 /** The services of `maceken/services` count as a program. */
 function isOwn(file: string): boolean {

@@ -2,11 +2,11 @@
  * Reads the sorted files of a log in PostgreSQL on demand, so that a command costs what it reads and not the size of the node.
  * Readers of sorted files are synchronous, so a thread runs the queries (database-thread.ts) while the caller blocks.
  */
-import { once } from "node:events";
-import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads";
-import { MaceKenError } from "../../base/error.ts";
+import { MessageChannel, receiveMessageOnPort, type Worker } from "node:worker_threads";
+import { MaceKenError, messageOf } from "../../base/error.ts";
 import { readCopy } from "../../database/read-copy.ts";
 import { type RemoteFiles, remoteFiles } from "../../log/disk/pinning-disk-node.ts";
+import { endThread, startThread } from "../../system/threads.ts";
 import { ByteProgress } from "./byte-progress.ts";
 import type { CopyNeeds } from "./log-option.ts";
 import type { RangeAnswer, RangeRequest, RemoteThreadData } from "./database-thread.ts";
@@ -21,7 +21,7 @@ interface RemoteFile {
 }
 
 const queryTimeoutMs = 10_000;
-/** The thread has its own timeouts. This one is for a thread that has died. */
+/** The thread has its own timeouts. This one is for a thread that was ended from outside. */
 const answerTimeoutMs = 600_000;
 /** A read that continues the last range fetches twice as much, so a scan needs few queries. */
 const minRangeBytes = 8 * 1024;
@@ -61,6 +61,7 @@ class DatabaseFiles implements RemoteFiles {
   readonly #thread: Worker;
   readonly #channel = new MessageChannel();
   readonly #signal = new Int32Array(new SharedArrayBuffer(4));
+  readonly #started: Promise<void>;
   #users = 1;
 
   /**
@@ -75,7 +76,7 @@ class DatabaseFiles implements RemoteFiles {
       files.set(name as string, { id: file as string, sizeBytes: Number(size), position: 0, bytes: new Uint8Array(0) });
     const exported = await session.query("SELECT pg_export_snapshot() AS snapshot", [], queryTimeoutMs);
     const opened = new DatabaseFiles(files, { url, node, snapshot: exported.rows[0]!["snapshot"] as string });
-    await once(opened.#thread, "message");
+    await opened.#started;
     opened.#thread.unref();
     return opened;
   }
@@ -83,10 +84,23 @@ class DatabaseFiles implements RemoteFiles {
   private constructor(files: ReadonlyMap<string, RemoteFile>, data: Omit<RemoteThreadData, "answers" | "signal">) {
     this.#files = files;
     const answers = this.#channel.port2;
-    this.#thread = new Worker(new URL("./database-thread.js", import.meta.url), {
-      workerData: { ...data, answers, signal: this.#signal } satisfies RemoteThreadData,
-      transferList: [answers],
-      execArgv: [],
+    let onFailed: (why: string) => void;
+    try {
+      this.#thread = startThread(new URL("./database-thread.js", import.meta.url), {
+        name: "database",
+        workerData: { ...data, answers, signal: this.#signal } satisfies RemoteThreadData,
+        transferList: [answers],
+        onFailed: (why) => onFailed(why),
+      });
+    } catch (error) {
+      throw threadFailed(messageOf(error));
+    }
+    this.#started = new Promise((resolve, reject) => {
+      this.#thread.once("message", () => resolve());
+      onFailed = (why) => {
+        Atomics.store(this.#signal, 0, 2);
+        reject(threadFailed(why));
+      };
     });
   }
 
@@ -116,10 +130,11 @@ class DatabaseFiles implements RemoteFiles {
   }
 
   #fetch(request: RangeRequest): Uint8Array {
-    Atomics.store(this.#signal, 0, 0);
+    Atomics.compareExchange(this.#signal, 0, 1, 0);
     this.#thread.postMessage(request);
     Atomics.wait(this.#signal, 0, 0, answerTimeoutMs);
-    const answer = (receiveMessageOnPort(this.#channel.port1)?.message ?? "it does not answer") as RangeAnswer;
+    const answer = receiveMessageOnPort(this.#channel.port1)?.message as RangeAnswer | undefined;
+    if (answer === undefined) throw threadFailed("it does not answer");
     if (typeof answer !== "string") return answer;
     throw new MaceKenError("MK_DATABASE_UNAVAILABLE", `sleeping keys cannot be read from the database: ${answer}`, {
       remedy: "Repeat the command when the database answers again.",
@@ -132,6 +147,13 @@ class DatabaseFiles implements RemoteFiles {
 
   release(): void {
     this.#users--;
-    if (this.#users === 0) void this.#thread.terminate();
+    if (this.#users === 0) void endThread(this.#thread);
   }
+}
+
+function threadFailed(why: string): MaceKenError {
+  const message = `sleeping keys cannot be read from the database: the database thread cannot run: ${why}`;
+  return new MaceKenError("MK_DATABASE_UNAVAILABLE", message, {
+    remedy: "Repeat the command. If a file is missing, install maceken again.",
+  });
 }

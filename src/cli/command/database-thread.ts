@@ -14,7 +14,7 @@ export interface RemoteThreadData {
   /** The result of `pg_export_snapshot`. */
   readonly snapshot: string;
   readonly answers: MessagePort;
-  /** Set to 1 when an answer has been sent. */
+  /** Set to 1 when an answer has been sent, and to 2 when the thread has ended. */
   readonly signal: Int32Array;
 }
 
@@ -34,6 +34,11 @@ const range = `SELECT substring(bytes FROM greatest($3::bigint - position, 0)::i
     AND position < $4::bigint AND position + length(bytes) > $3::bigint ORDER BY seq, part`;
 
 const { url, node, snapshot, answers, signal } = workerData as RemoteThreadData;
+// The main thread gets no events while it waits for an answer.
+process.on("exit", () => {
+  Atomics.store(signal, 0, 2);
+  Atomics.notify(signal, 0);
+});
 const session = await DatabaseSession.open(parseLogUrl(url), "maceken");
 const begin = `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT '${snapshot}'`;
 // The command may work for a long time between two reads.

@@ -30,6 +30,7 @@ export const command: CommandSpec = {
     "The data id (`incarnation` in JSON) is new whenever the node starts with an empty or a restored directory.",
     "`awaited replies` (`waitingCalls` in JSON) counts the messages and effects whose outcome the node waits for.",
     "`suspended handlers` (`suspendedCalls`) leaves out the calls that no code awaits; `maceken calls ls` lists those too.",
+    "A thread that could not start or has died gets a line with the cause (`missingThreads`), until another one works.",
     "For a node with parts, it shows the totals, a line for each part and, with --log, a line for each machine.",
     "If parts hang, have no process, cannot reach each other or run different versions, the output ends with cause and remedy.",
   ].join("\n"),
@@ -77,6 +78,7 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
     erasing,
     sleep,
     throttledEffects = [],
+    missingThreads = [],
     ...rest
   } = figures as NodeStatus & { readonly counters: object };
   const lines: Line[] = [["running", running]];
@@ -86,6 +88,8 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
   }
   for (const { name, until } of throttledEffects)
     lines.push([`effect ${name}`, `throttled until ${until}, or until \`maceken effects retry\``]);
+  for (const { name, part, why, consequence } of missingThreads)
+    lines.push([`${name} thread`, `missing${part === undefined ? "" : ` in part ${part}`} (${why}): ${consequence}`]);
   if (sleep !== undefined) lines.push(...sleepLines(sleep));
   if (withCounters)
     for (const [name, value] of Object.entries(counters)) lines.push([words(`${name} since start`), value]);

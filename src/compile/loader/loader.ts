@@ -6,6 +6,7 @@
 import Module, { register } from "node:module";
 import { dirname } from "node:path";
 import { sumLoadedHelpersIn } from "../../base/hash.ts";
+import { registerWithoutPreloads } from "../../system/preloads.ts";
 import { cacheDirectory, CompileCache } from "./cache.ts";
 import { installCommonJs } from "./commonjs.ts";
 import { canLoadOnMainThread, installMainThreadLoads } from "./main-thread-loads.ts";
@@ -49,8 +50,8 @@ export function installLoader(options: LoaderOptions = {}): void {
   const helpersSum = new SharedArrayBuffer(8);
   sumLoadedHelpersIn(helpersSum);
   const { registerHooks } = Module as { registerHooks?: RegisterHooks };
-  const startHooks = (): void =>
-    register("./hooks.js", import.meta.url, { data: { cacheDirectory: directory, options: settings, helpersSum } });
+  const data = { cacheDirectory: directory, options: settings, helpersSum };
+  const startHooks = (): void => registerWithoutPreloads(() => register("./hooks.js", import.meta.url, { data }));
   if (registerHooks !== undefined) installSynchronousHooks(registerHooks, compiler);
   else if (canLoadOnMainThread()) installMainThreadLoads(compiler, startHooks);
   else startHooks();

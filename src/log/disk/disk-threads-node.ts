@@ -7,10 +7,11 @@
  * A call is never made twice: the system reports a lost write to only one sync, so a second one would succeed without the data (K1).
  */
 import * as fs from "node:fs";
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
 import { setImmediate } from "../../base/timers-node.ts";
+import { startThread } from "../../system/threads.ts";
 
 /** `count` is the number of bytes read. */
 type CallDone = (error: Error | null, count?: number) => void;
@@ -93,12 +94,9 @@ export class DiskThreads {
   #startThread(): void {
     if (this.#starting !== undefined || this.#threads.size === this.#maxThreads) return;
     if (performance.now() < this.#noStartBeforeMs) return;
-    const thread = tryToMakeThread();
+    const thread: DiskThread | undefined = tryToMakeThread(() => this.#ended(thread!));
     if (thread === undefined) return this.#postponeStarts();
     thread.worker.on("message", (report: ThreadReport) => this.#reported(thread, report));
-    // The event "exit" follows each error.
-    thread.worker.on("error", () => {});
-    thread.worker.on("exit", () => this.#ended(thread));
     thread.worker.unref();
     this.#threads.add(thread);
     this.#starting = thread;
@@ -153,14 +151,13 @@ function runBlocking(call: DiskCall): void {
 }
 
 /** Returns undefined if the process may start no thread. */
-function tryToMakeThread(): DiskThread | undefined {
+function tryToMakeThread(onFailed: () => void): DiskThread | undefined {
   try {
     const signal = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
     const operands = new Float64Array(new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT));
-    const worker = new Worker(program, {
-      name: "maceken-disk",
-      eval: true,
-      execArgv: [],
+    const worker = startThread(program, {
+      name: "disk",
+      onFailed,
       env: {},
       workerData: { signal, operands },
       // The thread prints nothing, and a pipe would add listeners to the streams of the process.

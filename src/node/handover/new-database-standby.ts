@@ -14,6 +14,7 @@ import type { DatabasePorts } from "../../database/ports.ts";
 import type { FollowerMemory } from "../../driver/follower-memory.ts";
 import { KernelFollower } from "../../driver/kernel-follower.ts";
 import { backpressureOutcome } from "../../kernel/contract/kernel-input.ts";
+import { missingThreadsOf } from "../watching/missing-threads.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
@@ -444,7 +445,17 @@ export class Standby implements Predecessor {
     const { name, app } = options;
     const owner = this.#owner === undefined ? "unknown" : nameOfProcess(this.#owner);
     const ageMs = this.ageMs < Infinity ? this.ageMs : null;
-    return { name, standbyOf: owner, version: app.version, executed, ageMs, pid: process.pid, counters: {} };
+    const threads = missingThreadsOf(this.#options.found.directory, options.part?.index);
+    return {
+      name,
+      standbyOf: owner,
+      version: app.version,
+      executed,
+      ageMs,
+      ...threads,
+      pid: process.pid,
+      counters: {},
+    };
   }
 }
 

@@ -3,12 +3,13 @@
  * starts with the first large merge, ends when it has been idle for a while, and keeps the process alive only during a merge.
  * Where it cannot start, as in a bundle without its file or without the permission, the log merges by itself.
  */
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.ts";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { SortedMerge } from "../../base/sorted-files.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import type { MergedChunk, MergeOffloader, OffloadedMerge } from "../../log/sorted/merge-stream.ts";
+import { endThread, reportMissingThread, startThread } from "../../system/threads.ts";
 import { decodeMergeFailure, mergeProtocol, type MergeReply, type MergeRequest } from "./merge-messages.ts";
 
 /** A smaller merge costs less than the start of a thread. */
@@ -24,13 +25,11 @@ const restartDelayMs = 600_000;
 /** The thread takes about 25 MB, which a smaller container may not have left. */
 const minContainerBytes = 500_000_000;
 
-export function startMergeWorker(): Worker {
-  return new Worker(new URL("./sorted-merge-thread.js", import.meta.url), {
-    name: "maceken-merge",
+export function startMergeWorker(onFailed: (why: string) => void): Worker {
+  return startThread(new URL("./sorted-merge-thread.js", import.meta.url), {
+    name: "merge",
+    onFailed,
     workerData: mergeProtocol,
-    // The thread needs none of the modules that the program preloads.
-    execArgv: [],
-    env: {},
     // It prints nothing, and a pipe would add listeners to the streams of the process.
     stdout: true,
     stderr: true,
@@ -47,12 +46,12 @@ interface MergeThread {
 }
 
 export class ThreadOffloader implements MergeOffloader {
-  readonly #startWorker: () => Worker;
+  readonly #startWorker: typeof startMergeWorker;
   #thread: MergeThread | undefined;
   #lastId = 0;
   #noStartBeforeMs = -Infinity;
 
-  constructor(startWorker: () => Worker = startMergeWorker) {
+  constructor(startWorker: typeof startMergeWorker = startMergeWorker) {
     this.#startWorker = startWorker;
   }
 
@@ -83,17 +82,22 @@ export class ThreadOffloader implements MergeOffloader {
   }
 
   #start(): MergeThread | undefined {
-    if (performance.now() < this.#noStartBeforeMs || !suitsProcess()) return undefined;
+    if (performance.now() < this.#noStartBeforeMs) return undefined;
+    const why = reasonAgainstThread();
+    if (why !== undefined) {
+      reportMissingThread({ name: "merge", why, isIntended: true });
+      return undefined;
+    }
     let thread: MergeThread;
     try {
-      thread = { freeBuffers: [newSharedBuffer()], merges: new Map(), worker: this.#startWorker() };
-    } catch {
+      const onFailed = (reason: string): void => this.#lose(thread, reason);
+      thread = { freeBuffers: [newSharedBuffer()], merges: new Map(), worker: this.#startWorker(onFailed) };
+    } catch (error) {
+      reportMissingThread({ name: "merge", why: messageOf(error) });
       this.#noStartBeforeMs = performance.now() + restartDelayMs;
       return undefined;
     }
     thread.worker.on("message", ({ id, result }: MergeReply) => thread.merges.get(id)?.received(result));
-    thread.worker.on("error", (error) => this.#lose(thread, messageOf(error)));
-    thread.worker.on("exit", (code) => this.#lose(thread, `exit code ${code}`));
     return thread;
   }
 
@@ -115,14 +119,15 @@ export class ThreadOffloader implements MergeOffloader {
 
   #end(thread: MergeThread): void {
     if (thread === this.#thread) this.#thread = undefined;
-    void thread.worker.terminate();
+    void endThread(thread.worker);
   }
 }
 
-function suitsProcess(): boolean {
+function reasonAgainstThread(): string | undefined {
   // Only Node is known to share the memory behind a view in a message. With a copy, the log would write wrong bytes.
-  if ("Bun" in globalThis || "Deno" in globalThis) return false;
-  return (process.constrainedMemory() || Infinity) >= minContainerBytes;
+  if ("Bun" in globalThis || "Deno" in globalThis) return "it needs Node.js";
+  const isSmall = (process.constrainedMemory() || Infinity) < minContainerBytes;
+  return isSmall ? `the container has less than ${minContainerBytes / 1e6} MB` : undefined;
 }
 
 function newSharedBuffer(): Uint8Array {

@@ -8,6 +8,7 @@ import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReports } from "../../observe/state/peers.ts";
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
 import { isPauseOfLane } from "../../turn/state/node-state.ts";
+import type { MissingThread } from "../watching/missing-threads.ts";
 import type { MergedNode, PartAnswer, NodeReader } from "./command-row.ts";
 
 /** The fields of the answer that code reads; the others are only printed. A stopped node or an older one lacks some. */
@@ -23,6 +24,8 @@ export interface NodeStatus extends Partial<PartView>, KeyFigures {
   /** The effects that `Throttled` has paused for all keys. Absent if there are none. */
   readonly throttledEffects?: readonly { readonly name: string; readonly until: string }[];
   readonly heldBack?: string | null;
+  /** Absent if there are none. */
+  readonly missingThreads?: readonly MissingThread[];
   readonly pid?: number;
   readonly uptimeMs?: number;
   parentPid?: number;

@@ -2,10 +2,11 @@
  * Questions about the past of a running node, which a thread answers from its log (past-thread.ts). The thread starts with
  * the first question, has a copy of the state in memory, and ends when nobody has asked for a while.
  */
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import type { ErrorCode } from "../../base/error-codes.ts";
-import { MaceKenError } from "../../base/error.ts";
+import { MaceKenError, messageOf } from "../../base/error.ts";
 import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
+import { endThread, startThread } from "../../system/threads.ts";
 import type { ControlRequest } from "./command-table.ts";
 import type { SentError } from "./control-socket.ts";
 import type { StoredQuestion } from "./find-stored.ts";
@@ -53,23 +54,30 @@ export class Past {
 
   async stop(): Promise<void> {
     clearTimeout(this.#idle);
-    await this.#thread?.terminate();
+    const thread = this.#thread;
+    await endThread(thread);
+    this.#lose(thread, "the node stops");
   }
 
   /** A question that comes while the thread ends starts a new one. */
   #endIdle(thread: Worker): void {
     if (this.#thread === thread) this.#thread = undefined;
-    void thread.terminate();
+    void endThread(thread);
   }
 
   #start(): Worker {
     assertFreeMemory();
-    const thread = new Worker(new URL("./past-thread.js", import.meta.url), {
-      workerData: { directory: this.#directory },
-      // The program's own modules are of no use there.
-      execArgv: [],
-    });
-    thread.unref();
+    let thread: Worker;
+    try {
+      thread = startThread(new URL("./past-thread.js", import.meta.url), {
+        name: "past",
+        directory: this.#directory,
+        workerData: { directory: this.#directory },
+        onFailed: (why) => this.#lose(thread, why),
+      });
+    } catch (error) {
+      throw unreadable(messageOf(error));
+    }
     thread.on("message", ({ number, json, error }: Answered) => {
       const asked = this.#waiting.get(number);
       this.#waiting.delete(number);
@@ -77,19 +85,21 @@ export class Past {
       else asked?.reject(new MaceKenError(error!.code as ErrorCode, error!.message, { remedy: error!.remedy }));
       if (this.#waiting.size === 0) this.#idle = setTimeout(() => this.#endIdle(thread), idleMs).unref();
     });
-    let why = "";
-    thread.on("error", (error: Error) => (why = `: ${error.message}`));
-    thread.on("exit", () => {
-      if (this.#thread !== thread) return;
-      this.#thread = undefined;
-      const error = new MaceKenError("MK_HELD_BACK", `the log could not be read beside the node${why}`, {
-        remedy: "Use `maceken log` and `maceken inspect` with a backup.",
-      });
-      for (const { reject } of this.#waiting.values()) reject(error);
-      this.#waiting.clear();
-    });
     return thread;
   }
+
+  #lose(thread: Worker | undefined, why: string): void {
+    if (this.#thread !== thread) return;
+    this.#thread = undefined;
+    for (const { reject } of this.#waiting.values()) reject(unreadable(why));
+    this.#waiting.clear();
+  }
+}
+
+function unreadable(why: string): MaceKenError {
+  return new MaceKenError("MK_HELD_BACK", `the log could not be read beside the node: ${why}`, {
+    remedy: "Use `maceken log` and `maceken inspect` with a backup.",
+  });
 }
 
 /** A node must not be killed for its memory because somebody looked at it. */

@@ -32,6 +32,7 @@ import type { CleanupStack } from "./cleanup-stack.ts";
 import type { OtherParts } from "../parts/other-parts.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import type { NodeStorage } from "./storage.ts";
+import { missingThreadsOf } from "../watching/missing-threads.ts";
 import type { Tracer } from "../watching/tracer.ts";
 import type { TurnStopwatch } from "../watching/turn-stopwatch.ts";
 import { loadedSoon } from "./loaded-soon.ts";
@@ -249,7 +250,8 @@ export class RunningNode {
     const heldBack = this.driver.heldBack ?? null;
     const parent = hasParent() && { parentPid: process.ppid };
     const uptimeMs = Math.round(performance.now());
-    return { address: this.address, heldBack, ...this.parts?.view, pid: process.pid, ...parent, uptimeMs };
+    const threads = missingThreadsOf(this.directory, this.kernel.view.options.part?.index);
+    return { address: this.address, heldBack, ...this.parts?.view, ...threads, pid: process.pid, ...parent, uptimeMs };
   }
 
   /** Opens the socket for commands, from operators and from a process that takes over. */

@@ -7,8 +7,9 @@
 import { createRequire } from "node:module";
 import { performance } from "node:perf_hooks";
 import type * as Otel from "@opentelemetry/api";
-import { MaceKenError, messageOf } from "../../base/error.ts";
+import { firstLine, MaceKenError, messageOf } from "../../base/error.ts";
 import { keyOfName, splitHandler } from "../../base/service-key.ts";
+import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { joinTrace, maxTraceStateLength, splitTrace } from "../../protocol/message-traces.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { isDiskNeed, type TurnResult } from "../../turn/contract/turn-result.ts";
@@ -92,13 +93,15 @@ export class Tracer implements TurnTracer {
   }
 
   /** Undefined if the program is not traced. */
-  static find(node: string, app: AppDefinition): Tracer | undefined {
+  static find(node: string, app: AppDefinition, onNote: (note: Note) => void): Tracer | undefined {
     const registered = (globalThis as { [registry]?: { readonly trace?: unknown } })[registry];
     if (registered?.trace === undefined) return undefined;
     const require = createRequire(import.meta.url);
     try {
       return new Tracer(require("@opentelemetry/api") as typeof Otel, node, app);
-    } catch {
+    } catch (error) {
+      const message = `turns are not traced, because maceken cannot load @opentelemetry/api: ${firstLine(messageOf(error))}`;
+      onNote({ level: "info", message, fields: { remedy: "npm install @opentelemetry/api" } });
       return undefined;
     }
   }

@@ -9,12 +9,11 @@
  * (kernel/start/poison-inputs.ts).
  */
 import { performance } from "node:perf_hooks";
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { errorCodes } from "../../base/error-codes.ts";
-import { messageOf } from "../../base/error.ts";
-import { clearInterval, setImmediate, setInterval } from "../../base/timers-node.ts";
-import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import { clearInterval, setInterval } from "../../base/timers-node.ts";
 import { programFrames } from "../../observe/format/program-frames.ts";
+import { endThread, startThread } from "../../system/threads.ts";
 import { slowOwnHandlers } from "./own-handlers.ts";
 
 /**
@@ -47,7 +46,7 @@ const describeName = "maceken.busy";
  * native code: SIGKILL follows after a time in which the main thread gets a processor on a busy machine, too.
  */
 const program = `
-const { workerData: { shared, code, usualRemedy, slowOwnHandlers, json } } = require("node:worker_threads");
+const { parentPort, workerData: { shared, code, usualRemedy, slowOwnHandlers, json } } = require("node:worker_threads");
 const { writeSync } = require("node:fs");
 const { Session, url } = require("node:inspector");
 const head = new Int32Array(shared, 0, ${headBytes} / 4);
@@ -99,15 +98,14 @@ const timer = setInterval(() => {
     session.post("Runtime.evaluate", { expression: "try { process.getBuiltinModule('node:fs').closeSync(2); } catch {} process.reallyExit(${turnTooLongExitCode})" });
   });
 }, ${tickMs});
+parentPort.postMessage("ready");
 `;
 
 const shared = new SharedArrayBuffer(headBytes + 2 * maxNameLength);
 const head = new Int32Array(shared, 0, headBytes / 4);
 const letters = new Uint16Array(shared, headBytes);
 let thread: Worker | undefined;
-/**
- * When to try again after the thread could not be created or died, on the clock of performance.now(); 0 if all is well.
- */
+/** When to try again after the thread could not be created or died, on the clock of performance.now(). */
 let againAtMs = 0;
 const againAfterMs = 60_000;
 let watched = 0;
@@ -158,13 +156,11 @@ function describe(): { readonly effect?: string; readonly stack: string } {
 
 export class Watchdog {
   readonly #maxTurnMs: number;
-  readonly #onNote: (note: Note) => void;
   #stopped = false;
   #ofNode: EffectsUnderWay | undefined;
 
-  constructor(maxTurnMs: number, onNote: (note: Note) => void = () => {}) {
+  constructor(maxTurnMs: number) {
     this.#maxTurnMs = maxTurnMs;
-    this.#onNote = onNote;
     watched++;
   }
 
@@ -174,33 +170,10 @@ export class Watchdog {
   start(): void {
     if (thread !== undefined || this.#stopped || performance.now() < againAtMs) return;
     try {
-      const made = makeThread();
-      const died = (why: unknown): void => {
-        if (thread === made) this.#hasNoThread(why);
-      };
-      made.on("error", died).on("exit", (exitCode) => died(`it ended with code ${exitCode}`));
-      thread = made;
-      againAtMs = 0;
-    } catch (error) {
-      this.#hasNoThread(error);
+      thread = makeThread();
+    } catch {
+      goWithoutThread();
     }
-  }
-
-  /**
-   * If the system allows no thread, the node runs without a watchdog, which is better than not at all. Later turns try
-   * again.
-   */
-  #hasNoThread(why: unknown): void {
-    const isNoted = againAtMs > 0;
-    thread = undefined;
-    againAtMs = performance.now() + againAfterMs;
-    if (isNoted) return;
-    // Call `onNote` later: a turn may be on the stack, and the callback may do anything.
-    setImmediate(this.#onNote, {
-      level: "warn",
-      message: `a handler in an endless loop would not be stopped: the watchdog thread cannot run: ${messageOf(why)}`,
-      fields: { remedy: "Allow the process more threads: ulimit -u, TasksMax= of the unit, the container's limit." },
-    });
   }
 
   begins(service: string, method: string): void {
@@ -247,15 +220,24 @@ export class Watchdog {
     this.#stopped = true;
     if (this.#ofNode !== undefined) nodes.delete(this.#ofNode);
     if (--watched > 0) return;
-    void thread?.terminate();
+    void endThread(thread);
     thread = undefined;
   }
+}
+
+/** A node without a watchdog is better than no node. Later turns try again. */
+function goWithoutThread(): void {
+  thread = undefined;
+  againAtMs = performance.now() + againAfterMs;
 }
 
 function makeThread(): Worker {
   (globalThis as Record<symbol, unknown>)[Symbol.for(describeName)] = describe;
   const workerData = { shared, code, usualRemedy: errorCodes[code].remedy, slowOwnHandlers, json };
-  const made = new Worker(program, { eval: true, execArgv: [], env: {}, workerData });
+  const onFailed = (): void => {
+    if (thread === made) goWithoutThread();
+  };
+  const made = startThread(program, { name: "watchdog", env: {}, workerData, onFailed });
   made.unref();
   return made;
 }
