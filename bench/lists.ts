@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import pg from "pg";
 import { MaceKenError, startNode } from "#maceken/index.js";
-import { TurnExecutor } from "#maceken/turn/executor.js";
+import { TurnExecutor } from "#maceken/executor/executor.js";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { findPostgres, PostgresServer } from "../test/lib/postgres.ts";
 import { Readings, saveOption } from "./lib/readings.ts";

@@ -181,7 +181,11 @@ describe("rooms and imports", () => {
       { "src/protocol/channel.ts": 'import type { Heap } from "../heap/heap.ts";' },
       /protocol may not import heap/,
     );
-    finds(importRule, { "src/codec/reader.ts": 'export * from "../turn/executor.ts";' }, /codec may not import turn/);
+    finds(
+      importRule,
+      { "src/codec/reader.ts": 'export * from "../turn/contract/turn-input.ts";' },
+      /codec may not import turn/,
+    );
     finds(
       importRule,
       { "src/kernel/kernel.ts": 'const late = await import("../driver/driver.ts");' },

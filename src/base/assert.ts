@@ -1,7 +1,7 @@
 /**
  * Assertions, for bugs of MaceKen itself. A failed assertion ends the node, because a node that continued after one could break K1-K10
  * without anybody noticing. Inside a turn the program could catch it, so the failure also reports itself to that turn, which then never
- * commits (turn/lifecycle.ts). Bad input and external faults are MaceKenErrors instead (error.ts).
+ * commits (executor/lifecycle.ts). Bad input and external faults are MaceKenErrors instead (error.ts).
  */
 export interface AssertionWatcher {
   assertionFailed(failure: AssertionFailure): void;

@@ -166,7 +166,7 @@ export function formatHandler(handler: string): string {
 }
 
 /**
- * The service to which a node sends messages about its own keys and lists (turn/keys/upkeep.ts). It is no valid name, so no ref
+ * The service to which a node sends messages about its own keys and lists (keys/life/upkeep.ts). It is no valid name, so no ref
  * and no key leads to it.
  */
 export const upkeepService = "#keys";

@@ -127,7 +127,7 @@ export interface SortedMerge {
   readonly sourceBytes?: number;
 }
 
-/** What the state says about entries that no longer count (turn/sleep/expired-entries.ts). */
+/** What the state says about entries that no longer count (keys/sleep/expired-entries.ts). */
 export interface EntryExpiry {
   /** The last number that a table of rows has got, and the tables that still exist. */
   readonly rowTables: { readonly last: number; readonly live: ReadonlySet<number> };

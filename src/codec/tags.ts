@@ -39,7 +39,7 @@ export const tag = {
   /** In the image of a group: the number of an object that has stayed in the heap. */
   shared: 35,
 
-  /** No value begins with this byte. In a list, it announces a row that has words behind its value (turn/rows/row-format.ts). */
+  /** No value begins with this byte. In a list, it announces a row that has words behind its value (lists/rows/row-format.ts). */
   rowWithWords: 127,
 
   /** 128 + n is the integer n, 0 <= n < 128. */

@@ -2,9 +2,9 @@
 import type { HeapView } from "../heap/heap.ts";
 import type { Channel } from "../protocol/channel.ts";
 import type { Outbox } from "../protocol/outbox.ts";
-import type { StuckKeys } from "../turn/sleep/falling-asleep.ts";
+import type { StuckKeys } from "../keys/sleep/falling-asleep.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
-import type { KeyView } from "../turn/view/key-view.ts";
+import type { KeyView } from "../keys/view/key-view.ts";
 import type { KernelCounters, KernelLimits, KernelOptions } from "./contract/kernel-options.ts";
 import type { EffectBacklog, EffectProgress, QueuedEffectsView } from "./effects/effect-figures.ts";
 import type { Reach } from "./peers/peers.ts";

@@ -3,7 +3,7 @@
  * and `view` only reads. The kernel decides the order of everything, so no driver can let anything leave before it is
  * durable. kernel-core.ts implements it.
  */
-import type { GroupCensus } from "../turn/lists/group-census.ts";
+import type { GroupCensus } from "../lists/group-census.ts";
 import type { Heap } from "../heap/heap.ts";
 import type { KernelEffect, Note } from "./contract/kernel-effect.ts";
 import type { GatheredInput, KernelInput, TimeOfStep } from "./contract/kernel-input.ts";

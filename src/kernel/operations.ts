@@ -1,5 +1,5 @@
-/** The system turn for each operation that an operator requests. Those that only concern the state are in turn/operator-turns.ts. */
-import { type OperatedState, operatorTurn } from "../turn/operator-turns.ts";
+/** The system turn for each operation that an operator requests. Those that only concern the state are in executor/operator-turns.ts. */
+import { type OperatedState, operatorTurn } from "../executor/operator-turns.ts";
 import type { TurnInput } from "../turn/contract/turn-input.ts";
 import type { ChannelRestarts } from "./peers/channel-restarts.ts";
 import type { EffectQueues } from "./effects/effect-queues.ts";

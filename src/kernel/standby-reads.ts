@@ -5,7 +5,7 @@
 import { MaceKenError } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import { Writer } from "../codec/writer.ts";
-import { failureOutcome } from "../turn/parked-inputs.ts";
+import { failureOutcome } from "../executor/parked-inputs.ts";
 import type { TurnInput } from "../turn/contract/turn-input.ts";
 import type { ExternalRequest } from "./contract/kernel-input.ts";
 import type { Kernel } from "./kernel.ts";

@@ -5,7 +5,7 @@
  * node was down.
  */
 import type { SortedEntry } from "../base/sorted-files.ts";
-import { anyEffectName, flushedEntries } from "../turn/operator-turns.ts";
+import { anyEffectName, flushedEntries } from "../executor/operator-turns.ts";
 import { activeTurn } from "../turn/running/active-turn.ts";
 import { declareTables } from "../turn/state/node-state.ts";
 import { noteRetried } from "../turn/work/returned-work.ts";

@@ -15,7 +15,7 @@ import { recover, type FoundLog } from "../driver/node-log.ts";
 import { isWorthwhile, type CrashNote } from "../kernel/contract/crash-note.ts";
 import { Kernel } from "../kernel/kernel.ts";
 import { watchNativeTimers } from "./watching/native-timers.ts";
-import { idleTakeBackNote } from "../turn/start/upgrade-facts.ts";
+import { idleTakeBackNote } from "../executor/start/upgrade-facts.ts";
 import type { KernelOptions } from "../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../kernel/contract/kernel-effect.ts";
 import { SortedFiles } from "../log/sorted/sorted-files.ts";

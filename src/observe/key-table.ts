@@ -16,7 +16,7 @@ import {
 } from "../base/service-key.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
 import { type KindDefinition, type Kinds, prefixBelow, segmentsOfKey } from "../service/kinds.ts";
-import type { KeyView } from "../turn/view/key-view.ts";
+import type { KeyView } from "../keys/view/key-view.ts";
 import { fieldText } from "./format/field-text.ts";
 import { typedSegments } from "./format/typed-keys.ts";
 import { lazyFieldsOf, type View, viewOf } from "./format/view.ts";

@@ -1,4 +1,4 @@
-/** `direct`, which calls another key inside the running turn. turn/keys/direct-calls.ts runs the calls. */
+/** `direct`, which calls another key inside the running turn. keys/life/direct-calls.ts runs the calls. */
 import { describeAs } from "../codec/value-path.ts";
 import { NativeProxy } from "../heap/objects/own-properties.ts";
 import type { KindParams } from "./kind-types.ts";

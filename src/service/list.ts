@@ -1,4 +1,4 @@
-/** `list`, which declares a list of the keys of a kind, and `select` and the types with which programs read one. turn/lists/ keeps the rows. */
+/** `list`, which declares a list of the keys of a kind, and `select` and the types with which programs read one. lists/ keeps the rows. */
 import { MaceKenError } from "../base/error.ts";
 import { runningTurn } from "./turn-context.ts";
 

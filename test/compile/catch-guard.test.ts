@@ -11,7 +11,7 @@ import { rolldown } from "rolldown";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
-import { hashOfFunction } from "#maceken/turn/rebuild/list-identity.js";
+import { hashOfFunction } from "#maceken/lists/rebuild/list-identity.js";
 import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 
 const reachedCache: string[] = [];

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { assert as assertInvariant, assertionPolicy } from "#maceken/base/assert.js";
 import { app, Service } from "#maceken/index.js";
-import { KeyedServices } from "#maceken/turn/keys/keyed-services.js";
+import { KeyedServices } from "#maceken/keys/life/keyed-services.js";
 import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 import { callee, type Code, hooks, numberOf, refuse, startKeys } from "./scripted-keys.ts";
 

@@ -10,11 +10,11 @@ import { app, effect, list, type Messages, ref, Service } from "#maceken/index.j
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
-import { isUpToDate } from "#maceken/kernel/collections/timer-queue.js";
+import { isUpToDate } from "#maceken/base/collections/timer-queue.js";
 import { collectGarbage } from "#maceken/node/process/engine-heap.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { countKeyOf, isRowKey } from "#maceken/turn/rows/row-entries.js";
-import { groupOfRow } from "#maceken/turn/rows/row-format.js";
+import { countKeyOf, isRowKey } from "#maceken/lists/rows/row-entries.js";
+import { groupOfRow } from "#maceken/lists/rows/row-format.js";
 import { firstSeedOf } from "../lib/seed.ts";
 import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 

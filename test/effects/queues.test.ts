@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { effect, type EffectContext, Throttled } from "#maceken/index.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
-import { DueHeap } from "#maceken/kernel/collections/due-heap.js";
+import { DueHeap } from "#maceken/base/collections/due-heap.js";
 import { shareOfRate } from "#maceken/kernel/rates/rate-shares.js";
 import { pitfallNotes } from "#maceken/node/effects/effect-notes.js";
 import type { NodePart } from "#maceken/base/part.js";

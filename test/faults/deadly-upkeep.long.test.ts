@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
-import { Lists } from "#maceken/turn/lists/lists.js";
+import { Lists } from "#maceken/lists/lists.js";
 import { TestWorld } from "../lib/test-world.ts";
 
 /** The sample of a start takes every second key of so many, so only a rebuild runs the function for the odd ones. */

@@ -10,12 +10,12 @@ import { declareTables, labelsOfRoot, NodeState } from "#maceken/turn/state/node
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { Outcome } from "#maceken/base/rejection.js";
 import type { ParkOptions } from "#maceken/turn/contract/turn-options.js";
-import { TurnExecutor } from "#maceken/turn/executor.js";
+import { TurnExecutor } from "#maceken/executor/executor.js";
 import type { TurnResult } from "#maceken/turn/contract/turn-result.js";
 import { setAside, type SetAside } from "#maceken/turn/work/set-aside.js";
 import { encodeArguments } from "#maceken/turn/state/payload.js";
 import type { TurnInput } from "#maceken/turn/contract/turn-input.js";
-import { KeyView } from "#maceken/turn/view/key-view.js";
+import { KeyView } from "#maceken/keys/view/key-view.js";
 import { type StateSource, stateText, textRegardlessOfSleep } from "./state-text.ts";
 import type { TurnClock } from "#maceken/turn/contract/turn-ports.js";
 

@@ -8,7 +8,7 @@ import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { Channel } from "#maceken/protocol/channel.js";
 import { frameType, readHello } from "#maceken/protocol/frame.js";
 import { durableTurn, type SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
-import type { TurnExecutor } from "#maceken/turn/executor.js";
+import type { TurnExecutor } from "#maceken/executor/executor.js";
 import { Replay } from "./replay.ts";
 import { findSortedViolation, sortedFilesText } from "./sleeping/sorted-entries.ts";
 import { stateText } from "./state-text.ts";

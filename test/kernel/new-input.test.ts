@@ -24,7 +24,7 @@ const named = {
   "kernel/start/poison-inputs.ts": ["nameOf"],
   "kernel/waiting/retry-lanes.ts": ["#isPending", "groupOf"],
   "kernel/waiting/turn-queue.ts": ["#laneOf"],
-  "turn/input-runner.ts": ["run"],
+  "executor/input-runner.ts": ["run"],
   "turn/running/consume.ts": ["consume"],
   "turn/contract/turn-input.ts": [
     "taskOf",

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { partOf } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { ListPass } from "#maceken/turn/pass/list-pass.js";
+import { ListPass } from "#maceken/keys/pass/list-pass.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { card, cardsApp, deck, type Fields, outside, type Query, SlowNode } from "./slow-rebuild.ts";
 

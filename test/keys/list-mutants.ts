@@ -1,8 +1,8 @@
 /** Bugs that a test plants in the code of lists for its own duration. The simulator and the checker must find them. */
 import type { TestContext } from "node:test";
-import { Lists } from "#maceken/turn/lists/lists.js";
-import { RowIndex } from "#maceken/turn/rows/row-index.js";
-import { StoredLists } from "#maceken/turn/rows/stored-lists.js";
+import { Lists } from "#maceken/lists/lists.js";
+import { RowIndex } from "#maceken/lists/rows/row-index.js";
+import { StoredLists } from "#maceken/lists/rows/stored-lists.js";
 
 export interface ListMutant {
   plant(t: TestContext): void;

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { encodeSortable } from "#maceken/turn/rows/sortable.js";
+import { encodeSortable } from "#maceken/lists/rows/sortable.js";
 import fc from "../lib/fast-check.ts";
 import { outcomeOf, startDesk } from "./desk.ts";
 

@@ -7,7 +7,7 @@ import { describe, test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, type List, list, type Messages, partOf, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { isPositionOutdated, noteMove } from "#maceken/turn/rows/generations.js";
+import { isPositionOutdated, noteMove } from "#maceken/lists/rows/generations.js";
 import type { StoredList } from "#maceken/turn/state/key-tables.js";
 import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
 

@@ -2,7 +2,7 @@
 import type { TestContext } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, direct, list, type Messages, Rejection, Service } from "#maceken/index.js";
-import { ListPass } from "#maceken/turn/pass/list-pass.js";
+import { ListPass } from "#maceken/keys/pass/list-pass.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
 import { limitBatches } from "../lib/batch-size.ts";
 import { KernelOnFiles, type RequestOptions } from "../sleep/kernel-on-files.ts";

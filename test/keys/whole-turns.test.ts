@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { incompleteParts, receiveCopy } from "#maceken/turn/rows/global-rows.js";
+import { incompleteParts, receiveCopy } from "#maceken/lists/rows/global-rows.js";
 
 class Ticket extends Service {
   static readonly messages: Messages<Ticket> = {

@@ -7,7 +7,7 @@ import { describe, test } from "node:test";
 import { app, type Deferred, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
-import { TurnExecutor } from "#maceken/turn/executor.js";
+import { TurnExecutor } from "#maceken/executor/executor.js";
 import { findService } from "#maceken/turn/state/service-table.js";
 import { outcomeOf } from "./desk.ts";
 import { findAnyService } from "#maceken/sim/world/whole-state.js";

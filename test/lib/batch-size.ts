@@ -1,5 +1,5 @@
 /** Makes the batches of a pass over keys small, so that a test with few keys meets the pass halfway. */
-import { KeyBatch } from "#maceken/turn/pass/key-batch.js";
+import { KeyBatch } from "#maceken/keys/pass/key-batch.js";
 
 const isFull = Object.getOwnPropertyDescriptor(KeyBatch.prototype, "isFull")!;
 

@@ -19,7 +19,7 @@ export interface ImportedModule {
 
 export type Rule = (files: readonly SourceFile[]) => string[];
 
-const heart = ["base", "codec", "heap", "async", "service", "turn"];
+const heart = ["base", "codec", "heap", "async", "service", "turn", "lists", "keys", "executor"];
 const heartUpTo = (room: string): readonly string[] => heart.slice(0, heart.indexOf(room));
 const kernelAndBelow = [...heart, "protocol", "kernel"];
 const driverAndBelow = [...kernelAndBelow, "log", "transport", "driver"];
@@ -34,6 +34,9 @@ export const allowed: Readonly<Record<string, readonly string[]>> = {
   async: heartUpTo("async"),
   service: heartUpTo("service"),
   turn: heartUpTo("turn"),
+  lists: heartUpTo("lists"),
+  keys: heartUpTo("keys"),
+  executor: heartUpTo("executor"),
   compile: ["base", "system"],
   protocol: ["base", "codec"],
   kernel: [...heart, "protocol"],
@@ -85,7 +88,7 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Rooms that do no I/O, read no clock and draw no randomness. */
-const pureRooms = new Set(["base", "codec", "heap", "async", "service", "turn", "protocol", "kernel", "log", "driver"]);
+const pureRooms = new Set([...kernelAndBelow, "log", "driver"]);
 
 export function roomOf(path: string): string {
   const [, room = ""] = path.split("/");

@@ -20,7 +20,7 @@ import { type SortedJobResult, SortedJobs } from "#maceken/log/writing/sorted-jo
 import { mergeProtocol } from "#maceken/node/merging/merge-messages.js";
 import { startMergeWorker, ThreadOffloader } from "#maceken/node/merging/merge-offloader.js";
 import { startThread } from "#maceken/system/threads.js";
-import { findsExpiredBy } from "#maceken/turn/sleep/expired-entries.js";
+import { findsExpiredBy } from "#maceken/keys/sleep/expired-entries.js";
 import { entriesOf, idOf, valueFor } from "./sorted-harness.ts";
 
 const program = new URL("../../dist/bundle/sorted-merge-thread.js", import.meta.url);

@@ -330,7 +330,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "letter-lost",
-    file: "turn/input-consumer.js",
+    file: "executor/input-consumer.js",
     invariant: "K6",
     find: "this.#keepLetter(turn, kept, letter, timer);",
     replace: ";",
@@ -338,7 +338,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "letter-twice",
-    file: "turn/input-consumer.js",
+    file: "executor/input-consumer.js",
     invariant: "K3",
     find: "this.#keepLetter(turn, kept, letter, timer);",
     replace: "this.#keepLetter(turn, kept, letter, timer), this.#keepLetter(turn, kept, letter, timer);",
@@ -346,7 +346,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "held-call-ends",
-    file: "turn/input-facts.js",
+    file: "executor/input-facts.js",
     invariant: "K1",
     find: "!== undefined && this.holdsFailure(input);",
     replace: "!== undefined && false;",
@@ -386,7 +386,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "aspects-not-undone",
-    file: "turn/lifecycle.js",
+    file: "executor/lifecycle.js",
     invariant: "K1",
     find: "this.#aspects.undone();",
     replace: "",
@@ -394,7 +394,7 @@ const turns: readonly Mutant[] = [
   },
   {
     name: "refusal-keeps-outputs",
-    file: "turn/executor.js",
+    file: "executor/executor.js",
     invariant: "K1",
     find: "if (refusal !== undefined)\n                return this.#consumer.refuse(turn, input, refusal, writer, clock, options);",
     replace:
@@ -655,7 +655,7 @@ export const ofParts: readonly Mutant[] = [
   },
   {
     name: "passed-on-without-sender",
-    file: "turn/input-runner.js",
+    file: "executor/input-runner.js",
     invariant: "K10",
     find: 'sender.kind === "self" ? undefined : sender',
     replace: "undefined",
@@ -707,7 +707,7 @@ export const ofSleep: readonly Mutant[] = [
   },
   {
     name: "used-key-falls-asleep",
-    file: "turn/sleep/falling-asleep.js",
+    file: "keys/sleep/falling-asleep.js",
     invariant: "K1",
     find: "packed.filter((key) => this.#isUnchanged(key))",
     replace: "packed",

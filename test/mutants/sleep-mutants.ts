@@ -20,7 +20,7 @@ export const ofSleepingCrashPoints: readonly Mutant[] = [
   },
   {
     name: "sleeping-timers-not-logged",
-    file: "turn/sleep/falling-asleep.js",
+    file: "keys/sleep/falling-asleep.js",
     invariant: "K9",
     find: "touch(state.sleep).timersFrom = timersFrom;",
     replace: "state.sleep.timersFrom = timersFrom;",

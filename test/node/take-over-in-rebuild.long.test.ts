@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startNode } from "#maceken/index.js";
-import { ListPass } from "#maceken/turn/pass/list-pass.js";
+import { ListPass } from "#maceken/keys/pass/list-pass.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { programVersion } from "../lib/program-version.ts";

@@ -7,7 +7,7 @@ import { formatErrorText, formatNames, formatPaths } from "#maceken/observe/form
 import { notePrinter } from "#maceken/observe/format/notes.js";
 import { serviceTextsIn, storedNamesOf } from "#maceken/observe/format/typed-keys.js";
 import { matchingWord } from "#maceken/observe/format/word-match.js";
-import { decodeSequence, encodeSortable } from "#maceken/turn/rows/sortable.js";
+import { decodeSequence, encodeSortable } from "#maceken/lists/rows/sortable.js";
 import fc from "../lib/fast-check.ts";
 
 const ticket = nameOfPath(["orgs", "acme", "tickets", "17"]);

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { ref } from "#maceken/index.js";
 import { type Inspected, inspectState } from "#maceken/observe/state/inspect.js";
 import type { Sleepers } from "#maceken/turn/sorted/sleepers.js";
-import { KeyView } from "#maceken/turn/view/key-view.js";
+import { KeyView } from "#maceken/keys/view/key-view.js";
 import { printView } from "#maceken/observe/format/print-view.js";
 import { viewOf } from "#maceken/observe/format/view.js";
 import { NodeState } from "#maceken/turn/state/node-state.js";

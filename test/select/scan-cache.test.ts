@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Rejection, select } from "#maceken/index.js";
 import { enoughMemory } from "#maceken/kernel/contract/kernel-options.js";
-import { RowsOnDisk } from "#maceken/turn/rows/rows-on-disk.js";
+import { RowsOnDisk } from "#maceken/lists/rows/rows-on-disk.js";
 import { Random } from "../lib/random.ts";
 import { firstSeedOf } from "../lib/seed.ts";
 import { byTag, type Entry, note, Shelf } from "./shelf.ts";

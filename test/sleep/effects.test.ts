@@ -14,7 +14,7 @@ import { kindsRecordFormat, workRecordFormat } from "#maceken/kernel/records/rec
 import type { NodeReader, NodeWriter } from "#maceken/node/operators/command-row.js";
 import { commandTable } from "#maceken/node/operators/command-table.js";
 import { operateOnEffects } from "#maceken/node/operators/effect-commands.js";
-import { KeyView } from "#maceken/turn/view/key-view.js";
+import { KeyView } from "#maceken/keys/view/key-view.js";
 import { KernelOnFiles } from "./kernel-on-files.ts";
 
 const effectsWith = (options: EffectOptions) => ({ charge: effect(async (_, id: string) => id, options) });

@@ -2,7 +2,7 @@
 import type { TestContext } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { keyFigures } from "#maceken/observe/state/key-figures.js";
-import { sampleSizes } from "#maceken/turn/rebuild/list-samples.js";
+import { sampleSizes } from "#maceken/lists/rebuild/list-samples.js";
 import { limitBatches } from "../lib/batch-size.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { KernelOnFiles, type KernelSetting, shown } from "./kernel-on-files.ts";

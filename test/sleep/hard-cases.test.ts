@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { app, list, type MaceKenError, type Messages, peer, Service } from "#maceken/index.js";
-import { countSleepers } from "#maceken/turn/sleep/sleeper-work.js";
+import { countSleepers } from "#maceken/keys/sleep/sleeper-work.js";
 import { churn } from "./churn.ts";
 import { KernelOnFiles } from "./kernel-on-files.ts";
 

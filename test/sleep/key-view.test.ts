@@ -8,7 +8,7 @@ import type { Scan } from "#maceken/base/first-items.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, list, type Messages, Service } from "#maceken/index.js";
 import type { KernelView } from "#maceken/kernel/kernel-view.js";
-import { firstKeys, type KeyView, type NameQuery, type RowQuery } from "#maceken/turn/view/key-view.js";
+import { firstKeys, type KeyView, type NameQuery, type RowQuery } from "#maceken/keys/view/key-view.js";
 import { KernelOnFiles } from "./kernel-on-files.ts";
 
 const dayMs = 86_400_000;

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { formatListState } from "#maceken/observe/format/list-state.js";
 import { keyFigures } from "#maceken/observe/state/key-figures.js";
 import { keyMetricsText } from "#maceken/observe/state/metrics.js";
-import { sampleSleepers } from "#maceken/turn/rebuild/sleeper-sample.js";
+import { sampleSleepers } from "#maceken/lists/rebuild/sleeper-sample.js";
 import { countDueKeys } from "#maceken/turn/sorted/code-tags.js";
 import { bill, type Edit, newHelper, oldDefaults, sleepingFirms, upgraded } from "./firms.ts";
 import { shown } from "./kernel-on-files.ts";

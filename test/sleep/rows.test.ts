@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { app, type Bounds, type List, list, type Messages, Service } from "#maceken/index.js";
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { ScannedRows } from "#maceken/turn/rebuild/computed-rows.js";
+import { ScannedRows } from "#maceken/lists/rebuild/computed-rows.js";
 import fc from "../lib/fast-check.ts";
 import { firstSeedOf } from "../lib/seed.ts";
 import {

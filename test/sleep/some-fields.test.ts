@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cellOf } from "#maceken/cli/tables/cells.js";
 import { fieldsOf } from "#maceken/observe/format/view.js";
-import type { FoundKey } from "#maceken/turn/view/key-view.js";
+import type { FoundKey } from "#maceken/keys/view/key-view.js";
 import { type Version, VersionedNode } from "./versions.ts";
 
 const version = (ofOrder = "", ofItem = ""): Version => ({

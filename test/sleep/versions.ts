@@ -5,7 +5,7 @@ import { nameOfPath } from "#maceken/base/service-key.js";
 import type { CrashNote } from "#maceken/kernel/contract/crash-note.js";
 import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
 import type { TurnWatch } from "#maceken/turn/contract/turn-ports.js";
-import { parseConsent } from "#maceken/turn/start/repeated-upgrade.js";
+import { parseConsent } from "#maceken/executor/start/repeated-upgrade.js";
 import { programVersion } from "../lib/program-version.ts";
 import { KernelOnFiles, type KernelSetting } from "./kernel-on-files.ts";
 

@@ -22,7 +22,7 @@ import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
 import { Heap } from "../../heap/heap.ts";
 import { unmark } from "../../heap/objects/mark.ts";
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
-import { parkingOf } from "../../turn/parked-inputs.ts";
+import { parkingOf } from "../../executor/parked-inputs.ts";
 import { withoutFinalMark } from "../../turn/state/final-calls.ts";
 import {
   declareTables,
@@ -38,7 +38,7 @@ import type { AppDefinition } from "../../service/app.ts";
 import { methodOf } from "../../service/service-class.ts";
 import { setRunningTurn } from "../../service/turn-context.ts";
 import { listedHandler } from "../../sim/world/handlers.ts";
-import { TurnExecutor } from "../../turn/executor.ts";
+import { TurnExecutor } from "../../executor/executor.ts";
 import { callOfInput, type TurnInput } from "../../turn/contract/turn-input.ts";
 import { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";

@@ -5,7 +5,7 @@
  */
 import { splitHandler } from "../../base/service-key.ts";
 import { keptFor } from "../../turn/work/set-aside.ts";
-import { incompleteParts } from "../../turn/rows/global-rows.ts";
+import { incompleteParts } from "../../lists/rows/global-rows.ts";
 import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 

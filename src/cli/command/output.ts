@@ -59,7 +59,7 @@ function errorAsText(error: unknown): string {
   return `internal error: ${what}\n  remedy: This is a bug in maceken: please report it with these lines.`;
 }
 
-/** The further lines of a remedy may quote other errors, which have stored names (turn/start/refusals.ts). */
+/** The further lines of a remedy may quote other errors, which have stored names (executor/start/refusals.ts). */
 function remedyText({ remedy }: MaceKenError): string {
   return remedy.replace(/(?<=\n).*/g, (line) => formatNames(line));
 }

@@ -1,5 +1,5 @@
 /**
- * Makes the logs of new parts out of the log of a keyed node, or the logs of its old parts (turn/dividing/dividing.ts). Each new log is one
+ * Makes the logs of new parts out of the log of a keyed node, or the logs of its old parts (keys/dividing/dividing.ts). Each new log is one
  * snapshot and one sorted file with only the part's own keys, so no part ever loads or stores the whole node. Has one old state in memory at a time, and
  * loads no program. Writes only into the directory that it is given.
  *
@@ -26,14 +26,14 @@ import { kernelWithoutApp, loadInto } from "../../observe/log/read-directory.ts"
 import type { ChannelView } from "../../kernel/kernel-view.ts";
 import { laterThan } from "../../protocol/incarnation.ts";
 import { identityName } from "../../transport/identity-node.ts";
-import { Division } from "../../turn/dividing/dividing.ts";
+import { Division } from "../../keys/dividing/dividing.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
-import { type DivisionPlan, WorkOwners } from "../../turn/dividing/work-owners.ts";
+import { type DivisionPlan, WorkOwners } from "../../keys/dividing/work-owners.ts";
 import { requireSortedFiles } from "../../log/sorted/whole-file.ts";
 import { SortedFiles } from "../../log/sorted/sorted-files.ts";
 import { SortedSplitter } from "../../log/sorted/sorted-splitter.ts";
 import { SpillingMap } from "../../log/sorted/spilling-map.ts";
-import { type NewFiles, OldEntries } from "../../turn/dividing/dividing-entries.ts";
+import { type NewFiles, OldEntries } from "../../keys/dividing/dividing-entries.ts";
 import { ByteProgress } from "../command/byte-progress.ts";
 import { namedByState } from "./named-files.ts";
 import { wrongPart, type RestoreSource } from "./restore-report.ts";

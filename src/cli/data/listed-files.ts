@@ -15,7 +15,7 @@ import { checkSortedFile, type SortedDamage } from "../../log/reading/sorted-dam
 import type { FileReport } from "../../log/reading/verify.ts";
 import { SortedFiles } from "../../log/sorted/sorted-files.ts";
 import { readDirectory, requireDirectory } from "../../observe/log/read-directory.ts";
-import { findsExpired } from "../../turn/sleep/expired-entries.ts";
+import { findsExpired } from "../../keys/sleep/expired-entries.ts";
 import { ByteProgress } from "../command/byte-progress.ts";
 import { formatEntries, type LostData, lossOfRange } from "./losses.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";

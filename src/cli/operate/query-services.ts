@@ -7,7 +7,7 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import { storedNamesOf } from "../../observe/format/typed-keys.ts";
 import { type KindDefinition, type Kinds, segmentsOfKey } from "../../service/kinds.ts";
 import { allServices } from "../../turn/state/service-table.ts";
-import type { FoundKey, KeyView } from "../../turn/view/key-view.ts";
+import type { FoundKey, KeyView } from "../../keys/view/key-view.ts";
 
 /** Called now and then while the keys are read, and with the total at the end. */
 type OnProgress = (count: number, total: number) => void;

@@ -9,7 +9,7 @@ import { formatName, keyOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { storedNamesOf, typedSegments } from "../../observe/format/typed-keys.ts";
 import { type KindDefinition, type Kinds, prefixBelow } from "../../service/kinds.ts";
-import { maySleep } from "../../turn/view/key-view.ts";
+import { maySleep } from "../../keys/view/key-view.ts";
 import { inPart, type NodeLogs } from "../command/each-part.ts";
 import type { TurnOrTime } from "../command/moment-option.ts";
 import { statesOf } from "../command/node-states.ts";

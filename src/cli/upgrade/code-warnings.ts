@@ -1,6 +1,6 @@
 /** Collects what compiled modules warn of while they load (compile/text/warnings.ts), for the report of a dry run. */
 import { delay } from "../../base/timers-node.ts";
-import type { UpgradeWarning } from "../../turn/start/upgrade-facts.ts";
+import type { UpgradeWarning } from "../../executor/start/upgrade-facts.ts";
 
 /** The collected warnings are not printed. */
 export async function withCodeWarnings<T>(load: () => Promise<T>): Promise<{ loaded: T; warnings: UpgradeWarning[] }> {

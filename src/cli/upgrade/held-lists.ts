@@ -4,7 +4,7 @@ import { describeFrame, isSuspended } from "../../async/suspended-calls.ts";
 import type { StoredGroup } from "../../heap/loading/group-reader.ts";
 import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { groupIn, type ListGroup } from "../../turn/lists/list-group.ts";
+import { groupIn, type ListGroup } from "../../lists/list-group.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { reachableFrom } from "../../turn/work/key-of-work.ts";

@@ -1,5 +1,5 @@
 /** The lines of a dry run about duplicates in unique lists, and about those who would wait for a rebuild. */
-import type { ListDuplicates, ListWait, ComparisonWait } from "../../turn/lists/group-census.ts";
+import type { ListDuplicates, ListWait, ComparisonWait } from "../../lists/group-census.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
 const maxGroupLength = 100;

@@ -1,6 +1,6 @@
 /** Merges the results of trying an upgrade on each part of a node into one result for the node. */
 import { firstValue, joinedBy, type MergeRules, minOf, merged } from "../../observe/state/merged.ts";
-import { maxDuplicateExamples, type ListWait } from "../../turn/lists/group-census.ts";
+import { maxDuplicateExamples, type ListWait } from "../../lists/group-census.ts";
 import { maxNamedFailures } from "./try-sleepers.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 import { maxExamples } from "./upgrade-changes.ts";

@@ -6,7 +6,7 @@ import { splitHandler } from "../../base/service-key.ts";
 import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
 import { entryOf } from "../../service/message-table.ts";
 import { classOfService } from "../../service/service-class.ts";
-import type { SleeperPlan } from "../../turn/start/sleeper-plan.ts";
+import type { SleeperPlan } from "../../executor/start/sleeper-plan.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
 

@@ -1,6 +1,6 @@
 /** The warnings of `maceken upgrade --dry-run` about entries of `static resume` that cannot continue a suspended call. */
-import type { UpgradeWarning } from "../../turn/start/upgrade-facts.ts";
-import type { ResumeEntry } from "../../turn/start/suspended-fates.ts";
+import type { UpgradeWarning } from "../../executor/start/upgrade-facts.ts";
+import type { ResumeEntry } from "../../executor/start/suspended-fates.ts";
 
 /** An entry whose calls have simply ended is no reason for a warning. */
 export function resumeWarnings(entries: readonly ResumeEntry[]): UpgradeWarning[] {

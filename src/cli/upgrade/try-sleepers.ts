@@ -11,11 +11,11 @@ import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { PatchDescriber } from "../../observe/state/describe-patch.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { countSleepers } from "../../turn/sleep/sleeper-work.ts";
+import { countSleepers } from "../../keys/sleep/sleeper-work.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { awaitsUpgrade, isOfFrame, isShapeOfProgram, serviceTagOf } from "../../turn/sorted/code-tags.ts";
 import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
-import type { SleeperTrials } from "../../turn/start/sleeper-trials.ts";
+import type { SleeperTrials } from "../../executor/start/sleeper-trials.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { HeldLists } from "./held-lists.ts";
 import {

@@ -16,9 +16,9 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import { keyFigures, type ListFigures } from "../../observe/state/key-figures.ts";
 import { PinningDisk } from "../../log/disk/pinning-disk-node.ts";
 import { StoredReader } from "../../observe/log/stored-reader.ts";
-import type { ListDuplicates, ListWait, ComparisonWait, GroupCensus } from "../../turn/lists/group-census.ts";
-import type { SleeperTrials } from "../../turn/start/sleeper-trials.ts";
-import type { UpgradeFacts, UpgradeWarning } from "../../turn/start/upgrade-facts.ts";
+import type { ListDuplicates, ListWait, ComparisonWait, GroupCensus } from "../../lists/group-census.ts";
+import type { SleeperTrials } from "../../executor/start/sleeper-trials.ts";
+import type { UpgradeFacts, UpgradeWarning } from "../../executor/start/upgrade-facts.ts";
 import { namedServices } from "../../turn/state/service-table.ts";
 import { type HeldList, HeldLists } from "./held-lists.ts";
 import { mergeTrialFindings } from "./merge-trials.ts";
@@ -33,7 +33,7 @@ import {
   suspendedFates,
   type ResumeEntry,
   resumeEntries,
-} from "../../turn/start/suspended-fates.ts";
+} from "../../executor/start/suspended-fates.ts";
 import {
   changesByClass,
   changesByService,
@@ -53,7 +53,7 @@ import { LastOutline } from "../../turn/state/code-outline.ts";
 import { type ChangedDefaults, changedDefaults } from "./changed-defaults.ts";
 import { hashesOfProgram } from "../../node/process/program-hash.ts";
 import type { Sleeper } from "../../turn/sorted/sleeper-format.ts";
-import { parseConsent } from "../../turn/start/repeated-upgrade.ts";
+import { parseConsent } from "../../executor/start/repeated-upgrade.ts";
 
 /** How many entries are listed for each kind of waiting work. */
 const maxWaiting = 5;

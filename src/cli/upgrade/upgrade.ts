@@ -17,7 +17,7 @@ import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { readBesideNode } from "../command/beside-node.ts";
 import type { PendingReport } from "../../observe/state/pending.ts";
 import { resumeWarnings } from "./resume-warnings.ts";
-import { formatSuspendedFate } from "../../turn/start/suspended-fates.ts";
+import { formatSuspendedFate } from "../../executor/start/suspended-fates.ts";
 import type { ClassOfChanged, ServiceChanges } from "./upgrade-changes.ts";
 import { mapParts } from "../data/map-parts.ts";
 import { formatHeldList, type HeldList } from "./held-lists.ts";

@@ -10,7 +10,7 @@ import { nameOfProcess } from "../../database/claim.ts";
 import { privateCopy } from "../../database/read-copy.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { lostMs, type Machine, type MachinesTable } from "../../node/discovery/machines-table.ts";
-import { idleTakeBackNote } from "../../turn/start/upgrade-facts.ts";
+import { idleTakeBackNote } from "../../executor/start/upgrade-facts.ts";
 import { remedyOfVersions, remedyWhileMixed } from "../rules/mixed-versions.ts";
 
 export interface Applicant {

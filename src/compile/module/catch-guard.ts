@@ -8,7 +8,7 @@ import { importsOf, isCallOf } from "../text/maceken-imports.ts";
 import type { ModuleState } from "../writes/module-state.ts";
 
 // The guard needs no name of its module, and does nothing without the runtime, so a function's text still runs in a worker or a
-// browser. turn/rebuild/list-identity.ts recognises both texts.
+// browser. lists/rebuild/list-identity.ts recognises both texts.
 const catchGuardStart = '{const __macekenTry=typeof __macekenBarrier==="object"&&__macekenBarrier.g;try{';
 const catchGuardEnd = "}finally{__macekenTry&&__macekenBarrier.t(__macekenTry)}}";
 

@@ -2,7 +2,7 @@
  * Keeps a stored Map or Set fast while one key is deleted and added again and again, as when a busy key leaves a list and returns. Each
  * delete leaves a hole in the key's bucket, and each insert walks past all of them, until V8 has no free slot left and rehashes the table.
  *
- * An index in memory avoids the holes (turn/collections/churn-map.ts), but a stored table must really lose its entry. So this file samples the
+ * An index in memory avoids the holes (base/collections/churn-map.ts), but a stored table must really lose its entry. So this file samples the
  * deletes, and uses up free slots in proportion to the walks, which brings the rehash forward. Contents, order and iterators are unaffected.
  * Among 300,000 keys, a round then keeps taking about 60 µs. Otherwise it takes 120 µs after 30,000 rounds, and goes on rising.
  */

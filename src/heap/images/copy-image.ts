@@ -1,5 +1,5 @@
 /**
- * Writes the image of a group whose objects are a copy, and not part of the heap (turn/sleep/visits.ts). The layout is
+ * Writes the image of a group whose objects are a copy, and not part of the heap (keys/sleep/visits.ts). The layout is
  * that of group-image.ts. It takes only what needs nothing from the heap or its log; for any other group the caller uses a patch.
  *
  * Between the turns of its key, a copy is *sealed*: the barrier refuses writes to it, because they would reach no image.

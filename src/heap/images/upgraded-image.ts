@@ -1,5 +1,5 @@
 /**
- * Writes the new image of a sleeping key whose copy was upgraded, and is then thrown away (turn/pass/sleeper-upgrades.ts). No later turn
+ * Writes the new image of a sleeping key whose copy was upgraded, and is then thrown away (keys/pass/sleeper-upgrades.ts). No later turn
  * has to notice changes of such a copy, so it may also have constants, encoded values, errors, frozen objects and shared objects.
  */
 import { refAddress } from "../../codec/ref-value.ts";

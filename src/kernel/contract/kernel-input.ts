@@ -6,7 +6,7 @@ import type { AsyncContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import type { SortedFileSize, SortedMerge } from "../../base/sorted-files.ts";
-import type { StateOperation } from "../../turn/operator-turns.ts";
+import type { StateOperation } from "../../executor/operator-turns.ts";
 import type { AcceptsAnswer, MustRead } from "../../turn/contract/turn-input.ts";
 import type { MemoryVerdict } from "./kernel-options.ts";
 

@@ -189,7 +189,7 @@ export interface KernelLimits {
    */
   readonly pinnedBytes: number;
   readonly backlogBytes: number;
-  /** Memory for the rows that selections have scanned (turn/scan/scan-cache.ts). */
+  /** Memory for the rows that selections have scanned (lists/scan/scan-cache.ts). */
   readonly scanCacheBytes: number;
   /** Limit for deferred messages of the node. When it is reached, a guard's "defer" becomes a rejection. */
   readonly maxDeferred: number;

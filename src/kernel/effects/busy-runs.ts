@@ -1,5 +1,5 @@
 /** Counts the busy runs of each effect and owner. While memory is short, an owner that has one may start no other. */
-import { Counts } from "../../turn/collections/churn-map.ts";
+import { Counts } from "../../base/collections/churn-map.ts";
 import { ownerOfEffect, type Run } from "./effect-lane.ts";
 
 const keyOf = (name: string, owner: string): string => `${owner} ${name}`;

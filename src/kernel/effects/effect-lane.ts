@@ -7,8 +7,8 @@ import { topOfName } from "../../base/service-key.ts";
 import { Writer } from "../../codec/writer.ts";
 import type { LastTry, SleepingEffect } from "../../turn/sorted/effect-entries.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
-import { type Due, DueHeap } from "../collections/due-heap.ts";
-import { type Linked, LinkedList } from "../../turn/collections/linked-list.ts";
+import { type Due, DueHeap } from "../../base/collections/due-heap.ts";
+import { type Linked, LinkedList } from "../../base/collections/linked-list.ts";
 import type { StartGate, TryStart } from "./start-gate.ts";
 
 export type RunPhase =

@@ -18,9 +18,9 @@ import {
   queueEntryKey,
 } from "../../turn/sorted/effect-entries.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
-import { DueHeap } from "../collections/due-heap.ts";
+import { DueHeap } from "../../base/collections/due-heap.ts";
 import { EffectLane, hashOfLane, ownerOfEffect, Run } from "./effect-lane.ts";
-import { Rotation } from "../../turn/collections/rotation.ts";
+import { Rotation } from "../../base/collections/rotation.ts";
 import { type SleepingLanePorts, SleepingLanes } from "./sleeping-lanes.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import { shareOfRate, unusedSharesNote } from "../rates/rate-shares.ts";

@@ -12,7 +12,7 @@
 import { type NodePart, otherParts } from "../../base/part.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { endingIncarnation, type Channel } from "../../protocol/channel.ts";
-import type { TurnExecutor } from "../../turn/executor.ts";
+import type { TurnExecutor } from "../../executor/executor.ts";
 import { getOrCreateHistory, type NodeState } from "../../turn/state/node-state.ts";
 import type { ChannelTable } from "../records/channel-table.ts";
 import type { Note } from "../contract/kernel-effect.ts";

@@ -106,7 +106,7 @@ export interface RecordHead {
   readonly run: RunEvent | undefined;
   /** The name of the handler that ran, for display, if nothing else in the record shows it. */
   readonly label: string | undefined;
-  /** For display: what the sleepers that the turn has visited were before (turn/sleep/earlier-images.ts). */
+  /** For display: what the sleepers that the turn has visited were before (keys/sleep/earlier-images.ts). */
   readonly earlierImages: readonly Uint8Array[];
 }
 

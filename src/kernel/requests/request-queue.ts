@@ -4,9 +4,9 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import type { Linked } from "../../turn/collections/linked-list.ts";
+import type { Linked } from "../../base/collections/linked-list.ts";
 import { LiveRead } from "../../turn/state/live-reads.ts";
-import { Rotation } from "../../turn/collections/rotation.ts";
+import { Rotation } from "../../base/collections/rotation.ts";
 import type { ExternalRequest } from "../contract/kernel-input.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
 

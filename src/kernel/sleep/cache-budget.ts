@@ -1,8 +1,8 @@
 /**
- * Divides the budget for awake keys between the heap and the key cache (turn/sleep/key-cache.ts). The cache gets what the keys in the heap
+ * Divides the budget for awake keys between the heap and the key cache (keys/sleep/key-cache.ts). The cache gets what the keys in the heap
  * leave. Only a sweep can measure or move those keys, so this also says when a full cache should cause one. Sizes are of memory.
  */
-import type { TurnExecutor } from "../../turn/executor.ts";
+import type { TurnExecutor } from "../../executor/executor.ts";
 
 /** The cache has this share of the budget even if the keys in the heap need all of it. */
 const minCacheShare = 1 / 32;

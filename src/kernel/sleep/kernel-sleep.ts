@@ -18,7 +18,7 @@ import type { Lane } from "../waiting/lanes.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
 import { type OnListed, SortedFileList } from "./sorted-file-list.ts";
 import { pathOfShared } from "./stuck-notes.ts";
-import type { StuckKeys } from "../../turn/sleep/falling-asleep.ts";
+import type { StuckKeys } from "../../keys/sleep/falling-asleep.ts";
 import { HeapSweeper } from "./sweeper.ts";
 import type { Operation } from "../contract/kernel-input.ts";
 

@@ -1,6 +1,6 @@
 /** What the files of this folder need of their kernel. Only types. */
 import type { Heap } from "../../heap/heap.ts";
-import type { TurnExecutor } from "../../turn/executor.ts";
+import type { TurnExecutor } from "../../executor/executor.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
 import type { KernelLimits, KernelOptions } from "../contract/kernel-options.ts";

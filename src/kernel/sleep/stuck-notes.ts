@@ -2,7 +2,7 @@
 import { formatName } from "../../base/service-key.ts";
 import { findPaths } from "../../codec/value-path.ts";
 import { childrenOfObject } from "../../heap/heap.ts";
-import { sharingRemedy, type StuckKeys } from "../../turn/sleep/falling-asleep.ts";
+import { sharingRemedy, type StuckKeys } from "../../keys/sleep/falling-asleep.ts";
 import { spaceOf } from "../../turn/sorted/sleeper-format.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { SleepPorts } from "./sleep-ports.ts";

@@ -1,9 +1,9 @@
 /** What a process builds for its start while it still follows the log of another: the indexes of the state and of its replies, and the queue of its timers. */
 import type { KeyedOperation } from "../../heap/changes/keyed-changes.ts";
 import type { LoaderWatch } from "../../heap/loading/loader-watch.ts";
-import type { AdvanceIndexes } from "../../turn/start/advance-indexes.ts";
+import type { AdvanceIndexes } from "../../executor/start/advance-indexes.ts";
 import { type NodeState, TimerState } from "../../turn/state/node-state.ts";
-import { copyOfEntry, isUpToDate, TimerQueue } from "../collections/timer-queue.ts";
+import { copyOfEntry, isUpToDate, TimerQueue } from "../../base/collections/timer-queue.ts";
 import { AdvanceReplies } from "./advance-replies.ts";
 
 export class AdvanceStart implements LoaderWatch {

@@ -7,8 +7,8 @@
  * waiter of each kind is *probed*, however many there are. If it gets past its condition, that counts as a signal, and the next one is
  * probed at once: the first waiter may be stuck for a reason of its own.
  */
-import { type Linked, LinkedList } from "../../turn/collections/linked-list.ts";
-import { LinkedMap } from "../../turn/collections/linked-map.ts";
+import { type Linked, LinkedList } from "../../base/collections/linked-list.ts";
+import { LinkedMap } from "../../base/collections/linked-map.ts";
 
 export type ConditionKind =
   | "read"

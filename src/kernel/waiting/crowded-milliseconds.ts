@@ -3,7 +3,7 @@
  * all their keys have to wake. If they do not fit into memory together, they would wake and fall asleep for ever. So once that has been
  * seen, each further key of that millisecond fires its first timer as soon as it has woken.
  */
-import { type DueEntry, isDueBefore } from "../collections/timer-queue.ts";
+import { type DueEntry, isDueBefore } from "../../base/collections/timer-queue.ts";
 
 /** So few keys always fit. If one of them falls asleep again, it has another reason. */
 const minCrowd = 100;

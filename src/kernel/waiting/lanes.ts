@@ -11,7 +11,7 @@ import { Queue } from "../../base/queue.ts";
 import type { Channel } from "../../protocol/channel.ts";
 import type { TurnInput } from "../../turn/contract/turn-input.ts";
 import { type Condition, Conditions, type ConditionWait } from "./conditions.ts";
-import { TimerQueue } from "../collections/timer-queue.ts";
+import { TimerQueue } from "../../base/collections/timer-queue.ts";
 
 export interface Lane {
   readonly name: string;

@@ -14,9 +14,9 @@ import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
 import { topOfName } from "../../base/service-key.ts";
 import type { ChooseOwner } from "../contract/kernel-observer.ts";
-import type { Linked } from "../../turn/collections/linked-list.ts";
-import { Rotation } from "../../turn/collections/rotation.ts";
-import { ChurnMap } from "../../turn/collections/churn-map.ts";
+import type { Linked } from "../../base/collections/linked-list.ts";
+import { Rotation } from "../../base/collections/rotation.ts";
+import { ChurnMap } from "../../base/collections/churn-map.ts";
 
 /** Who has sent a message, and the service that it is for, if that is known. */
 export interface MessageRoute {

@@ -7,7 +7,7 @@ import { callsIn, firstLine, MaceKenError, messageOf, nameAndMessageOf, stackOf 
 import type { Outcome } from "../../base/rejection.ts";
 import { topOfName } from "../../base/service-key.ts";
 import { hasRoomForLetter } from "../../turn/state/dead-letters.ts";
-import type { Parking } from "../../turn/parked-inputs.ts";
+import type { Parking } from "../../executor/parked-inputs.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { handlerOf } from "../../turn/contract/turn-input.ts";
 import type { Note } from "../contract/kernel-effect.ts";

@@ -14,7 +14,7 @@ import { lengthOfArguments } from "../../turn/state/payload.ts";
 import { callOfInput, serviceName, type TurnInput, requestOf } from "../../turn/contract/turn-input.ts";
 import { keyToWake, isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import { makeLane, type Lane, type LaneSize, type Lanes } from "./lanes.ts";
-import { LinkedMap } from "../../turn/collections/linked-map.ts";
+import { LinkedMap } from "../../base/collections/linked-map.ts";
 
 /**
  * An input that waits in a table of the state. Other inputs are not tried again, or first become a message of the node

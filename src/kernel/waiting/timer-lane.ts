@@ -15,9 +15,9 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import type { OwnerAdmission } from "./admission.ts";
 import type { OwnerLoad } from "./owner-load.ts";
 import { needOfDue } from "./needs.ts";
-import type { Linked } from "../../turn/collections/linked-list.ts";
-import { Rotation } from "../../turn/collections/rotation.ts";
-import { copyOfEntry, type DueEntry, isDueBefore, isUpToDate, TimerQueue } from "../collections/timer-queue.ts";
+import type { Linked } from "../../base/collections/linked-list.ts";
+import { Rotation } from "../../base/collections/rotation.ts";
+import { copyOfEntry, type DueEntry, isDueBefore, isUpToDate, TimerQueue } from "../../base/collections/timer-queue.ts";
 import type { WorkOnDisk } from "./work-on-disk.ts";
 
 /** How many timers one step deals, and how many it reads for a refill. Each takes 2 to 4 µs. */

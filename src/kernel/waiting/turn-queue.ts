@@ -525,7 +525,7 @@ export class TurnQueue {
       this.#waitingDeferred.add(handlerName(input.request.service, input.request.method), lane);
   }
 
-  /** Call it when a turn needs a list. The pass over the keys then no longer waits for room in an outbox (turn/keys/upkeep.ts). */
+  /** Call it when a turn needs a list. The pass over the keys then no longer waits for room in an outbox (keys/life/upkeep.ts). */
   resumeUpkeep(): void {
     for (const lane of this.#stalledUpkeep) if (lane.wait?.ofKind.kind === "outbox") this.lanes.resume(lane);
     this.#stalledUpkeep.clear();

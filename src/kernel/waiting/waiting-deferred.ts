@@ -4,7 +4,7 @@
  */
 import type { Condition } from "./conditions.ts";
 import type { Lane, Lanes } from "./lanes.ts";
-import { LinkedMap } from "../../turn/collections/linked-map.ts";
+import { LinkedMap } from "../../base/collections/linked-map.ts";
 
 export class WaitingDeferred {
   /** The side lane of each such message, by `SERVICE.METHOD`. */

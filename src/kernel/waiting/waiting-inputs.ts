@@ -11,7 +11,7 @@ import type { UnsentAnswers } from "../requests/unsent-answers.ts";
 import type { Lane } from "./lanes.ts";
 import type { PinnedBytes } from "./owner-load.ts";
 import type { ConditionKind } from "./conditions.ts";
-import { isUpToDate } from "../collections/timer-queue.ts";
+import { isUpToDate } from "../../base/collections/timer-queue.ts";
 import type { TurnQueue, TurnQueuePorts } from "./turn-queue.ts";
 
 /** Counting the due timers of sleeping keys reads the disk, so it stops at this number. */

@@ -4,7 +4,7 @@
  */
 import type { Outcome } from "../../base/rejection.ts";
 import { type AnswerOf, hashOf, type LiveAnswer, liveAnswer } from "./live-answer.ts";
-import { LinkedMap } from "../../turn/collections/linked-map.ts";
+import { LinkedMap } from "../../base/collections/linked-map.ts";
 
 /** A shorter field is serialised sooner than it is compared. */
 const minFieldLength = 1_024;

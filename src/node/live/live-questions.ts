@@ -23,8 +23,8 @@ import { FieldCache } from "./field-cache.ts";
 import { liveAnswer, outageOf, type AnswerOf, type LiveAnswer } from "./live-answer.ts";
 import type { LiveMemory } from "./live-memory.ts";
 import { TokenBucketQueue, type ThrottledJob } from "./token-bucket-queue.ts";
-import { LinkedMap } from "../../turn/collections/linked-map.ts";
-import { ChurnMap } from "../../turn/collections/churn-map.ts";
+import { LinkedMap } from "../../base/collections/linked-map.ts";
+import { ChurnMap } from "../../base/collections/churn-map.ts";
 
 const slowMs = 20;
 /** For so long after a slow run, new queries for the same message and owner count as slow. */

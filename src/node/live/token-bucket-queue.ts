@@ -6,9 +6,9 @@
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
 import { setImmediate, setTimeout } from "../../base/timers-node.ts";
-import { Rotation } from "../../turn/collections/rotation.ts";
-import type { Linked } from "../../turn/collections/linked-list.ts";
-import { LinkedMap } from "../../turn/collections/linked-map.ts";
+import { Rotation } from "../../base/collections/rotation.ts";
+import type { Linked } from "../../base/collections/linked-list.ts";
+import { LinkedMap } from "../../base/collections/linked-map.ts";
 
 export type ThrottledJob = (work: TokenBucketQueue) => void;
 

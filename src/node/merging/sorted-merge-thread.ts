@@ -2,7 +2,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { MergeStream } from "../../log/sorted/merge-stream.ts";
-import { findsExpiredBy } from "../../turn/sleep/expired-entries.ts";
+import { findsExpiredBy } from "../../keys/sleep/expired-entries.ts";
 import { encodeMergeFailure, mergeProtocol, type MergeReply, type MergeRequest } from "./merge-messages.ts";
 
 /** A merge that drops nearly all entries lets the other requests pass after this many steps, which read some MiB. */

@@ -8,14 +8,14 @@ import { delay } from "../../base/timers-node.ts";
 import { type EffectReport, effectReport, effectsByStep, type FoundEffect } from "../../observe/state/effects.ts";
 import { storedOwnersOf } from "../../observe/format/typed-keys.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
-import { storedKinds } from "../../turn/view/key-view.ts";
+import { storedKinds } from "../../keys/view/key-view.ts";
 import type { NodeReader, NodeWriter } from "./command-row.ts";
 import { inBatches } from "../process/slices.ts";
-import { anyEffectName } from "../../turn/operator-turns.ts";
+import { anyEffectName } from "../../executor/operator-turns.ts";
 import { canRetry } from "../../turn/work/letter-view.ts";
 import { formatName, topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { UnreadEffect } from "../../turn/view/key-view.ts";
+import type { UnreadEffect } from "../../keys/view/key-view.ts";
 import type { OperatorPause } from "../../observe/format/pauses.ts";
 
 export interface EffectChoice {

@@ -14,7 +14,7 @@ import { Hits, maxPerKind, valueHit, type Hit } from "../../observe/state/hits.t
 import { searchKey, searchState } from "../../observe/state/search-state.ts";
 import { matchingWord, type Matches } from "../../observe/format/word-match.ts";
 import { LoadedBlock, type StoredBlock } from "../../protocol/outbox-block.ts";
-import type { KeyView } from "../../turn/view/key-view.ts";
+import type { KeyView } from "../../keys/view/key-view.ts";
 import { contains, findWaitingInKey, messageHit, valuesOfPayload } from "./find-waiting.ts";
 
 export interface StoredQuestion {

@@ -29,7 +29,7 @@ import {
 import { readPayload } from "../../turn/state/payload.ts";
 import { promiseOfTimer } from "../../turn/state/suspended-call.ts";
 import { type WaitingCall, waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
-import type { KeyContent } from "../../turn/view/key-view.ts";
+import type { KeyContent } from "../../keys/view/key-view.ts";
 import { deadLetterReport } from "./dead-letters.ts";
 import { inSlices } from "../process/slices.ts";
 import { effectOf, summarizeLetter } from "../../turn/work/letter-view.ts";

@@ -6,7 +6,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { FirstItems } from "../../base/first-items.ts";
-import type { KeyContent, WorkSort } from "../../turn/view/key-view.ts";
+import type { KeyContent, WorkSort } from "../../keys/view/key-view.ts";
 import {
   type CheckedArgs,
   type Check,

@@ -21,7 +21,7 @@ import { sizeInBytes, type Size, sizeRemedy } from "../../service/size.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import { accessOn, type AdminAccess, type DevAccess } from "../http/admin-access.ts";
 import { isLoopback, parseHostPort, parsePeerAddress } from "../../transport/addresses.ts";
-import { parseConsent } from "../../turn/start/repeated-upgrade.ts";
+import { parseConsent } from "../../executor/start/repeated-upgrade.ts";
 import type { HttpLimits } from "../http/http-limits.ts";
 import { awakeBudget, memoryLimits } from "../process/memory-limits.ts";
 import type { HttpAddresses } from "../server/node-http.ts";

@@ -25,7 +25,7 @@ import { SortedFileWriter } from "../../log/sorted/sorted-writer.ts";
 import { writeSortedFile } from "../../log/sorted/whole-file.ts";
 import { writeLoneSnapshot } from "../../log/writing/lone-snapshot.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
-import { findsExpired } from "../../turn/sleep/expired-entries.ts";
+import { findsExpired } from "../../keys/sleep/expired-entries.ts";
 import type { NodeWriter, PurgedFiles } from "../operators/command-row.ts";
 import { randomUint32 } from "../process/random-name.ts";
 import { trimCrashNote } from "../process/crash-note-file.ts";

@@ -3,7 +3,7 @@
  * only in the sorted files on disk, and a *sweep* moves idle keys there.
  */
 import { formatName } from "../../base/service-key.ts";
-import type { AwakeReason } from "../../turn/sleep/falling-asleep.ts";
+import type { AwakeReason } from "../../keys/sleep/falling-asleep.ts";
 import { readableBytes } from "./readable-bytes.ts";
 import { formatProgress, type PassProgress } from "./list-state.ts";
 

@@ -5,7 +5,7 @@ import { operation } from "../../heap/changes/keyed-changes.ts";
 import { Reader } from "../../codec/reader.ts";
 import { type HeapView, heapToMeasure } from "../../heap/heap.ts";
 import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.ts";
-import { decodeEarlierImage } from "../../turn/sleep/earlier-images.ts";
+import { decodeEarlierImage } from "../../keys/sleep/earlier-images.ts";
 import { decodeEntry, keyInRequestEntry } from "../../turn/sorted/idempotency-format.ts";
 import { decodeSleeper, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
 import { bytesOfText } from "../../turn/sorted/write-buffer.ts";
@@ -13,7 +13,7 @@ import { DeadLetter, KeyState, type NodeState } from "../../turn/state/node-stat
 import { type ChildMatch, compareGraphs, type ObjectPair, type PairingRules } from "./compare-graphs.ts";
 import { formatValue } from "../format/print-view.ts";
 import { type Change, contentOf, describeChanges, type EntryChange } from "../state/describe-patch.ts";
-import { workTablesOf } from "../../turn/sleep/sleeper-work.ts";
+import { workTablesOf } from "../../keys/sleep/sleeper-work.ts";
 import { waitingOriginOf } from "../../turn/work/open-answers.ts";
 
 /** The idempotency key of a visit's request goes straight into the write buffer. Undefined for any other entry of that. */

@@ -9,7 +9,7 @@ import { followFrom } from "../../log/reading/history-start.ts";
 import type { LogFollower } from "../../log/reading/log-follower.ts";
 import type { Manifest } from "../../log/disk/manifest.ts";
 import type { Kinds } from "../../service/kinds.ts";
-import { maySleep, storedKinds } from "../../turn/view/key-view.ts";
+import { maySleep, storedKinds } from "../../keys/view/key-view.ts";
 import { TurnDescriber, type TurnDescription } from "./describe-turn.ts";
 import { isTransient, kernelWithoutApp, scanIfLong } from "./read-directory.ts";
 import { asLostRace } from "../../log/disk/log-error.ts";

@@ -9,7 +9,7 @@ import { nearestName } from "../../base/near-names.ts";
 import { heapToMeasure } from "../../heap/heap.ts";
 import { keyCountOf } from "../../heap/objects/key-counts.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { firstKeys, type KeyContent, type KeyView } from "../../turn/view/key-view.ts";
+import { firstKeys, type KeyContent, type KeyView } from "../../keys/view/key-view.ts";
 import { fieldText } from "../format/field-text.ts";
 import { formatName } from "../../base/service-key.ts";
 import { serviceTextsIn, storedNamesOf } from "../format/typed-keys.ts";

@@ -1,6 +1,6 @@
 /** The numbers of the keys of each kind and of the rows of each list, for `status`, the dashboard and the metrics. */
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { incompleteParts } from "../../turn/rows/global-rows.ts";
+import { incompleteParts } from "../../lists/rows/global-rows.ts";
 import type { ListState } from "../format/list-state.ts";
 import { joinedBy } from "./merged.ts";
 import type { SleepFigures } from "../format/sleep-lines.ts";

@@ -4,7 +4,7 @@ import { nearestName } from "../../base/near-names.ts";
 import { formatPath, keyOfName, pathOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { type KindDefinition, type Kinds, prefixBelow, segmentsOfKey, storedPathOf } from "../../service/kinds.ts";
-import type { KeyView, NameQuery } from "../../turn/view/key-view.ts";
+import type { KeyView, NameQuery } from "../../keys/view/key-view.ts";
 import { typedSegments, storedNamesOf } from "../format/typed-keys.ts";
 import type { Scan } from "../../base/first-items.ts";
 

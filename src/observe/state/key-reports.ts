@@ -1,7 +1,7 @@
 /** Reports the timers and calls of keys, awake or asleep: those of one key, and the first ones of the whole node. */
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { WaitingCall } from "../../turn/state/waiting-calls.ts";
-import { firstKeys, type KeyContent, type KeyView, type WorkSort } from "../../turn/view/key-view.ts";
+import { firstKeys, type KeyContent, type KeyView, type WorkSort } from "../../keys/view/key-view.ts";
 import { storedNamesOf } from "../format/typed-keys.ts";
 import { type FirstOf, pendingInTables, pendingOf, type PendingReport, suspendedText } from "./pending.ts";
 import { suspendedCallReport, type SuspendedCallReport } from "./suspended.ts";

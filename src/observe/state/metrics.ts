@@ -6,7 +6,7 @@ import { performance } from "node:perf_hooks";
 import { histogramBounds, type Histogram, type Histograms } from "../../base/histogram.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { ChannelView, InputWait, KernelView } from "../../kernel/kernel-view.ts";
-import type { ScanFigures } from "../../turn/view/key-view.ts";
+import type { ScanFigures } from "../../keys/view/key-view.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import type { ProgramMetric } from "./program-metrics.ts";
 import { type KeyFigures, keyFigures, type ListFigures } from "./key-figures.ts";

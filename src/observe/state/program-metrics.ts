@@ -8,7 +8,7 @@ import type { MetricCounts, Metrics, MetricValue } from "../../service/metric-op
 import { parametersOf } from "../../service/parameters.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
-import { type KeyView, maySleep } from "../../turn/view/key-view.ts";
+import { type KeyView, maySleep } from "../../keys/view/key-view.ts";
 import { programStack } from "../format/program-frames.ts";
 import { requireVolatiles } from "../../turn/state/postponed-volatiles.ts";
 

@@ -1,7 +1,7 @@
 /** Names the jobs that `--drain-calls` leaves behind. It waits only for handlers, because a job may never end. */
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import { firstKeys } from "../../turn/view/key-view.ts";
+import { firstKeys } from "../../keys/view/key-view.ts";
 import { formatNames } from "../format/format-names.ts";
 import { callReportsOfKey, callSorts } from "./key-reports.ts";
 import { type SuspendedCallReport, suspendedCallReports } from "./suspended.ts";

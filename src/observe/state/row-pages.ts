@@ -6,7 +6,7 @@ import { MaceKenError, messageOf } from "../../base/error.ts";
 import { nearestName } from "../../base/near-names.ts";
 import { unescapeText } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { FoundRow, RowQuery } from "../../turn/view/key-view.ts";
+import type { FoundRow, RowQuery } from "../../keys/view/key-view.ts";
 import { plainOf } from "../format/plain-value.ts";
 import { compareTexts, type Scan } from "../../base/first-items.ts";
 import { type ListFigures, listFigures } from "./key-figures.ts";

@@ -5,7 +5,7 @@
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { KeyContent } from "../../turn/view/key-view.ts";
+import type { KeyContent } from "../../keys/view/key-view.ts";
 import { fieldText } from "../format/field-text.ts";
 import { brief, printView } from "../format/print-view.ts";
 import { keyText, containerContents, viewOf, type ContainerContents } from "../format/view.ts";

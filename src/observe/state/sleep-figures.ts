@@ -3,11 +3,11 @@
  * the metrics. They are exact, and no file is read.
  */
 import type { KernelView, SleepView } from "../../kernel/kernel-view.ts";
-import type { AwakeReason, StuckKeys } from "../../turn/sleep/falling-asleep.ts";
+import type { AwakeReason, StuckKeys } from "../../keys/sleep/falling-asleep.ts";
 import type { SleepFigures, StuckFigures } from "../format/sleep-lines.ts";
 import { joinedBy, merged } from "./merged.ts";
 import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
-import { estimateSeconds } from "../../turn/pass/pass-progress.ts";
+import { estimateSeconds } from "../../keys/pass/pass-progress.ts";
 import type { PassProgress } from "../format/list-state.ts";
 
 /** Whether there is anything to report. */

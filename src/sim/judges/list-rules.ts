@@ -7,8 +7,8 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
-import type { TurnExecutor } from "../../turn/executor.ts";
-import { type DiskContents, findMiscopiedKey, findWrongList } from "../../turn/lists/list-audit.ts";
+import type { TurnExecutor } from "../../executor/executor.ts";
+import { type DiskContents, findMiscopiedKey, findWrongList } from "../../lists/list-audit.ts";
 import { isUpkeep } from "../../turn/running/upkeep-messages.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { runTrapped } from "../time/turn-traps.ts";

@@ -17,7 +17,7 @@ import { acknowledgeSession, expireKeys, fingerprintOf, sessionKey } from "../..
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
 import { declareTables, labelsOfRoot, NodeState, ReplyState } from "../../turn/state/node-state.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { TurnExecutor } from "../../turn/executor.ts";
+import { TurnExecutor } from "../../executor/executor.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import { messageInput, type TurnInput } from "../../turn/contract/turn-input.ts";
 import { graphDifference } from "./graph-difference.ts";

@@ -8,9 +8,9 @@
  */
 import type { KeyRange, SortedEntry } from "../../base/sorted-files.ts";
 import { completeGroup, watchGroup } from "../../heap/loading/group-reader.ts";
-import { workTablesOf } from "../../turn/sleep/sleeper-work.ts";
+import { workTablesOf } from "../../keys/sleep/sleeper-work.ts";
 import { bytesOfText } from "../../turn/sorted/write-buffer.ts";
-import { allRowEntries, isRowKey } from "../../turn/rows/row-entries.ts";
+import { allRowEntries, isRowKey } from "../../lists/rows/row-entries.ts";
 import {
   allSleepers,
   decodeSleeper,

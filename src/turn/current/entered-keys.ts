@@ -1,6 +1,6 @@
 /**
  * What one turn knows about keyed services: the keys that it has entered, and the one whose code runs now. It ends with the turn, so
- * an undone turn leaves nothing behind. keys/key-opener.ts enters keys, and keys/finishing.ts acts on them at the end of the turn.
+ * an undone turn leaves nothing behind. keys/life/key-opener.ts enters keys, and keys/life/finishing.ts acts on them at the end of the turn.
  * Other files read the fields, and change them only through the methods.
  */
 import { assert } from "../../base/assert.ts";
@@ -15,7 +15,7 @@ import { type Rollback, saverOf } from "../contract/field-rules.ts";
 
 /**
  * Where a key is during a turn. The turn has a copy of a key that is "asleep". A "waking" key and its work are in the node's tables, but
- * its entries and rows leave the sorted files only when the turn's code has run (sleep/waking.ts).
+ * its entries and rows leave the sorted files only when the turn's code has run (keys/sleep/waking.ts).
  */
 export type KeyWakefulness = "awake" | "asleep" | "waking";
 
@@ -30,7 +30,7 @@ export interface KeyCopy {
   readonly group: StoredGroup;
 }
 
-/** The new image of a key that sleeps on after a write, and its new rows by the numbers of their tables (sleep/visits.ts). */
+/** The new image of a key that sleeps on after a write, and its new rows by the numbers of their tables (keys/sleep/visits.ts). */
 export interface Visit {
   readonly image: CopyImage;
   readonly rows: Map<number, StoredRows>;
@@ -38,7 +38,7 @@ export interface Visit {
   stored: Sleeper | undefined;
 }
 
-/** A keyed service that the turn has made. The heap does not notice changes of new objects (keys/newborn.ts). */
+/** A keyed service that the turn has made. The heap does not notice changes of new objects (keys/life/newborn.ts). */
 export interface NewKey {
   readonly key: EnteredKey;
   /** Undefined if that is not known. */

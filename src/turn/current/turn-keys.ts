@@ -1,4 +1,4 @@
-/** What the running turn asks of the keys of its node. keys/keyed-services.ts and lists/lists.ts implement it. */
+/** What the running turn asks of the keys of its node. keys/life/keyed-services.ts and lists/lists.ts implement it. */
 import type { DurablePromise } from "../../async/durable-promise.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { ListDefinition } from "../../service/list.ts";
@@ -71,11 +71,11 @@ export interface PageQuery {
 
 export interface PageSources {
   readonly sources: readonly RowSource[];
-  /** Names the order of the rows, if a rebuild has yet to store it (rows/generations.ts). */
+  /** Names the order of the rows, if a rebuild has yet to store it (lists/rows/generations.ts). */
   readonly computedIn?: number | undefined;
 }
 
-/** Rows in order, as rows/row-format.ts writes them. */
+/** Rows in order, as lists/rows/row-format.ts writes them. */
 export interface RowSource {
   count(group: string): number;
   first(limit: number, from: string, below: string): string[];

@@ -17,7 +17,7 @@ import type { NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
 import type { TurnWatch } from "../contract/turn-ports.ts";
-import { ChurnMap } from "../collections/churn-map.ts";
+import { ChurnMap } from "../../base/collections/churn-map.ts";
 import { requireVolatiles } from "../state/postponed-volatiles.ts";
 
 interface Target {

@@ -1,4 +1,4 @@
-/** The topics of services for live queries (state/live-reads.ts). rows/live-rows.ts has those of lists. */
+/** The topics of services for live queries (state/live-reads.ts). lists/rows/live-rows.ts has those of lists. */
 import type { ActiveTurn } from "./active-turn.ts";
 import { type LiveRead, topics } from "../state/live-reads.ts";
 

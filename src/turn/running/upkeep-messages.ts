@@ -1,4 +1,4 @@
-/** The messages of the node to itself that drive background work on keys. keys/upkeep.ts handles them. */
+/** The messages of the node to itself that drive background work on keys. keys/life/upkeep.ts handles them. */
 import { upkeepService } from "../../base/service-key.ts";
 import type { RequestMessage, LocalMessage } from "../state/node-state.ts";
 import type { ActiveTurn } from "./active-turn.ts";

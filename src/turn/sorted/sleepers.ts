@@ -1,6 +1,6 @@
 /**
  * The table of sleeping keys, which lies in the sorted files. Between turns, a key is either here or in the heap, never in both: waking and erasing take
- * it out of this table, and a sweep puts it back (sleep/waking.ts, sleep/falling-asleep.ts).
+ * it out of this table, and a sweep puts it back (keys/sleep/waking.ts, keys/sleep/falling-asleep.ts).
  */
 import { MaceKenError } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";

@@ -96,7 +96,7 @@ export class WriteBuffer {
 
   /**
    * Like `put`, for a key that has an entry, here or in the files. An entry of the buffer changes in place, because deleting and adding
-   * a busy key makes a large Map slow (collections/churn-map.ts).
+   * a busy key makes a large Map slow (base/collections/churn-map.ts).
    */
   replace(key: string, text: string): number {
     if (!this.tables.buffer!.entries.has(key)) this.tables.deleted.add(key);

@@ -1,4 +1,4 @@
-/** Says which keys belong to an erasure that is still under way (keys/erasing.ts). Such keys are in the tables, but none of their code may run. */
+/** Says which keys belong to an erasure that is still under way (keys/life/erasing.ts). Such keys are in the tables, but none of their code may run. */
 import { formatName } from "../../base/service-key.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { NodeState } from "./node-state.ts";

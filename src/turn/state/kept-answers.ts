@@ -163,7 +163,7 @@ export function forgetKey(state: NodeState, key: string): void {
 }
 
 /**
- * Whether this is the outcome of a tombstone, which replaces the answer of an erased service (keys/erased-answers.ts),
+ * Whether this is the outcome of a tombstone, which replaces the answer of an erased service (keys/life/erased-answers.ts),
  * or of a call that an erasure has ended.
  */
 export function isErasedOutcome(outcome: Outcome<unknown> | null): boolean {

@@ -134,7 +134,7 @@ export interface UndeliveredMessage {
   readonly payload: Uint8Array;
 }
 
-/** Stands for a letter that is in the image of its sleeping key (sleep/sleeping-letters.ts). work/letter-view.ts describes the fields. */
+/** Stands for a letter that is in the image of its sleeping key (keys/sleep/sleeping-letters.ts). work/letter-view.ts describes the fields. */
 export interface LetterStub {
   readonly kind: "asleep";
   readonly id: number;

@@ -5,7 +5,7 @@
  * A key gets only copies from other services, so its answers depend only on the keys that it calls. Named services may share objects,
  * so they are one topic.
  */
-import { ChurnMap } from "../collections/churn-map.ts";
+import { ChurnMap } from "../../base/collections/churn-map.ts";
 
 /** One run of a live query. It is notified at most once. */
 export class LiveRead {

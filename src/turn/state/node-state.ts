@@ -45,21 +45,21 @@ export class NodeState {
   declare histories?: Map<string, PeerHistory>;
   /** The services that the app names. */
   readonly services = new Map<string, object>();
-  /** The services of keys (keys/keyed-services.ts). Absent if the app has none. */
+  /** The services of keys (keys/life/keyed-services.ts). Absent if the app has none. */
   declare keyed?: Map<string, object>;
   /** The kinds of keys, by name. Absent if the app has none. */
   declare kinds?: ReadonlyMap<string, StoredKind>;
   /** The app of the last start had keys and `parts: false`, so a restore must not divide the node. Absent otherwise. */
   declare isUndivided?: true;
-  /** The services of keys that have ended, while calls go on in them (keys/ending.ts). Absent until there is one. */
+  /** The services of keys that have ended, while calls go on in them (keys/life/ending.ts). Absent until there is one. */
   declare ended?: Map<object, EndedKey>;
-  /** The names of erased keys below which keys are left to be removed (keys/erasing.ts). Absent while there are none. */
+  /** The names of erased keys below which keys are left to be removed (keys/life/erasing.ts). Absent while there are none. */
   declare erasing?: Set<string>;
   /** The lists of the app's kinds, by their IDs. Absent if it has none. */
   declare lists?: Map<string, StoredList>;
-  /** The highest number that a table of rows has had (rows/row-entries.ts). Absent until there is a list. */
+  /** The highest number that a table of rows has had (lists/rows/row-entries.ts). Absent until there is a list. */
   declare lastRowTable?: number;
-  /** The highest generation that a rebuild of a list has had (rows/generations.ts). Absent for 0. */
+  /** The highest generation that a rebuild of a list has had (lists/rows/generations.ts). Absent for 0. */
   declare listGeneration?: number;
   /** The sorted files that belong to the state (sorted/sorted-store.ts). Absent until there is one. */
   declare sorted?: SortedState;
@@ -142,11 +142,11 @@ export class NodeState {
   }
 }
 
-/** The tables of stored work that a start checks and repairs, or only their suspect entries (start/state-survey.ts). */
+/** The tables of stored work that a start checks and repairs, or only their suspect entries (executor/start/state-survey.ts). */
 export type WorkTables = Pick<NodeState, "timers" | "calls" | "suspended" | "dead"> &
   Partial<Pick<NodeState, "effects">>;
 
-/** What the node knows of the versions that its data have had (start/repeated-upgrade.ts). A version of 0 stands for none. */
+/** What the node knows of the versions that its data have had (executor/start/repeated-upgrade.ts). A version of 0 stands for none. */
 export interface VersionHistory {
   /** The node time of the last change. It rises with each change, and is at least the consent that was given to it. */
   readonly changedAt: number;
@@ -443,7 +443,7 @@ export class EffectState {
   declare trace?: string;
   /** A try may have begun: an operator has retried the effect, or it has `markStarts` and has got a slot. Absent if not. */
   declare wasTried?: true;
-  /** True if the turn that erased its key has asked for it, and false if its key has ended (keys/last-effects.ts). Otherwise absent. */
+  /** True if the turn that erased its key has asked for it, and false if its key has ended (keys/life/last-effects.ts). Otherwise absent. */
   declare isLast?: boolean;
   /** Only in an effect that yields: how many values its loop has received, the last of them, and the `plan` of its batch. */
   declare yielded?: number;

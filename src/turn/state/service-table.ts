@@ -17,7 +17,7 @@ export function findService({ services, keyed }: ServiceTables, name: string): o
   return services.get(name) ?? keyed?.get(name);
 }
 
-/** What the process knows about a keyed service: its name, and its place in the order of last use (sleep/recent-keys.ts). */
+/** What the process knows about a keyed service: its name, and its place in the order of last use (keys/sleep/recent-keys.ts). */
 export class KeyRecord extends UseLink {
   name: string;
   /** The index whose order has the key, if there is one. */

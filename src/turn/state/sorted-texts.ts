@@ -4,7 +4,7 @@ import bulk from "sorted-btree/extended/bulkLoad.js";
 
 /**
  * An upper bound for prefix searches: it sorts after every character of a name, and after every type tag of
- * rows/sortable.ts.
+ * lists/rows/sortable.ts.
  */
 export const afterAll = "\uffff";
 

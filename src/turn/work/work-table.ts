@@ -2,7 +2,7 @@
 import { isPathName } from "../../base/service-key.ts";
 import { SortedTexts } from "../state/sorted-texts.ts";
 import { entryIn, type TableIndex, type TableWatcher, type WatchedTable } from "../state/table-watcher.ts";
-import { ChurnMap } from "../collections/churn-map.ts";
+import { ChurnMap } from "../../base/collections/churn-map.ts";
 
 export class WorkTable<K, V> implements TableIndex<K, V> {
   /** The committed entries. Most keys have one, which needs no Set. No table has Sets as its keys. */

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, type Deferred, effect, type MaceKenError, type Messages, Service } from "#maceken/index.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
-import { callsOfKey } from "#maceken/turn/sleep/sleeper-operations.js";
+import { callsOfKey } from "#maceken/keys/sleep/sleeper-operations.js";
 import { seed } from "../../lib/seed.ts";
 import { KernelOnFiles } from "../../sleep/kernel-on-files.ts";
 import { compareCancelledPlan } from "./compare-plan.ts";

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { nameOfPart, partOf } from "#maceken/base/part.js";
 import { nameOfPath } from "#maceken/base/service-key.js";
-import { sampleSizes } from "#maceken/turn/rebuild/list-samples.js";
+import { sampleSizes } from "#maceken/lists/rebuild/list-samples.js";
 import { limitBatches } from "../../lib/batch-size.ts";
 import { PlainSortedFiles } from "../../lib/kernel-world/plain-sorted-files.ts";
 import type { SimulatedNode } from "../../lib/kernel-world/simulated-node.ts";

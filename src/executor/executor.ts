@@ -1,0 +1,425 @@
+/**
+ * Runs one atomic turn: has its input handled to completion (input-runner.ts), runs aspects, and decides how the turn ends. It commits,
+ * or is undone without a trace (lifecycle.ts), and may then run again or only consume its input (input-consumer.ts). This keeps K1: what
+ * the input consumed and what the handler did are one patch. K9 and K10: a timer, effect or key is taken from its table in the same
+ * turn that acts on it. The kernel decides about retries, and when outputs leave.
+ */
+import { leftPromises } from "../async/left-promises.ts";
+import { hasAsyncWork, hasReadyJobs } from "../async/ready-jobs.ts";
+import { runIn } from "../base/async-context.ts";
+import { MaceKenError, callsIn, nameAndMessageOf } from "../base/error.ts";
+import { Rejection, type Outcome } from "../base/rejection.ts";
+import type { Writer } from "../codec/writer.ts";
+import type { Heap } from "../heap/heap.ts";
+import type { AppDefinition } from "../service/app.ts";
+import { isYielding } from "../service/effect.ts";
+import { AspectWatcher } from "../turn/running/aspects.ts";
+import { causeOf, type LostCalls } from "../turn/running/async-turn.ts";
+import { wakeOnTrial, type WakingTrial } from "./start/waking-trial.ts";
+import { contextOfInput, handlerOf, requestOf, traceOfInput, type TurnInput } from "../turn/contract/turn-input.ts";
+import { InputRunner } from "./input-runner.ts";
+import { KeyedServices } from "../keys/life/keyed-services.ts";
+import { AdvanceIndexes } from "./start/advance-indexes.ts";
+import { finishKeys } from "./start/keys-at-start.ts";
+import { GroupCensus } from "../lists/group-census.ts";
+import type { SleeperCopy } from "../lists/lists.ts";
+import { findDuplicate, finishEntered } from "../keys/life/finishing.ts";
+import { mustWait, needOf, waitFor } from "../turn/running/needs.ts";
+import type { DoneTurn, TurnResult, UndoneTurn } from "../turn/contract/turn-result.ts";
+import { runBirth, runRestart, type RestartWork } from "./start/birth-and-restart.ts";
+import type { NodeState, WorkTables } from "../turn/state/node-state.ts";
+import { LiveRead, LiveReads } from "../turn/state/live-reads.ts";
+import { endObsoleteEffects } from "../turn/work/obsolete-effects.ts";
+import { losePeer } from "../turn/work/lost-peer.ts";
+import { type ActiveTurn, activeTurn } from "../turn/running/active-turn.ts";
+import type { TurnHost } from "../turn/current/turn-host.ts";
+import { Routes } from "../turn/current/routes.ts";
+import { WaitingReplies } from "../turn/running/waiting-replies.ts";
+import type { TurnClock, TurnPorts } from "../turn/contract/turn-ports.ts";
+import { resumeAfterStart } from "../turn/work/returned-work.ts";
+import type { KeyIndexes } from "../keys/life/key-indexes.ts";
+import { Sleepers } from "../turn/sorted/sleepers.ts";
+import { isUpkeep } from "../turn/running/upkeep-messages.ts";
+import { SortedStore } from "../turn/sorted/sorted-store.ts";
+import type { AskedSleeper } from "../turn/running/deferred-requests.ts";
+import { throwIfAborted } from "../async/aborted-turn.ts";
+import { settleWork } from "../turn/work/obsolete-timers.ts";
+import { InputRuns } from "../turn/current/input-runs.ts";
+import { InputFacts } from "./input-facts.ts";
+import { InputConsumer } from "./input-consumer.ts";
+import { TurnLifecycle } from "./lifecycle.ts";
+import type { ParkOptions, TurnOptions } from "../turn/contract/turn-options.ts";
+import { type AssertionFailure, assertionPolicy } from "../base/assert.ts";
+
+/** `lost`: the suspended calls that have failed, and must end before the input can be consumed. */
+type TriedTurn = TurnResult & { readonly lost?: LostCalls | undefined };
+
+/** One call of `run`, with all the runs that it takes. */
+interface Job {
+  readonly input: TurnInput;
+  readonly writer: Writer;
+  readonly clock: TurnClock;
+  readonly options: TurnOptions;
+  readonly runs: Readonly<InputRuns>;
+}
+
+export class TurnExecutor {
+  readonly #heap: Heap;
+  readonly #app: AppDefinition;
+  readonly #ports: TurnPorts;
+  readonly #host: TurnHost<ActiveTurn>;
+  readonly #aspects: AspectWatcher;
+  /** Undefined if the app has no keyed services. */
+  readonly #keyed: KeyedServices | undefined;
+  readonly replies = new WaitingReplies(() => this.state);
+  readonly liveReads = new LiveReads();
+  readonly sorted: SortedStore;
+  #sleepersWithoutApp: Sleepers | undefined;
+  readonly facts: InputFacts;
+  readonly #turns: TurnLifecycle;
+  readonly #inputs: InputRunner;
+  readonly #consumer: InputConsumer;
+  /** The heap asks this before a large collection grows. */
+  readonly #room = {
+    has: (bytes: number): boolean => this.#ports.hasRoomFor?.(bytes) !== false,
+    refuse: (why: string): Error => waitFor(activeTurn("a collection"), { kind: "memory" }, why),
+  };
+
+  constructor(heap: Heap, app: AppDefinition, ports: TurnPorts) {
+    if (ports.part !== undefined) app.requireParts();
+    this.#heap = heap;
+    this.#app = app;
+    this.#ports = ports;
+    this.#aspects = new AspectWatcher(heap);
+    this.sorted = new SortedStore(heap, ports);
+    this.#keyed = app.hasKeys ? new KeyedServices(app, heap, this.sorted, ports.awake) : undefined;
+    this.#host = {
+      ports,
+      heap,
+      effectYields: new Map(Object.entries(app.effects).map(([name, effect]) => [name, isYielding(effect)])),
+      routes: ports.part && new Routes(ports.part, app),
+      keys: this.#keyed,
+      liveReads: this.liveReads,
+      isFair: app.fair,
+      movesSchedules: app.defaults.movesSchedules,
+      isWaitedFor: (call) =>
+        this.replies.to(call) !== undefined || (this.state.sleep !== undefined && this.sleepers.mayWaitFor(call)),
+    };
+    this.facts = new InputFacts(this.#host, app, this.#keyed, this.replies, () => this.sleepers);
+    this.#turns = new TurnLifecycle(this.#host, this.#aspects, this.#keyed, this.replies);
+    this.#inputs = new InputRunner(heap, ports, this.replies, this.#keyed, this.facts, app);
+    this.#consumer = new InputConsumer(this, this.#turns, this.#inputs, this.#keyed);
+  }
+
+  get state(): NodeState {
+    return this.#heap.root as NodeState;
+  }
+
+  /** After birth or recovery: aspects compare later values with the present ones. */
+  watchFromHere(): void {
+    this.#aspects.reset(this.state.services.values(), this.#ports);
+  }
+
+  /** Call it when a standby has made all volatile fields again. Each key then runs its `restarted()` when it is next read. */
+  forgetRestarts(): void {
+    this.#keyed?.started.clear?.();
+  }
+
+  /** Builds the indexes of keys and lists. `birth` and `restart` do that; the model checker calls it for each state that it shows. */
+  indexKeys(): void {
+    this.#keyed?.index();
+  }
+
+  /** Builds what `restart` needs, for a state whose log is still being read. */
+  indexInAdvance(loaded: NodeState): AdvanceIndexes {
+    return new AdvanceIndexes(loaded, this.#app, this.#keyed?.newIndexes(loaded));
+  }
+
+  /** The indexes of keys and lists, which are only to be read. Undefined if the app has no keys. */
+  get keyIndexes(): KeyIndexes | undefined {
+    return this.#keyed?.indexes;
+  }
+
+  /** The table of sleeping keys. A node that was loaded without its app has it too. */
+  get sleepers(): Sleepers {
+    if (this.#keyed !== undefined) return this.#keyed.indexes.sleepers;
+    this.#sleepersWithoutApp ??= new Sleepers(this.#heap, this.sorted);
+    return this.#sleepersWithoutApp;
+  }
+
+  /** For simulations: describes a key whose stored rows differ from what the function of a list returns now. Changes nothing. */
+  findListDrift(clock: TurnClock, asleep: readonly SleeperCopy[]): string | undefined {
+    if (this.#keyed === undefined || this.#app.kinds.lists.size === 0) return undefined;
+    return this.#turns.inUndoneTurn(clock, (turn) => this.#keyed!.lists.findDrift(turn, asleep));
+  }
+
+  /** Undefined if the app has no list. Changes nothing. */
+  countGroups(clock: TurnClock): GroupCensus | undefined {
+    if (this.#app.kinds.lists.size === 0) return undefined;
+    const { stored, corrections } = this.#keyed!.lists;
+    return this.#turns.inUndoneTurn(clock, (turn) => new GroupCensus(turn.state, stored, corrections));
+  }
+
+  /** Runs `input` as one turn. */
+  run(input: TurnInput, writer: Writer, clock: TurnClock, options: TurnOptions): TurnResult {
+    const context = contextOfInput(input, this.state, () => this.replies.to(this.replies.callSettledBy(input)));
+    return runIn(context, () => this.#runTraced({ input, writer, clock, options, runs: new InputRuns(input) }));
+  }
+
+  /** Like `run`, for a state that belongs to another process: the turn is undone, however it ends. */
+  runOnStandby(input: TurnInput, writer: Writer, clock: TurnClock): TurnResult {
+    this.#turns.changesNothing = true;
+    try {
+      return this.run(input, writer, clock, { mustRecord: false });
+    } finally {
+      this.#turns.changesNothing = false;
+    }
+  }
+
+  #runTraced(job: Job): TurnResult {
+    const { input } = job;
+    const { tracer } = this.#ports;
+    if (tracer === undefined || input.kind === "system" || input.kind === "unusable") return this.#run(job);
+    if (input.kind === "request" && input.mustRead instanceof LiveRead) return this.#run(job);
+    const cause = traceOfInput(input, this.state, this.replies.to(this.replies.callSettledBy(input)));
+    return tracer.run(this.facts.tracedName(input), cause, () => this.#run(job));
+  }
+
+  #run(job: Job): TurnResult {
+    const result = this.#try(job, undefined);
+    if (result.kind === "committed" || result.kind === "read") return result;
+    if (this.#passTakes(job, result)) return this.#try(job, undefined);
+    return this.#endFailedCalls(result, job);
+  }
+
+  /** If suspended calls have failed, they end. The input is consumed all the same, and the other calls that it resumed continue. */
+  #endFailedCalls(first: TriedTurn, job: Job): TurnResult {
+    const { input } = job;
+    let result = first;
+    let threw: unknown;
+    while (result.kind === "failed" && result.lost !== undefined && !this.facts.staysWaiting(input, result.error)) {
+      const {
+        error,
+        outputs: { notes },
+      } = result;
+      if (!(error instanceof Rejection)) {
+        threw ??= error;
+        this.#reportFailure(input, error);
+      }
+      result = this.#try(job, result.lost);
+      result.outputs.notes = [...notes, ...result.outputs.notes];
+    }
+    if (result.kind === "failed") this.#reportFailure(input, result.error);
+    return result.kind === "committed" && threw !== undefined ? { ...result, threw } : result;
+  }
+
+  /** A key that the pass of an upgrade cannot wake, or for which the heap remains too small, is only reported. The pass goes on at once. */
+  #passTakes({ input, clock }: Job, result: UndoneTurn): boolean {
+    const request = this.state.sleep?.pass === undefined ? undefined : requestOf(input, this.state);
+    if (request === undefined || !isUpkeep(request)) return false;
+    const { upgrades } = this.#keyed!.indexes;
+    if (result.kind === "failed") return upgrades.takeFailure(result.error);
+    return result.need.kind === "memory" && upgrades.takeShortage(result.need.error, clock.now);
+  }
+
+  /** Call it when the turn is undone, so that the tables still say whose input it was. */
+  #reportFailure(input: TurnInput, error: unknown): void {
+    this.#ports.watch?.failed?.(handlerOf(input, this.state), error);
+  }
+
+  #try(job: Job, lost: LostCalls | undefined): TriedTurn {
+    const { input, clock, runs } = job;
+    for (;;) {
+      const turn = this.#turns.begin(this.state, this.facts.senderOf(input), clock, lost, runs);
+      const result = this.#runOnce(turn, job, lost !== undefined);
+      if (result?.kind === "committed" || result?.kind === "read") return result;
+      runs.prepareNextRun(!turn.isRepeatable);
+      if (result !== undefined) return result;
+    }
+  }
+
+  /** Undefined if the turn was undone, and has to run again at once. */
+  #runOnce(turn: ActiveTurn, { input, writer, clock, options }: Job, hasLostCalls: boolean): TriedTurn | undefined {
+    if (this.#host.isFair) turn.code.runFor(this.facts.serviceFor(input));
+    const settledCall = this.replies.callSettledBy(input);
+    if (input.kind !== "system") this.#heap.growth.room = this.#room;
+    try {
+      if (hasLostCalls) turn.work.endLost();
+      const failure = this.#inputs.run(turn, input, settledCall);
+      throwIfAborted();
+      if (turn.runs.runsAgain) return this.#undone(turn, input, undefined);
+      if (failure === undefined) this.#finishWork(turn);
+      throwIfAborted();
+      const refusal = failure ?? turn.request.unacceptable;
+      if (refusal !== undefined) return this.#consumer.refuse(turn, input, refusal, writer, clock, options);
+      if (this.#keyed?.own.keep(turn) === false) return this.#consumer.onlyAnswer(turn, input, writer, clock, options);
+      const duplicate = this.#keyed && findDuplicate(turn, this.#keyed.indexes, this.#heap);
+      if (duplicate !== undefined && turn.hasWork && turn.work.continuesCalls) throw duplicate;
+      if (duplicate !== undefined) return this.#consumer.refuse(turn, input, duplicate, writer, clock, options);
+      if (leftPromises().length > 0) endObsoleteEffects(turn, this.#app);
+      settleWork(turn, this.#keyed?.indexes);
+      if (this.#keyed !== undefined) finishEntered(turn, this.#keyed.indexes, this.#heap);
+      return this.#turns.commit(turn, writer, options.mustRecord, settledCall);
+    } catch (thrown) {
+      return this.#undone(turn, input, thrown);
+    } finally {
+      this.#turns.end();
+      this.#ports.watch?.ends();
+    }
+  }
+
+  /** Undoes a turn that did not reach its end. This is the one place that tells an input that has to wait from one that has failed. */
+  #undone(turn: ActiveTurn, input: TurnInput, thrown: unknown): TriedTurn | undefined {
+    // An error after the commit is a bug of ours, and nothing can be undone any more.
+    if (!this.#heap.isOpen) throw thrown;
+    this.#turns.undo();
+    const { outputs, runs } = turn;
+    const assertion = runs.failedAssertion;
+    if (assertion !== undefined) return this.#afterFailedAssertion(turn, assertion);
+    if (runs.runsAgain) {
+      this.#ports.watch?.runsAgain?.();
+      this.#ports.tracer?.runsAgain();
+      return undefined;
+    }
+    const error = causeOf(thrown);
+    const lost = turn.hasWork && !mustWait(turn, thrown) ? turn.work.lostBy(thrown) : undefined;
+    // A call that meets a full outbox can wait only if the input that has resumed it is its own, and so comes again.
+    const canWait = lost === undefined || this.replies.promiseSettledBy(input) !== undefined;
+    const need = canWait ? needOf(turn, error) : undefined;
+    if (need !== undefined || this.#repeatsAfterFailure(turn, input, error, lost)) runs.expectRepetition();
+    if (need !== undefined) return { kind: "waiting", need, onlyReads: turn.request.onlyReads, outputs };
+    return { kind: "failed", error, outputs, lost };
+  }
+
+  /** Whether the node will run code of this failed turn again. A call that has failed behind an `await` ends instead, unless it is held. */
+  #repeatsAfterFailure(turn: ActiveTurn, input: TurnInput, error: unknown, lost: LostCalls | undefined): boolean {
+    if (lost !== undefined) return this.facts.staysWaiting(input, error) || turn.work.continuesOthersThan(lost);
+    return input.kind !== "request" || input.request.origin.kind !== "external" || this.facts.holdsFailure(input);
+  }
+
+  /** No suspended call gets the error, because its `catch` blocks would run and commit. */
+  #afterFailedAssertion({ runs, outputs }: ActiveTurn, failure: AssertionFailure): UndoneTurn {
+    if (this.#app.defaults.assertionsEndNode || assertionPolicy.areAlwaysFatal) throw failure;
+    runs.tolerateFailedAssertion();
+    const error = new MaceKenError("MK_ASSERTION_FAILED", `an assertion of MaceKen has failed: ${failure.message}`);
+    error.stack = nameAndMessageOf(error) + callsIn(failure.stack ?? "");
+    return { kind: "failed", error, outputs };
+  }
+
+  /** Consumes an input without running it, and gives its caller this outcome. */
+  park(input: TurnInput, outcome: Outcome<unknown>, writer: Writer, clock: TurnClock, options: ParkOptions): DoneTurn {
+    return this.#consumer.park(input, outcome, writer, clock, options);
+  }
+
+  /** A system turn of a node that does not run: no code of the program is loaded. */
+  runStopped(run: () => void, writer: Writer, clock: TurnClock): DoneTurn {
+    const turn = this.#turns.begin(this.state, { kind: "self" }, clock);
+    try {
+      run();
+      if (hasAsyncWork()) resumeAfterStart(turn);
+      settleWork(turn);
+      return this.#turns.commit(turn, writer, false);
+    } finally {
+      this.#turns.end();
+    }
+  }
+
+  /**
+   * The birth turn: constructs the services in order, then calls `born()` of each. Throws if one of them fails; then
+   * nothing has changed.
+   */
+  birth(root: NodeState, writer: Writer, clock: TurnClock): DoneTurn {
+    this.indexKeys();
+    return this.#startTurn(root, root, writer, clock, (turn) => {
+      this.#heap.plant(root);
+      runBirth(turn, this.#app, this.#keyed);
+    });
+  }
+
+  /**
+   * The turn after a recovery: adds new fields, then calls `upgraded(from)` and creates new services if the version
+   * rose, then calls `restarted()`.
+   */
+  restart(writer: Writer, clock: TurnClock, work: RestartWork): DoneTurn {
+    const suspects = work.survey?.suspects ?? this.state;
+    this.#keyed?.index(suspects, work.indexes);
+    this.forgetRestarts();
+    return this.#startTurn(this.state, suspects, writer, clock, (turn) =>
+      runRestart(turn, this.#app, work, this.#keyed),
+    );
+  }
+
+  /** Runs functions that are ready, and aspects for what these changed, until there is nothing left to do. */
+  #finishWork(turn: ActiveTurn): void {
+    if (hasAsyncWork()) turn.work.run();
+    this.#aspects.run(turn.entered);
+    if (!hasAsyncWork()) return;
+    while (hasReadyJobs()) {
+      turn.work.run();
+      this.#aspects.run(turn.entered);
+    }
+    turn.work.requireCaught();
+  }
+
+  #startTurn(
+    state: NodeState,
+    suspects: WorkTables,
+    writer: Writer,
+    clock: TurnClock,
+    run: (turn: ActiveTurn) => void,
+  ): DoneTurn {
+    const turn = this.#turns.begin(state, { kind: "birth" }, clock);
+    try {
+      run(turn);
+      if (hasAsyncWork()) {
+        turn.work.run();
+        turn.work.requireCaught();
+      }
+      settleWork(turn, this.#keyed?.indexes);
+      if (this.#keyed !== undefined) finishKeys(turn, this.#keyed, this.#heap, suspects);
+      // The first record after a start says that the process has started, so it is written even if nothing else
+      // happened.
+      return this.#turns.commit(turn, writer, true);
+    } catch (error) {
+      if (this.#heap.isOpen) this.#turns.undo();
+      throw causeOf(error);
+    } finally {
+      this.#turns.end();
+    }
+  }
+
+  /** Inside a system turn: messages that never reached the peer become dead letters. */
+  loseMessages(peer: string, lost: readonly Uint8Array[]): void {
+    const turn = activeTurn("losing messages");
+    for (const payload of lost)
+      turn.addLetter({ kind: "undelivered", node: peer, payload: payload.slice() }, "MK_PEER_LOST", 0);
+  }
+
+  /** Inside a system turn: wakes a key, if it sleeps. */
+  wake(name: string): void {
+    this.#keyed!.wake(activeTurn("waking a key"), name);
+  }
+
+  sleeperToAsk(name: string, method: string): AskedSleeper {
+    return this.#keyed?.sleeperToAsk(name, method) ?? "runs";
+  }
+
+  /** Wakes a sleeping key in a turn that is undone. Returns why it cannot wake; undefined if it can. */
+  tryWaking(name: string, clock: TurnClock, trial: WakingTrial): MaceKenError | undefined {
+    try {
+      return this.#turns.inUndoneTurn(clock, (turn) => wakeOnTrial(turn, this.#keyed!, name, trial));
+    } finally {
+      this.#ports.watch?.ends();
+    }
+  }
+
+  /** Whether messages of this method are kept until the node runs without --drain-calls. */
+  waitsForDrain(what: string): boolean {
+    return this.#inputs.waitsForDrain(what);
+  }
+
+  /** Inside a system turn: every call that waits for the peer gets MK_PEER_LOST. */
+  losePeer(peer: string): void {
+    losePeer(activeTurn("losing a peer"), this.replies, this.sleepers, peer);
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * The system turns in which an operator changes a node's state: retry or drop dead letters, drop, pause or resume effects, cancel a
+ * call, rebuild a list.
+ */
+import { touch } from "../heap/changes/barrier.ts";
+import type { SortedFileInfo } from "../base/sorted-files.ts";
+import { dropExpiredFromBuffer, forgetKey, listOnly } from "../keys/sleep/stored-upkeep.ts";
+import type { TurnInput } from "../turn/contract/turn-input.ts";
+import { deleteExpiredPauses, type NodeState } from "../turn/state/node-state.ts";
+import { dropEffect, pauseEffect, pauseEffectOf } from "../turn/work/failed-effects.ts";
+import { dropLetter, retryLetter } from "../turn/work/letter-operations.ts";
+import type { KeyIndexes } from "../keys/life/key-indexes.ts";
+import { cancelCallOfKey, cancelWaiting } from "../keys/sleep/sleeper-operations.ts";
+import type { Sleepers } from "../turn/sorted/sleepers.ts";
+import { removeLetter } from "../turn/state/dead-letters.ts";
+import { beginRebuild, cancelLater, retryLater } from "../keys/life/upkeep.ts";
+import { forgetMovedGroups } from "../lists/rows/generations.ts";
+import { activeTurn, type ActiveTurn } from "../turn/running/active-turn.ts";
+import { findWaitingCall } from "../turn/state/waiting-calls.ts";
+import { absentServiceOf } from "../turn/work/letter-view.ts";
+import { effectEntryKey, type EffectOfSleeper, findEffectOfSleeper } from "../turn/sorted/effect-entries.ts";
+import { sendUpkeep } from "../turn/running/upkeep-messages.ts";
+
+export { anyEffectName } from "../turn/work/failed-effects.ts";
+export { flushedEntries } from "../keys/sleep/stored-upkeep.ts";
+
+export type StateOperation =
+  /** `entries`: the keys of its other entries in the sorted files. */
+  | { readonly kind: "forgetKey"; readonly name: string; readonly entries: readonly string[] }
+  /** A stopped node has `merged` all its sorted files, if it has any. */
+  | { readonly kind: "notePurge"; readonly merged?: SortedFileInfo | undefined }
+  | { readonly kind: "retryDeadLetter"; readonly id: number }
+  | { readonly kind: "dropDeadLetter"; readonly id: number }
+  /** `key` is the key that the node has given to an effect that is under way. With its `id`, the effect is also found if it sleeps. To hurry it is to end its backoff. */
+  | { readonly kind: "dropEffect" | "hurryEffect"; readonly key: string; readonly id?: number }
+  /** With `owner`, it is only about the effects of that owner, and an empty `name` stands for all of them. */
+  | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string; readonly owner?: string | undefined }
+  | { readonly kind: "rebuildList"; readonly id: string }
+  /** `id` identifies the suspended call, as `maceken calls ls` shows it. */
+  | { readonly kind: "cancelCall"; readonly id: number }
+  /** For a key that may be asleep. `token` identifies the call within the key (keys/sleep/sleeper-operations.ts). */
+  | { readonly kind: "cancelCallOfKey"; readonly name: string; readonly token: string };
+
+/** What the operations need. The executor has all of it. */
+export interface OperatedState {
+  readonly state: NodeState;
+  readonly keyIndexes: KeyIndexes | undefined;
+  readonly sleepers: Sleepers;
+}
+
+export function operatorTurn(node: OperatedState, operation: StateOperation): Extract<TurnInput, { kind: "system" }> {
+  switch (operation.kind) {
+    case "forgetKey": {
+      const { name, entries } = operation;
+      return {
+        kind: "system",
+        what: "forget a lost key",
+        run: () => {
+          const isForgotten = forgetKey(node.state, node.sleepers, name, entries);
+          if (isForgotten) node.keyIndexes?.cache.delete(name);
+        },
+      };
+    }
+    case "notePurge":
+      return {
+        kind: "system",
+        what: "purge",
+        run: () => notePurge(activeTurn("purge"), node.sleepers, operation.merged),
+      };
+    case "dropDeadLetter":
+      return {
+        kind: "system",
+        what: "drop a dead letter",
+        run: () => dropLetter(activeTurn("dead drop"), operation.id),
+      };
+    case "retryDeadLetter":
+      return {
+        kind: "system",
+        what: "retry a dead letter",
+        run: () => retry(activeTurn("dead retry"), node.sleepers, operation.id),
+      };
+    case "dropEffect":
+      return {
+        kind: "system",
+        what: "drop an effect",
+        run: () => drop(activeTurn("effects drop"), node.sleepers, operation),
+      };
+    case "hurryEffect":
+      return {
+        kind: "system",
+        what: "retry an effect",
+        run: () => wakeEffect(activeTurn("effects retry"), node.sleepers, operation),
+      };
+    case "pauseEffect":
+    case "resumeEffect": {
+      const { kind, name, owner } = operation;
+      const isPaused = kind === "pauseEffect";
+      const verb = isPaused ? "pause" : "resume";
+      if (owner === undefined)
+        return {
+          kind: "system",
+          what: `${verb} the effect ${name}`,
+          run: () => pauseEffect(node.state, name, isPaused),
+        };
+      return {
+        kind: "system",
+        what: `${verb} effects of an owner`,
+        run: () => pauseEffectOf(node.state, owner, name, isPaused),
+      };
+    }
+    case "cancelCall":
+      return {
+        kind: "system",
+        what: "cancel a call",
+        run: () => cancelWaiting(activeTurn("calls cancel"), findWaitingCall(node.state, operation.id)),
+      };
+    case "cancelCallOfKey":
+      return { kind: "system", what: "cancel a call", run: () => cancelOfKey(activeTurn("calls cancel"), operation) };
+    case "rebuildList":
+      return {
+        kind: "system",
+        what: `rebuild the list ${operation.id}`,
+        run: () => rebuildList(activeTurn("list --rebuild"), node.keyIndexes, operation.id),
+      };
+  }
+}
+
+function notePurge({ state, now }: ActiveTurn, { store }: Sleepers, merged: SortedFileInfo | undefined): void {
+  touch(state).purges = (state.purges ?? 0) + 1;
+  for (const list of state.lists?.values() ?? []) forgetMovedGroups(list);
+  if (merged !== undefined) listOnly(state, store, { ...merged, since: now });
+  dropExpiredFromBuffer(state, store);
+  deleteExpiredPauses(state, now);
+}
+
+/** A stopped node has neither its app nor indexes. It only marks the list, and the next start finds that work to do. */
+function rebuildList(turn: ActiveTurn, indexes: KeyIndexes | undefined, id: string): void {
+  const reason = "an operator has asked for it";
+  const list = turn.state.lists?.get(id);
+  if (indexes !== undefined) beginRebuild(turn, indexes, id, reason);
+  else if (list !== undefined) touch(list).rebuild = { reason, after: "", ahead: new Map() };
+}
+
+/** Retries a dead letter. If its key may be asleep on disk, a later turn wakes the key and does the retry. */
+function retry(turn: ActiveTurn, sleepers: Sleepers, id: number): void {
+  const letter = turn.state.dead.get(id);
+  const name = letter && absentServiceOf(turn.state, letter);
+  if (name === undefined || !sleepers.mayHave(name)) retryLetter(turn, id);
+  else retryLater(turn, name, id, removeLetter(turn.state, id)!);
+}
+
+interface MeantEffect {
+  readonly key: string;
+  readonly id?: number;
+}
+
+function findAsleep({ state }: ActiveTurn, { store }: Sleepers, { key, id }: MeantEffect): EffectOfSleeper | undefined {
+  return id === undefined || state.effects.has(key) ? undefined : findEffectOfSleeper(store, id);
+}
+
+/** An effect that sleeps leaves its queue now. A later turn wakes its key, and tells whoever waits for it. */
+function drop(turn: ActiveTurn, sleepers: Sleepers, meant: MeantEffect): void {
+  const found = findAsleep(turn, sleepers, meant);
+  if (found === undefined) return dropEffect(turn, meant.key);
+  sleepers.store.delete(found.entry);
+  sleepers.store.delete(effectEntryKey(found.call));
+  sendUpkeep(turn, "dropEffect", [found.name, found.key]);
+}
+
+function wakeEffect(turn: ActiveTurn, sleepers: Sleepers, meant: MeantEffect): void {
+  const found = findAsleep(turn, sleepers, meant);
+  if (found !== undefined) turn.keys?.wake(turn, found.name);
+}
+
+function cancelOfKey(turn: ActiveTurn, { name, token }: { readonly name: string; readonly token: string }): void {
+  if (turn.state.keyed?.has(name) === true) cancelCallOfKey(turn, name, token);
+  else cancelLater(turn, name, token);
+}

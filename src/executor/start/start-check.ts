@@ -1,0 +1,266 @@
+/**
+ * Checks at a start whether the app fits the stored data, awake or asleep, and plans the restart turn. The loader calls the methods in the
+ * order in which they stand here. It builds the heap after `lastCode`, and runs the restart turn after `requireFit`.
+ */
+import { refuseChangedSteps } from "../../async/same-awaits.ts";
+import type { NodePart } from "../../base/part.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { HeapLoader } from "../../heap/heap-loader.ts";
+import type { LastCode } from "../../heap/loading/field-risks.ts";
+import type { ClassChange, OutdatedObjects } from "../../heap/loading/outdated-objects.ts";
+import type { AppDefinition } from "../../service/app.ts";
+import type { RestartWork } from "./birth-and-restart.ts";
+import { checkApp, describeFit, requireCompatibleVersion, requireSamePart } from "./check-app.ts";
+import {
+  type ArgumentProblem,
+  findOutdatedArguments,
+  problemOfCall,
+  problemOfEffects,
+} from "../../turn/work/outdated-arguments.ts";
+import { applyFates } from "../../turn/work/outdated-frames.ts";
+import { renamedKindNotes } from "./check-keys.ts";
+import { ChangesOfStart } from "./key-changes.ts";
+import { missingEffectNotes } from "./missing-effects.ts";
+import { liveRoots } from "./live-roots.ts";
+import type { TurnClock } from "../../turn/contract/turn-ports.ts";
+import { countDueKeys } from "../../turn/sorted/code-tags.ts";
+import { VersionChange } from "./repeated-upgrade.ts";
+import { exemptRolledBack, rememberRolledBack } from "./rolled-back-frames.ts";
+import { SleeperPlan } from "./sleeper-plan.ts";
+import { SleeperTrials, type TrialPorts } from "./sleeper-trials.ts";
+import { StateSurvey } from "./state-survey.ts";
+import { SleepingCode } from "./sleeping-code.ts";
+import {
+  changedConstantNotes,
+  idleTakeBackNote,
+  passNotes,
+  type StartNote,
+  type UpgradeFacts,
+  upgradeNotes,
+  type UpgradeWarning,
+  warningNote,
+} from "./upgrade-facts.ts";
+import { distinct, judgeHarm } from "./upgrade-harm.ts";
+import { hasSameOutline, LastOutline, noteOutline } from "../../turn/state/code-outline.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import type { KeySource } from "../../keys/view/key-source.ts";
+import { KeyView } from "../../keys/view/key-view.ts";
+import { sleepingEffectGroups } from "../../turn/sorted/effect-entries.ts";
+
+/** What the check needs of the executor. */
+type CheckedExecutor = KeySource & TrialPorts["executor"];
+
+export interface StartCheckOptions {
+  readonly name: string;
+  readonly app: AppDefinition;
+  readonly part?: NodePart | undefined;
+  readonly takesBack?: boolean | number | undefined;
+  readonly repeatConsentAt?: number | undefined;
+  readonly keepsOutline?: boolean | undefined;
+}
+
+export interface StartFindings {
+  /** What the new code changes in the data. */
+  upgrade?: UpgradeFacts;
+  /** The version that was taken back, if `upgraded` may repeat its steps. */
+  repeatedVersion?: number | undefined;
+  /** The notes that report `upgrade.warnings`. */
+  warningNotes: readonly StartNote[];
+  /** What the new code means for the sleeping keys. It is set together with `upgrade`. */
+  sleeperPlan?: SleeperPlan;
+  /** Tries the upgrade of sleeping keys. It is set at the end of a start that succeeds, if any key sleeps. */
+  sleeperTrials?: SleeperTrials;
+}
+
+export class StartCheck {
+  readonly findings: StartFindings = { warningNotes: [] };
+  readonly #loader: HeapLoader;
+  readonly #executor: CheckedExecutor;
+  readonly #options: StartCheckOptions;
+  readonly #note: (note: StartNote) => void;
+  #outline: LastOutline | undefined;
+  #last: LastCode | undefined;
+  /** The stored calls of sleeping keys whose arguments may no longer fit, by their tags. */
+  readonly #problems = new Map<string, ArgumentProblem>();
+  #mayChangeSleepers = false;
+  #rolledBackFrames: readonly string[] = [];
+
+  constructor(
+    loader: HeapLoader,
+    executor: CheckedExecutor,
+    options: StartCheckOptions,
+    note: (note: StartNote) => void,
+  ) {
+    this.#loader = loader;
+    this.#executor = executor;
+    this.#options = options;
+    this.#note = note;
+  }
+
+  get #state(): NodeState {
+    return this.#loader.root as NodeState;
+  }
+
+  /** Throws MK_VERSION_LOWER if a later version of the app has written what is loaded so far. */
+  requireVersion(): void {
+    requireCompatibleVersion(this.#state, this.#options.app, this.#options.takesBack ?? false);
+  }
+
+  /** What the state says about the code that has written it. */
+  lastCode(): LastCode {
+    const state = this.#state;
+    const outline = new LastOutline(state);
+    this.#outline = outline;
+    this.#last = {
+      // In a rollback, the older program's constructors say nothing about what the newer one has stored.
+      constructed: state.version > this.#options.app.version ? undefined : state.constructed,
+      kindOf: (className, field) => outline.kind(className, field),
+    };
+    return this.#last;
+  }
+
+  /** The parts of the state that can still run code of the program. */
+  liveRoots(wanted: readonly object[]): Iterable<unknown> {
+    const { app } = this.#options;
+    return liveRoots(this.#state, app.hasKeys ? app.kinds : undefined, wanted);
+  }
+
+  /** Finds out how the classes and constants of the stored objects have changed. */
+  compare(outdated: OutdatedObjects): void {
+    const { state } = this.#executor;
+    const asleep = new SleepingCode(state, this.#executor.sleepers);
+    const { app, takesBack } = this.#options;
+    // A commit need not raise the version, so it can also be taken back under the same one.
+    const isRollback = app.version <= state.version && (takesBack === true || takesBack === state.version);
+    this.#rolledBackFrames = exemptRolledBack(state, this.#loader.classes.missing, asleep, isRollback);
+    if (app.defaults.refusesChangedSteps) for (const record of this.#loader.classes.missing) refuseChangedSteps(record);
+    const sleepers = new SleeperPlan(state, asleep, app.version, this.#last!);
+    this.findings.sleeperPlan = sleepers;
+    const constants = [...this.#loader.changedConstants, ...sleepers.changedConstants];
+    for (const note of changedConstantNotes(constants)) this.#note(note);
+    this.findings.upgrade = {
+      fromVersion: state.version,
+      services: [...state.services.keys()],
+      changes: outdated.changes(),
+      changesAsleep: sleepers.changes,
+      lost: [],
+      resumed: [],
+      moved: [],
+      doubtful: [],
+      stuck: [],
+      warnings: [],
+    };
+  }
+
+  /** Throws a MaceKenError if the app does not fit the data. Otherwise it returns what the restart turn has to do. */
+  requireFit(
+    outdated: OutdatedObjects,
+    survey = new StateSurvey(this.#state, this.#options.app),
+  ): Omit<RestartWork, "adoptIncarnation"> {
+    const { state } = this.#executor;
+    const { app, name, part, takesBack, keepsOutline } = this.#options;
+    const sleepers = this.findings.sleeperPlan!;
+    const { changes } = this.findings.upgrade!;
+    const risks = this.#loader.risks!;
+    const rolledBackFrames = this.#rolledBackFrames;
+    requireSamePart(state, name, part);
+    const { classes, standIns } = this.#loader;
+    const data = {
+      state,
+      missing: classes.missing,
+      standIns,
+      survey,
+      changes,
+      keys: new KeyView(this.#executor),
+      sleepers,
+    };
+    const fit = checkApp(data, app, takesBack ?? false);
+    if (takesBack === true && state.version <= app.version) this.#note(idleTakeBackNote);
+    this.findings.upgrade = { ...this.findings.upgrade!, ...describeFit(fit) };
+    for (const note of upgradeNotes(this.findings.upgrade, app)) this.#note(note);
+    for (const note of renamedKindNotes(state, app)) this.#note(note);
+    const ofStart = new ChangesOfStart(this.findings.upgrade, sleepers, app.version);
+    for (const note of ofStart.lateReadNotes()) this.#note(note);
+    const isSameOutline = hasSameOutline(state, app);
+    const work = isSameOutline
+      ? []
+      : findOutdatedArguments(state, survey.suspects, app, this.#outline!, sleepers.code.services);
+    for (const call of isSameOutline ? [] : sleepers.code.calls) {
+      const problem = problemOfCall(call, app, this.#outline!);
+      if (problem !== undefined) this.#problems.set(call.tag, problem);
+    }
+    for (const group of isSameOutline ? [] : sleepingEffectGroups(state)) {
+      const problem = problemOfEffects(group, app, this.#outline!);
+      if (problem !== undefined) this.#problems.set(group.tag, problem);
+    }
+    this.#mayChangeSleepers = sleepers.isNew || (!isSameOutline && state.outline !== undefined);
+    const sleepingServices = [...sleepers.code.services.values()].flat();
+    const ofKeys = [...survey.keyPrototypes, ...sleepingServices];
+    const change = state.version === app.version ? undefined : new VersionChange(state, app, ofKeys);
+    this.findings.repeatedVersion = change?.repeats;
+    return {
+      survey,
+      admitVersion: (now) => {
+        for (const note of change?.admit(now, this.#options.repeatConsentAt) ?? []) this.#note(note);
+      },
+      changesOf: (kind) => ofStart.ofKind(kind),
+      lost: fit.lost,
+      resumed: fit.resumed,
+      unset: unsetFields([...changes, ...sleepers.changes]),
+      sleepingServices,
+      left: risks.left,
+      checkHarm: () => {
+        for (const note of this.#addWarnings(judgeHarm(state, risks.find(), work))) this.#note(note);
+        for (const note of missingEffectNotes(state, app, survey.suspects.effects)) this.#note(note);
+        if (keepsOutline !== false) noteOutline(state, app);
+      },
+      bringUpToDate() {
+        sleepers.store();
+        rememberRolledBack(state, rolledBackFrames);
+        applyFates(fit.fates);
+        outdated.bringUpToDate();
+        risks.watch();
+        if (outdated.grown.length > 0) touch(state).grown = outdated.grown.map(({ stored }) => stored);
+        else if (state.grown !== undefined) delete touch(state).grown;
+      },
+    };
+  }
+
+  /** Returns the notes about sleeping keys. The restart turn has run, but its record is dropped if this throws. */
+  judgeSleepers(clock: () => TurnClock): StartNote[] {
+    const sleepers = this.findings.sleeperPlan!;
+    if (sleepers.code.services.size === 0) return [];
+    const executor = this.#executor;
+    const { setFields } = this.#loader.risks!;
+    const trials = new SleeperTrials(sleepers, {
+      executor,
+      last: this.#last!,
+      problems: this.#problems,
+      setFields,
+      clock,
+    });
+    if (this.#mayChangeSleepers) trials.tryExamples();
+    trials.requireNoHarm();
+    const notes = this.#addWarnings(trials.warnings());
+    this.findings.sleeperTrials = trials;
+    return [...notes, ...passNotes(countDueKeys(executor.state))];
+  }
+
+  /** Returns the notes for those of the warnings that are new. */
+  #addWarnings(more: readonly UpgradeWarning[]): StartNote[] {
+    const { findings } = this;
+    const known = findings.upgrade!.warnings;
+    const warnings = distinct([...known, ...more]);
+    const notes = warnings.slice(known.length).map(warningNote);
+    findings.upgrade = { ...findings.upgrade!, warnings };
+    findings.warningNotes = [...findings.warningNotes, ...notes];
+    return notes;
+  }
+}
+
+function unsetFields(changes: readonly ClassChange[]): Map<string, readonly string[]> {
+  const fields = new Map<string, readonly string[]>();
+  for (const { name, unset } of changes)
+    if (unset.length > 0) fields.set(name, [...(fields.get(name) ?? []), ...unset]);
+  return fields;
+}

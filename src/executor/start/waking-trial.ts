@@ -1,0 +1,41 @@
+/** Wakes one sleeping key in a turn that will be undone, to find out before a deployment whether it can wake. */
+import type { MaceKenError } from "../../base/error.ts";
+import type { KeyedServices } from "../../keys/life/keyed-services.ts";
+import { finishEntered } from "../../keys/life/finishing.ts";
+import { mustWait } from "../../turn/running/needs.ts";
+import type { ActiveTurn } from "../../turn/running/active-turn.ts";
+import type { StoredGroup } from "../../heap/loading/group-reader.ts";
+import { describeFailure } from "../../keys/sleep/woken-upgrade.ts";
+import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
+import type { WakingWatch } from "../../turn/current/entered-keys.ts";
+
+export interface WakingTrial extends WakingWatch {
+  /** Called before the turn is undone, unless it has failed or the key is being erased. */
+  done(group: StoredGroup, outputs: TurnOutputs): void;
+}
+
+/** Returns why the key cannot wake; undefined if it can. */
+export function wakeOnTrial(
+  turn: ActiveTurn,
+  keyed: KeyedServices,
+  name: string,
+  trial: WakingTrial,
+): MaceKenError | undefined {
+  const { heap } = turn.host;
+  let group: StoredGroup | undefined;
+  const loaded = (stored: StoredGroup): void => {
+    group = stored;
+    trial.loaded(stored);
+  };
+  try {
+    turn.entered.beginTrial({ ...trial, loaded });
+    keyed.wake(turn, name);
+    turn.settleSends();
+    finishEntered(turn, keyed.indexes, heap);
+    if (turn.entered.currentKey !== undefined) heap.tryCommit();
+    if (group !== undefined) trial.done(group, turn.outputs);
+    return undefined;
+  } catch (error) {
+    return mustWait(turn, error) ? undefined : describeFailure(name, error);
+  }
+}

@@ -1,0 +1,65 @@
+/** Collects what has failed in one batch of a pass, and reports it once for each list. The next start tries those keys again. */
+import type { MaceKenError } from "../../base/error.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { DeclaredList } from "../../service/kinds.ts";
+import { noteLeftOut, storedList } from "../../lists/rows/stored-lists.ts";
+import type { ActiveTurn } from "../../turn/running/active-turn.ts";
+
+interface MissingKeys {
+  readonly names: Set<string>;
+  /** The error of the first key, and what has caused it. */
+  readonly error: MaceKenError;
+  readonly toRepair: "key" | "function";
+}
+
+export class LeftOutKeys {
+  readonly #missing = new Map<DeclaredList, MissingKeys>();
+  readonly #damage = new Map<DeclaredList, MaceKenError>();
+  readonly #uncompared = new Map<DeclaredList, MaceKenError>();
+
+  /** The key gets no rows in the list. */
+  add(list: DeclaredList, name: string, error: MaceKenError, toRepair: MissingKeys["toRepair"]): void {
+    const missing = this.#missing.get(list) ?? { names: new Set<string>(), error, toRepair };
+    missing.names.add(name);
+    this.#missing.set(list, missing);
+  }
+
+  hasFailed(list: DeclaredList, name: string): boolean {
+    return this.#missing.get(list)?.names.has(name) === true;
+  }
+
+  /** The keys of a damaged block keep the rows that they have. */
+  addDamage(list: DeclaredList, error: MaceKenError): void {
+    if (!this.#damage.has(list)) this.#damage.set(list, error);
+  }
+
+  addUncompared(list: DeclaredList, error: MaceKenError): void {
+    if (!this.#uncompared.has(list)) this.#uncompared.set(list, error);
+  }
+
+  report(turn: ActiveTurn): void {
+    const { state, outputs } = turn;
+    for (const [{ id }, { names, error, toRepair }] of this.#missing) {
+      const keys = names.size === 1 ? "This key is" : `This key and ${names.size - 1} more are`;
+      noteLeftOut(
+        turn,
+        storedList(state, id),
+        error,
+        `${keys} missing from the list ${id} until the ${toRepair} is repaired`,
+      );
+    }
+    for (const [list, error] of this.#damage) {
+      const stored = storedList(state, list.id);
+      if (stored.rebuild === undefined) this.addUncompared(list, error);
+      else
+        noteLeftOut(turn, stored, error, `The rebuild of the list ${list.id} has left out the keys that sleep there`);
+    }
+    for (const [{ id }, error] of this.#uncompared) {
+      const stored = storedList(state, id);
+      if (stored.hasUncomparedKeys === true) continue;
+      touch(stored).hasUncomparedKeys = true;
+      const message = `${String(error)}. Such keys keep their rows in the list ${id}, and the next start compares it again`;
+      outputs.note({ level: "warn", message, fields: undefined });
+    }
+  }
+}

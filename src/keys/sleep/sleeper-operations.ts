@@ -1,0 +1,105 @@
+/**
+ * What an operator can do to a key that sleeps: cancel one of its calls, drop one of its effects, or retry or drop one of its dead letters. The operation only sends a message
+ * of the node to itself (upkeep.ts), whose turn wakes the key. So it also works on a stopped node, which has no code to wake a key with.
+ */
+import { framesBelow } from "../../async/suspended-calls.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { hash53 } from "../../base/hash.ts";
+import { splitHandler } from "../../base/service-key.ts";
+import { Writer } from "../../codec/writer.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import { retryLetter, dropLetter } from "../../turn/work/letter-operations.ts";
+import type { ActiveTurn } from "../../turn/running/active-turn.ts";
+import { putLetter } from "../../turn/state/dead-letters.ts";
+import { type NodeState, ReplyState, TimerState, type DeadLetter } from "../../turn/state/node-state.ts";
+import { awaitedEvents, type WaitingCall, waitingCalls } from "../../turn/state/waiting-calls.ts";
+import { serviceOfCall } from "../../turn/work/key-of-work.ts";
+import { dropEffect } from "../../turn/work/failed-effects.ts";
+
+/**
+ * The suspended calls of a key that is in `state`, each with a *token*. The heap's IDs do not survive a sleep, so the token is a hash of facts
+ * that do not change while the call goes on. Calls with the same hash also get the number of the timer or reply that they wait for.
+ */
+export function callsOfKey(
+  state: NodeState,
+  name: string,
+): { readonly token: string; readonly waiting: WaitingCall }[] {
+  const service = state.keyed?.get(name);
+  const calls: { hash: string; waiting: WaitingCall }[] = [];
+  const counts = new Map<string, number>();
+  for (const waiting of waitingCalls(state, awaitedEvents(state, name))) {
+    const { promise, call } = waiting;
+    const isOwn =
+      call === undefined ? serviceOfCall(state, promise) === service : splitHandler(call.what).service === name;
+    if (!isOwn || service === undefined) continue;
+    const hash = hashOf(waiting);
+    calls.push({ hash, waiting });
+    counts.set(hash, (counts.get(hash) ?? 0) + 1);
+  }
+  return calls.map(({ hash, waiting }) => ({
+    token: counts.get(hash) === 1 ? hash : `${hash}-${awaitedNumberOf(waiting)}`,
+    waiting,
+  }));
+}
+
+/** A token stays valid when other calls of the key begin or end. */
+export function findCallOfKey(state: NodeState, name: string, token: string): WaitingCall | undefined {
+  const isMeant = (waiting: WaitingCall): boolean =>
+    [hashOf(waiting), `${hashOf(waiting)}-${awaitedNumberOf(waiting)}`].includes(token);
+  return callsOfKey(state, name).find(({ waiting }) => isMeant(waiting))?.waiting;
+}
+
+const hashDigits = 6;
+
+function hashOf({ promise, call }: WaitingCall): string {
+  const writer = new Writer(256);
+  if (call !== undefined) {
+    const { what, since, origin } = call;
+    // Dividing into parts changes the node from which a call has come, but not its number.
+    writer.string(JSON.stringify([what, since, origin?.kind === "external" ? origin : origin?.call]));
+  } else {
+    const [outermost] = framesBelow(promise);
+    // The end of the name of a frame's class changes with its code.
+    writer.string(classOfInstance(outermost!)?.name.replace(/@.*/, "") ?? "");
+  }
+  return (hash53(writer.view()) % 36 ** hashDigits).toString(36).padStart(hashDigits, "0");
+}
+
+function awaitedNumberOf({ promise }: WaitingCall): number {
+  const source = ([...framesBelow(promise)].at(-1)?.$awaits ?? promise).source;
+  if (source instanceof TimerState) return source.id;
+  return source instanceof ReplyState ? source.call : 0;
+}
+
+/** Throws MK_CANCELLED at the `await` of the suspended function, which may catch the error and continue. */
+export function cancelWaiting(turn: ActiveTurn, found: WaitingCall | undefined): void {
+  if (found === undefined) return;
+  const { promise, call } = found;
+  if (turn.keys?.resumeCall(turn, promise) === false) return;
+  if (call !== undefined) turn.cleanCalls.continues(call);
+  turn.work.cancel(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));
+}
+
+export function dropEffectOfKey(turn: ActiveTurn, name: string, key: string): void {
+  turn.keys!.requireAwake(turn, name);
+  dropEffect(turn, key);
+}
+
+export function cancelCallOfKey(turn: ActiveTurn, name: string, token: string): void {
+  turn.keys?.requireAwake(turn, name);
+  cancelWaiting(turn, findCallOfKey(turn.state, name, token));
+}
+
+/** `letter` has left the table. It returns there if it cannot run, unless its key has ended or was erased since. */
+export function retryLetterOfKey(turn: ActiveTurn, name: string, id: number, letter: DeadLetter): void {
+  turn.keys!.requireAwake(turn, name);
+  if (!turn.state.keyed!.has(name)) return;
+  // Waking has brought back the letter for which a stub stood.
+  if (letter.input.kind !== "asleep") putLetter(turn.state, id, letter.copy());
+  retryLetter(turn, id);
+}
+
+export function dropLetterOfKey(turn: ActiveTurn, name: string, id: number): void {
+  turn.keys!.requireAwake(turn, name);
+  dropLetter(turn, id);
+}

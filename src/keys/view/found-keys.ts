@@ -1,0 +1,135 @@
+/** Reads one key for the view, from the heap or from its image. A copy of a sleeper is not added to the node's state, so no key wakes. */
+import { Reader } from "../../codec/reader.ts";
+import { type FieldFilter, type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
+import { callsOfKey, findCallOfKey } from "../sleep/sleeper-operations.ts";
+import { workTablesOf } from "../sleep/sleeper-work.ts";
+import { isFrameTag } from "../../turn/sorted/code-tags.ts";
+import { type Sleeper, workTag, lettersOfSleeper } from "../../turn/sorted/sleeper-format.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { noteKeyed } from "../../turn/state/service-table.ts";
+import { nameOfLetter, serviceOfWork } from "../../turn/work/key-of-work.ts";
+import type { KeySource } from "./key-source.ts";
+import type { FoundKey, FoundSleeper, KeyContent, KeyReadOptions, WorkOfKey, WorkSort } from "./key-view.ts";
+import { GroupLock } from "../../turn/running/exclusive.ts";
+
+export class AwakeKey implements FoundKey {
+  readonly name: string;
+  readonly storedBytes = 0;
+  readonly storedVersion = undefined;
+  readonly #state: NodeState;
+  readonly #service: object;
+
+  constructor(state: NodeState, name: string, service: object) {
+    this.#state = state;
+    this.name = name;
+    this.#service = service;
+  }
+
+  read(): KeyContent {
+    return contentOf(this.#state, this.name, this.#service, undefined);
+  }
+
+  readService(): object {
+    return this.#service;
+  }
+}
+
+export function* awakeKeys(state: NodeState, names: readonly string[]): Generator<FoundKey, void> {
+  for (const name of names) yield new AwakeKey(state, name, state.keyed!.get(name)!);
+}
+
+const noEntries = new Map<never, never>();
+
+export class SleepingKey implements FoundSleeper {
+  readonly name: string;
+  readonly storedBytes: number;
+  readonly storedVersion: number;
+  readonly #source: KeySource;
+  readonly #sleeper: Sleeper;
+
+  constructor(source: KeySource, sleeper: Sleeper) {
+    this.#source = source;
+    this.#sleeper = sleeper;
+    this.name = sleeper.name;
+    this.storedBytes = sleeper.image.length;
+    this.storedVersion = sleeper.version;
+  }
+
+  hasWork(sorts: readonly WorkSort[]): boolean {
+    const { tags } = this.#sleeper;
+    if (sorts.some((sort) => tags.includes(workTag[sort]))) return true;
+    // Release 0.4.0 has not tagged the jobs that await an event, but it has tagged their functions.
+    return sorts.includes("unawaitedCall") && tags.some(isFrameTag);
+  }
+
+  #load(): StoredGroup {
+    const { sleepers } = this.#source;
+    const group = sleepers.load(this.#sleeper, { decodes: true });
+    const outdated = sleepers.findOutdated(this.#sleeper, group);
+    if (outdated?.areUniform === true) outdated.bringUpToDate();
+    return group;
+  }
+
+  /** Undefined if the whole key is needed. Whether an outdated object gets its new fields depends on all the others. */
+  #loadFields(filter: FieldFilter): StoredGroup | undefined {
+    const { sleepers } = this.#source;
+    const group = sleepers.groups.readFields(new Reader(this.#sleeper.image), filter, this.name);
+    return group !== undefined && sleepers.findOutdated(this.#sleeper, group) === undefined ? group : undefined;
+  }
+
+  readService(filter?: FieldFilter): object {
+    const projected = filter && this.#loadFields(filter);
+    return (projected ?? this.#load()).roots[0]!;
+  }
+
+  read({ isMeasured = false }: KeyReadOptions = {}): KeyContent {
+    const { state } = this.#source;
+    const group = this.#load();
+    if (isMeasured) watchGroup(group);
+    const service = group.roots[0]!;
+    noteKeyed(service, this.name);
+    const lock = group.roots.find((root) => root instanceof GroupLock);
+    const own: NodeState = {
+      ...state,
+      ...workTablesOf(group.roots, group.objects),
+      keyed: new Map([[this.name, service]]),
+      holds: lock === undefined ? noEntries : new Map([[this.name, lock]]),
+      dead: lettersOfSleeper(this.#sleeper, group.roots),
+      local: noEntries,
+      deferred: noEntries,
+    };
+    return contentOf(own, this.name, service, this.#sleeper.version);
+  }
+}
+
+function contentOf(state: NodeState, name: string, service: object, storedVersion: number | undefined): KeyContent {
+  return {
+    name,
+    service,
+    state,
+    storedVersion,
+    calls: () => callsOfKey(state, name),
+    findCall: (token) => findCallOfKey(state, name, token),
+  };
+}
+
+/** `node` is the node's own state, which has the messages and dead letters of sleepers too. */
+export function workOfKey(node: NodeState, { name, service, state }: KeyContent): WorkOfKey {
+  return {
+    timers: only(state.timers, (timer) => serviceOfWork(state, timer) === service),
+    calls: only(state.calls, (reply) => serviceOfWork(state, reply) === service),
+    local: only(node.local, (message) => "request" in message && message.request.service === name),
+    deferred: only(node.deferred, (request) => request.service === name),
+    effects: only(
+      state === node ? node.effects : new Map([...state.effects, ...node.effects]),
+      (effect) => effect.service === name,
+    ),
+    dead: only(node.dead, (letter) => nameOfLetter(letter) === name),
+  };
+}
+
+function only<K, V>(table: ReadonlyMap<K, V>, isOwn: (value: V) => boolean): Map<K, V> {
+  const own = new Map<K, V>();
+  for (const [key, value] of table) if (isOwn(value)) own.set(key, value);
+  return own;
+}

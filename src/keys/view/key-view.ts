@@ -1,0 +1,330 @@
+/**
+ * The one read-only view of a node's keys, for everything outside of turns. A key is either awake in the heap, or a *sleeper* in the sorted
+ * files, and the view gives the same answers for both. It wakes no key and needs no app, so it also serves standbys and stopped nodes.
+ * Counting reads no file. All other methods may wait for the disk, and throw MK_LOG_DAMAGED.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import type { Scan } from "../../base/first-items.ts";
+import type { FieldFilter } from "../../heap/loading/group-reader.ts";
+import { type KindDefinition, Kinds } from "../../service/kinds.ts";
+import type { KeyIndexes } from "../life/key-indexes.ts";
+import { countSleepers, countTags, totalsOf } from "../sleep/sleeper-work.ts";
+import { spacesOf } from "../../turn/sorted/all-key-names.ts";
+import { sleeperTag, spaceOf, type workTag } from "../../turn/sorted/sleeper-format.ts";
+import { erasureOf } from "../../turn/state/erasures.ts";
+import type { NodeState, DeadLetter } from "../../turn/state/node-state.ts";
+import type { WaitingCall } from "../../turn/state/waiting-calls.ts";
+import { DamageView } from "./damage-view.ts";
+import { mergeSorted } from "../../turn/state/sorted-texts.ts";
+import { AwakeKey, awakeKeys, SleepingKey, workOfKey } from "./found-keys.ts";
+import type { KeySource, NameQuery, ViewPage } from "./key-source.ts";
+import { firstNames } from "./name-pages.ts";
+import { countRows, firstRows, type FoundRow, type RowQuery } from "./row-pages.ts";
+import { SleeperScans } from "./sleeper-scans.ts";
+import { absentServiceOf } from "../../turn/work/letter-view.ts";
+import { SleepingEffects, type UnreadEffect } from "./sleeping-effects.ts";
+
+export type { FoundRow, NameQuery, RowQuery, UnreadEffect };
+
+export interface KeyCount {
+  readonly awake: number;
+  readonly asleep: number;
+}
+
+export interface ScanFigures {
+  readonly scannedRows: ReadonlyMap<string, number>;
+  readonly cacheBytes: number;
+}
+
+/** A key that a scan has found, and has not decoded yet. */
+export interface FoundKey {
+  readonly name: string;
+  /** How many bytes `read` has to decode; 0 for a key that is awake. */
+  readonly storedBytes: number;
+  /** Only for a sleeper: the version of the app that has stored it. */
+  readonly storedVersion: number | undefined;
+  read(options?: KeyReadOptions): KeyContent;
+  /**
+   * Like `read().service`, in half the time, for readers of many keys that need no report of their work. The service has all its
+   * fields, but those that `filter` rejects may be undefined. Pass the same function for all keys.
+   */
+  readService(filter?: FieldFilter): object;
+}
+
+/** The sorts of timers and calls by which the state counts the work of sleepers. */
+export type WorkSort = keyof typeof workTag;
+
+export interface FoundSleeper extends FoundKey {
+  /** Whether the key has work of one of these sorts. It decodes nothing. */
+  hasWork(sorts: readonly WorkSort[]): boolean;
+}
+
+export interface KeyReadOptions {
+  /** Prepares a copy so that `ImageMeter` can measure its size. */
+  readonly isMeasured?: boolean;
+}
+
+/** The objects of a key. Those of a sleeper are a new copy, without volatile fields and without upgrades that need code of the program. */
+export interface KeyContent {
+  readonly name: string;
+  readonly service: object;
+  /** A state that has the key, for making reports. That of a sleeper has no other key, and only this key's timers, calls and effects. */
+  readonly state: NodeState;
+  /** Only for a sleeper: the version of the app that has stored it. */
+  readonly storedVersion: number | undefined;
+  /** The key's suspended calls. Their tokens stay valid when it wakes or falls asleep. */
+  calls(): { readonly token: string; readonly waiting: WaitingCall }[];
+  findCall(token: string): WaitingCall | undefined;
+}
+
+/** The work that waits for one key, as the entries that the node's tables would have if the key were awake. */
+export type WorkOfKey = Pick<NodeState, "timers" | "calls" | "local" | "deferred" | "effects" | "dead">;
+
+/** How many awake keys `anyWithoutKind` looks at. */
+const maxSampledKeys = 100;
+
+export class KeyView {
+  /** For readers that bound their work on the disk, or that report on it. */
+  readonly asleep: SleeperScans;
+  readonly effects: SleepingEffects;
+  readonly damage: DamageView;
+  readonly #source: KeySource;
+  /** The copy that was made last for a dead letter, and the files that it is from. The letters of one key often follow each other. */
+  #lastCopy: { readonly key: KeyContent | undefined; readonly files: unknown } | undefined;
+
+  constructor(source: KeySource) {
+    this.#source = source;
+    this.asleep = new SleeperScans(source);
+    this.effects = new SleepingEffects(source, (name) => this.read(name));
+    this.damage = new DamageView(source);
+  }
+
+  /** A state that turns do not change has no indexes, and its tables are scanned. */
+  get #indexes(): KeyIndexes | undefined {
+    const { keyIndexes } = this.#source;
+    return keyIndexes?.isLive === true ? keyIndexes : undefined;
+  }
+
+  /** The app's kinds in a running node, and otherwise the stored ones. */
+  get kinds(): Kinds {
+    return this.#indexes?.kinds ?? storedKinds(this.#source.state);
+  }
+
+  /** A key exists until its erasure has removed it. */
+  has(name: string): boolean {
+    return this.#find(name) !== undefined;
+  }
+
+  /** Whether the key or its owner was erased, so that it is about to be removed. */
+  isErasing(name: string): boolean {
+    const { state } = this.#source;
+    return this.hasErasures && erasureOf(state, this.kinds, name) !== undefined;
+  }
+
+  get hasErasures(): boolean {
+    return (this.#source.state.erasing?.size ?? 0) > 0;
+  }
+
+  /** The service of a key that is in the key cache. It has its volatile fields, and may only be read. */
+  findCached(name: string): object | undefined {
+    return this.#indexes?.cache.peek(name)?.service;
+  }
+
+  get cachedCount(): number {
+    return this.#indexes?.cache.size ?? 0;
+  }
+
+  cachedNames(): Iterable<string> {
+    return this.#indexes?.cache.names() ?? [];
+  }
+
+  /** A cached key counts as awake, although the scans of `asleep` find it. */
+  count(): KeyCount {
+    const { state } = this.#source;
+    const cached = this.cachedCount;
+    return { awake: (state.keyed?.size ?? 0) + cached, asleep: countSleepers(state) - cached };
+  }
+
+  countByKind(): Map<KindDefinition, KeyCount> {
+    const { state } = this.#source;
+    const { kinds } = this;
+    const indexes = this.#indexes;
+    const counts = new Map<KindDefinition, { awake: number; asleep: number }>();
+    for (const kind of kinds.all.values()) {
+      const asleep = countTags(state, ...spacesOf(kind).map(sleeperTag.space));
+      const cached = spacesOf(kind).reduce((sum, space) => sum + (indexes?.cache.countIn(space) ?? 0), 0);
+      counts.set(kind, { awake: (indexes?.names.count(kind) ?? 0) + cached, asleep: asleep - cached });
+    }
+    if (indexes !== undefined || counts.size === 0) return counts;
+    for (const name of state.keyed?.keys() ?? []) {
+      const kind = kinds.keyOf(name)?.kind;
+      if (kind !== undefined) counts.get(kind)!.awake++;
+    }
+    return counts;
+  }
+
+  /** The sizes of the node's tables as they would be if all keys were awake. */
+  totals(): Readonly<Record<"keys" | "timers" | "calls" | "suspended" | "effects", number>> {
+    return totalsOf(this.#source.state);
+  }
+
+  /** A page of stored names, in their order. `scan` visits a table that has no index, and may let turns run in between. */
+  names(query: NameQuery, scan: Scan): Promise<ViewPage<string>> {
+    return firstNames(this.#source, this.#indexes?.names, this.kinds, query, scan);
+  }
+
+  /** All keys: first the awake ones, then the sleepers in the order of the files. */
+  *all(): Generator<FoundKey, void> {
+    const { state } = this.#source;
+    for (const [name, service] of state.keyed ?? []) yield new AwakeKey(state, name, service);
+    yield* this.asleep.after("");
+  }
+
+  /**
+   * The keys of one kind, or those without a kind, whose stored names begin with `prefix`, in the order of those names. It reads no other
+   * sleepers, and leaves out the keys that are being erased. No turn may run meanwhile.
+   */
+  ofKind(kinds: Kinds, kind: KindDefinition | undefined, prefix = ""): Iterable<FoundKey> {
+    if (kind === undefined && kinds.unnamed !== undefined) return [];
+    const { state } = this.#source;
+    const awake: string[] = [];
+    for (const name of state.keyed?.keys() ?? [])
+      if (name.startsWith(prefix) && kinds.keyOf(name)?.kind === kind) awake.push(name);
+    const sources: Iterable<FoundKey>[] = [
+      awakeKeys(state, awake.sort()),
+      ...(kind === undefined ? [""] : spacesOf(kind)).map((space) => this.asleep.withPrefix(space, prefix)),
+    ];
+    const found = sources.reduce((all, keys) => mergeSorted(keys, all));
+    return this.hasErasures ? this.#withoutErased(kinds, found) : found;
+  }
+
+  *#withoutErased(kinds: Kinds, keys: Iterable<FoundKey>): Generator<FoundKey, void> {
+    for (const key of keys) if (erasureOf(this.#source.state, kinds, key.name) === undefined) yield key;
+  }
+
+  read(name: string, options?: KeyReadOptions): KeyContent | undefined {
+    return this.#find(name)?.read(options);
+  }
+
+  #find(name: string): FoundKey | undefined {
+    const { state, sleepers } = this.#source;
+    const service = state.keyed?.get(name);
+    if (service !== undefined) return new AwakeKey(state, name, service);
+    const sleeper = sleepers.find(name);
+    return sleeper && new SleepingKey(this.#source, sleeper);
+  }
+
+  /**
+   * A dead letter as it would be if its key were awake, and a state in which to look for its service. It never throws: if the key cannot be
+   * read, the state is undefined, and the stub of a sleeping letter stays a stub.
+   */
+  readLetter(letter: DeadLetter): { readonly letter: DeadLetter; readonly state: NodeState | undefined } {
+    const { state } = this.#source;
+    const name = absentServiceOf(state, letter);
+    if (name === undefined) return { letter, state };
+    const { input } = letter;
+    try {
+      const own = input.kind === "asleep" ? this.#copyOf(name) : this.read(name);
+      const whole = input.kind === "asleep" ? own?.state.dead.get(input.id) : undefined;
+      return { letter: whole ?? letter, state: own?.state ?? state };
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return { letter, state: undefined };
+    }
+  }
+
+  #copyOf(name: string): KeyContent | undefined {
+    const { files } = this.#source.state.sorted!;
+    if (this.#lastCopy?.key?.name !== name || this.#lastCopy.files !== files)
+      this.#lastCopy = { key: this.read(name), files };
+    return this.#lastCopy.key;
+  }
+
+  /** A copy of the key, if it sleeps while its `exclusive` group is locked, and can be read. It never throws. */
+  readLockedSleeper(name: string): KeyContent | undefined {
+    const { state, sleepers } = this.#source;
+    if (countTags(state, sleeperTag.locked) === 0 || state.keyed!.has(name)) return undefined;
+    try {
+      const sleeper = sleepers.find(name);
+      return sleeper?.tags.includes(sleeperTag.locked) === true
+        ? new SleepingKey(this.#source, sleeper).read()
+        : undefined;
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return undefined;
+    }
+  }
+
+  /** Some key of `keyed(make)`, if one is quick to find and can be read. It never throws. */
+  anyWithoutKind(kinds: Kinds): KeyContent | undefined {
+    const { state, sleepers } = this.#source;
+    let sampled = 0;
+    for (const name of state.keyed?.keys() ?? []) {
+      if (kinds.keyOf(name) === undefined) return this.read(name);
+      sampled++;
+      if (sampled === maxSampledKeys) break;
+    }
+    if (!sleepers.store.isAvailable) return undefined;
+    try {
+      const [name] = sleepers.names("");
+      return name === undefined ? undefined : this.read(name);
+    } catch (error) {
+      // The turn of a request for that key reports the damage.
+      if (error instanceof MaceKenError) return undefined;
+      throw error;
+    }
+  }
+
+  /** Scans the node's tables. The suspended calls are in `key.calls()`. */
+  workOf(key: KeyContent): WorkOfKey {
+    return workOfKey(this.#source.state, key);
+  }
+
+  /** A page of the rows that this part's own keys have in a stored list, across owners and groups. Errors: MK_USAGE. */
+  rows(query: RowQuery, scan: Scan): Promise<ViewPage<FoundRow>> {
+    return firstRows(this.#source, this.#indexes?.lists.stored, this.kinds, query, scan);
+  }
+
+  /** The number of those rows. */
+  countRows(list: string): number {
+    return countRows(this.#source.state.lists!.get(list)!, this.#indexes?.lists.stored);
+  }
+
+  /** How many rows the selections of this process have scanned, by the name of each list, and the memory of the scan cache. */
+  get scanFigures(): ScanFigures {
+    const { kinds } = this;
+    const scans = this.#indexes?.lists.scans;
+    const scannedRows = new Map<string, number>();
+    for (const id of kinds.lists.keys()) scannedRows.set(kinds.spellList(id, "name"), scans?.scannedRows.get(id) ?? 0);
+    return { scannedRows, cacheBytes: scans?.cache.bytes ?? 0 };
+  }
+}
+
+class UnknownClass {}
+
+/** The kinds that the app declared at its last start. They translate names, and have neither classes nor lists. */
+export function storedKinds({ kinds, services }: Pick<NodeState, "kinds" | "services">): Kinds {
+  let all = new Kinds([], services.keys());
+  for (const { path, wasUnnamed, renamed } of kinds?.values() ?? [])
+    all = all.with(renamed?.path ?? path, UnknownClass, { wasUnnamed: wasUnnamed || undefined, was: renamed?.was });
+  return all;
+}
+
+/** For readers of a log, which have no sorted files: whether any key of this name's kind sleeps. */
+export function maySleep(state: Pick<NodeState, "sleep">, name: string): boolean {
+  return countTags(state, sleeperTag.space(spaceOf(name))) > 0;
+}
+
+/** In the limit of `firstKeys`, a large sleeper counts as one more key for each multiple of this size. */
+const bytesPerKey = 4_096;
+
+/** The first of these keys, up to about `maxKeys` small ones. */
+export function* firstKeys<Key extends FoundKey>(keys: Iterable<Key>, maxKeys: number): Generator<Key, void> {
+  let remaining = maxKeys;
+  if (remaining <= 0) return;
+  for (const key of keys) {
+    yield key;
+    remaining -= 1 + Math.floor(key.storedBytes / bytesPerKey);
+    if (remaining <= 0) return;
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * Runs the scans of selections: reads a range of rows within the limits, lets the program's callbacks only read, and subscribes a live
+ * query to the range. A scan has the same sources as a page, so it sees staged rows, sleeping keys and erasures as a page does.
+ */
+import { MaceKenError } from "../base/error.ts";
+import { whileReading } from "../heap/changes/barrier.ts";
+import { Counts } from "../base/collections/churn-map.ts";
+import type { RowSource } from "../turn/current/turn-keys.ts";
+import { isPositionOutdated } from "./rows/generations.ts";
+import { noteRowsRead } from "./rows/live-rows.ts";
+import { storedList, type StoredLists } from "./rows/stored-lists.ts";
+import type { ActiveTurn } from "../turn/running/active-turn.ts";
+import { openCursor, type RowCursor } from "./scan/row-cursors.ts";
+import { readSpan, type SpanReader } from "./scan/row-spans.ts";
+import { ScanCache } from "./scan/scan-cache.ts";
+import { comparePositions, type ScannedRow } from "./scan/scanned-row.ts";
+import type { NumberedRows } from "../turn/state/key-tables.ts";
+import { outdatedCursor } from "./list-group.ts";
+import { findMismatch, type Range, rangeUntil } from "./list-pages.ts";
+import type { RangeWarnings } from "./range-warnings.ts";
+
+/** The limits of one scan. They count the rows that it passes, and so depend neither on the cache nor on which keys sleep. */
+const maxRows = 100_000;
+const maxMebibytes = 64;
+const maxBytes = maxMebibytes * 1024 * 1024;
+const limitsText = `${maxRows} rows or ${maxMebibytes} MiB`;
+const limitsRemedy = "Select from a smaller group, or narrow the range with `from` and `below`.";
+const selectionCallback = "a callback of a selection";
+
+export interface SelectedGroups {
+  readonly list: string;
+  /** Null for a global list. */
+  readonly owner: string | null;
+  readonly groups: readonly string[];
+}
+
+export interface ScanSources {
+  readonly sources: readonly RowSource[];
+  /** Present if the sources have exactly the stored rows of these tables, so that the cache can stand in for them. */
+  readonly tables?: readonly NumberedRows[] | undefined;
+}
+
+/** Postpones the turn unless all rows are up to date. */
+type FindSources = (turn: ActiveTurn, list: string, owner: string | undefined) => ScanSources;
+
+/** Returns true to end the scan at this row. */
+export type RowVisitor = (row: ScannedRow) => boolean | void;
+
+export class ListScans {
+  readonly cache: ScanCache;
+  /** For each list, how many rows the scans of this process have passed. */
+  readonly scannedRows = new Counts<string>();
+  readonly #warnings: RangeWarnings;
+  readonly #findSources: FindSources;
+
+  constructor(stored: StoredLists, warnings: RangeWarnings, findSources: FindSources) {
+    this.cache = new ScanCache(stored);
+    this.#warnings = warnings;
+    this.#findSources = findSources;
+  }
+
+  /** Returns whether the visitor has ended the scan. Errors: MK_LIST_REFUSED, and a Rejection for an outdated cursor. */
+  scan(turn: ActiveTurn, selected: SelectedGroups, range: Range, visit: RowVisitor): boolean {
+    const { list, groups } = selected;
+    const cursor = this.#open(turn, selected, range);
+    const pass = new RowPass(selected);
+    try {
+      turn.code.within("pureCode", selectionCallback, () => whileReading(refuseWrite, () => pass.run(cursor, visit)));
+    } finally {
+      // A live query that catches an error depends on the rows too.
+      const { from, below } = pass.hasStopped ? rangeUntil(range, pass.last!.position) : range;
+      for (const group of groups) noteRowsRead(turn, list, group, { first: group + from, last: group + below });
+      this.scannedRows.add(list, pass.rows);
+    }
+    this.#warn(turn, list, range, pass);
+    return pass.hasStopped;
+  }
+
+  #open(turn: ActiveTurn, selected: SelectedGroups, range: Range): RowCursor {
+    const { list, owner, groups } = selected;
+    const { sources, tables } = this.#findSources(turn, list, owner ?? undefined);
+    if (isPositionOutdated(storedList(turn.state, list), owner, groups, range)) throw outdatedCursor(selected);
+    const readSources: SpanReader = (unread, limit) => readSpan(sources, unread, limit);
+    const readers = tables?.map((table) => this.cache.readerOf(turn, table)) ?? [readSources];
+    const { from, below, reverse } = range;
+    const ranges = groups.map((group) => ({ group, from: group + from, below: group + below, reverse }));
+    return openCursor(readers, ranges);
+  }
+
+  #warn(turn: ActiveTurn, list: string, range: Range, { first, last, rows, bytes }: RowPass): void {
+    const mismatch = first && findMismatch([first.position, last!.position], "", range);
+    if (mismatch !== undefined) this.#warnings.warn(turn, list, mismatch);
+    if (rows <= maxRows / 2 && bytes <= maxBytes / 2) return;
+    const message = `a selection of the list ${list} has scanned ${rows} rows with ${bytes} bytes, which is more than half of its limit. Beyond ${limitsText} it fails`;
+    this.#warnings.warnOnce(turn, `size ${list}`, message, limitsRemedy);
+  }
+}
+
+/** The loop of one scan, and how far it has come. */
+class RowPass {
+  rows = 0;
+  bytes = 0;
+  first: ScannedRow | undefined;
+  last: ScannedRow | undefined;
+  hasStopped = false;
+  readonly #selected: SelectedGroups;
+
+  constructor(selected: SelectedGroups) {
+    this.#selected = selected;
+  }
+
+  run(cursor: RowCursor, visit: RowVisitor): void {
+    const { list, groups } = this.#selected;
+    const mayRepeat = groups.length > 1;
+    this.first = cursor.next();
+    for (let row = this.first; row !== undefined; row = cursor.next()) {
+      // A key's rows with one order in several groups are one row. Their bytes all count, which bounds the work.
+      const isRepeat = mayRepeat && this.last !== undefined && comparePositions(this.last, row) === 0;
+      this.bytes += row.length;
+      if (!isRepeat) this.rows++;
+      if (this.rows > maxRows || this.bytes > maxBytes) throw scanTooLong(list);
+      this.last = row;
+      this.hasStopped = !isRepeat && visit(row) === true;
+      if (this.hasStopped) return;
+    }
+  }
+}
+
+function scanTooLong(list: string): MaceKenError {
+  const message = `a selection of the list ${list} would have to scan more than ${limitsText}`;
+  return new MaceKenError("MK_LIST_REFUSED", message, { remedy: limitsRemedy });
+}
+
+function refuseWrite(what: string): MaceKenError {
+  return new MaceKenError("MK_READ_ONLY", `${selectionCallback} may only read, and ${what}`, {
+    remedy: "Read a page of the selection first, and make the change in a loop over its rows.",
+  });
+}

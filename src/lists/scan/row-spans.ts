@@ -1,0 +1,73 @@
+/** A *span* has all rows of one group between two bounds. Scans read their rows a span at a time, and the scan cache keeps spans. */
+import type { RowSource } from "../../turn/current/turn-keys.ts";
+import { isOnePosition, positionOfRow } from "../rows/row-format.ts";
+import { ScannedRow } from "./scanned-row.ts";
+
+/** Both bounds begin with the group. */
+export interface SpanBounds {
+  readonly from: string;
+  readonly below: string;
+}
+
+export interface RowSpan extends SpanBounds {
+  /** In ascending order. The array never changes. */
+  readonly rows: readonly ScannedRow[];
+}
+
+export interface ScanRange extends SpanBounds {
+  readonly group: string;
+  readonly reverse: boolean;
+}
+
+/** Returns the span with which a range begins, in its direction. It reads up to `limit` rows from each source. */
+export type SpanReader = (range: ScanRange, limit: number) => RowSpan;
+
+/** The `SpanReader` without a cache. */
+export function readSpan(sources: readonly RowSource[], range: ScanRange, limit: number): RowSpan {
+  const { group, reverse } = range;
+  let { from, below } = range;
+  let rows: string[] = [];
+  for (const source of sources) {
+    const read = reverse ? source.last(limit, from, below).reverse() : source.first(limit, from, below);
+    if (read.length === 0) continue;
+    // This source may have more rows, so the span ends with the last one that it has returned.
+    if (read.length === limit && reverse) from = boundsOfRow(read[0]!, group).from;
+    else if (read.length === limit) below = boundsOfRow(read.at(-1)!, group).below;
+    const earlier = rows.slice(
+      partitionPoint(rows, (row) => row < from),
+      partitionPoint(rows, (row) => row < below),
+    );
+    rows = earlier.length === 0 ? read : earlier.concat(read).sort();
+    // The gap that a write leaves in the cache has room for one row, so the files need no search if the heap has it.
+    if (isOnePosition(range)) break;
+  }
+  return { from, below, rows: rows.map((row) => new ScannedRow(row, group)) };
+}
+
+/** The bounds that enclose only the position of this row. They are joined, because slices would keep the whole row in memory. */
+export function boundsOfRow(row: string, group: string): SpanBounds {
+  const from = [group, positionOfRow(row, group)].join("");
+  // The row goes on with the terminator, and every later row with a greater character.
+  return { from, below: `${from}\x01` };
+}
+
+/** The piece of a span that lies within the bounds. */
+export function clipSpan(span: RowSpan, bounds: SpanBounds): RowSpan {
+  if (bounds.from <= span.from && span.below <= bounds.below) return span;
+  const from = bounds.from > span.from ? bounds.from : span.from;
+  const below = bounds.below < span.below ? bounds.below : span.below;
+  const indexOf = (bound: string): number => partitionPoint(span.rows, ({ encoded }) => encoded < bound);
+  return { from, below, rows: span.rows.slice(indexOf(from), indexOf(below)) };
+}
+
+/** A binary search for the index of the first item for which `isBefore` is false. */
+export function partitionPoint<T>(items: readonly T[], isBefore: (item: T) => boolean): number {
+  let low = 0;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (isBefore(items[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
