@@ -23,7 +23,7 @@ export const commands = {
       ],
       [
         "parts",
-        "test/parts/soak/campaign.ts",
+        "test/cluster/soak/campaign.ts",
         "a node in parts under kills, moves, failovers and interrupted deployments",
       ],
       [

@@ -36,6 +36,8 @@ if (values.reuse === "") {
       ? values.words
       : [
           "test/kernel/",
+          "test/turn/",
+          "test/executor/",
           "test/protocol/",
           "test/log/",
           "test/faults/",

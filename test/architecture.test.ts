@@ -33,6 +33,7 @@ import {
   roomOf,
   roomsRule,
   sharedNameRule,
+  testLibRule,
   turnFieldsRule,
   wholeRunRule,
   wordRule,
@@ -473,6 +474,11 @@ describe("files", () => {
       [],
     );
   });
+});
+
+test("the helpers in test/lib import no other folder of tests, except the fixtures", () => {
+  holds(testLibRule, tests);
+  finds(testLibRule, { "test/lib/a.ts": 'import "../cli/b.ts"; import "../fixtures/c.ts"; import "./d.ts";' }, /cli/);
 });
 
 test("no exception is listed that is not needed", () => {

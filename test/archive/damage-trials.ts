@@ -7,7 +7,7 @@ import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { crc32 } from "node:zlib";
-import type { Folder } from "../cli/harness.ts";
+import type { Folder } from "../lib/harness.ts";
 import type { Random } from "../lib/random.ts";
 import type { Docs, History } from "./drawn-history.ts";
 

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Folder } from "../cli/harness.ts";
+import { Folder } from "../lib/harness.ts";
 import { Random } from "../lib/random.ts";
 import { seed } from "../lib/seed.ts";
 import { DamageTrials, filesIn } from "./damage-trials.ts";

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { call, type Folder, type Started } from "../cli/harness.ts";
+import { call, type Folder, type Started } from "../lib/harness.ts";
 import type { Random } from "../lib/random.ts";
 import { until } from "../lib/until.ts";
 

@@ -8,7 +8,7 @@ import { browserClient, CallError, loginChanged, type BrowserOptions } from "#ma
 import { client, startNode } from "#maceken/index.js";
 import { PageIdempotency } from "#maceken/kernel/requests/page-idempotency.js";
 import { client as pageClient } from "#maceken/node/clients/page-client.js";
-import { keyIn, scratch } from "../parts/carts.ts";
+import { keyIn, scratch } from "../cluster/carts.ts";
 import { until } from "../lib/until.ts";
 import { desks, type Desk } from "./desk.ts";
 import { Front } from "./front.ts";

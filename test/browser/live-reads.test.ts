@@ -17,7 +17,7 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { deskApp } from "../keys/desk.ts";
 import { until } from "../lib/until.ts";
-import { scratch } from "../parts/carts.ts";
+import { scratch } from "../cluster/carts.ts";
 
 type Query = readonly [service: string, method: string, ...args: unknown[]];
 type Ask = (request: { service: string; method: string; args: unknown[]; via: "http"; mustRead: LiveRead }) => unknown;

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { Installation } from "../compatibility/installation.ts";
+import { Installation } from "../lib/installation.ts";
 import { Release } from "../fixtures/releases.ts";
 import { findBrowser } from "../lib/browser.ts";
 import { repository } from "../lib/consumer-project.ts";

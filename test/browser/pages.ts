@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
 import { build } from "esbuild";
 import { relay } from "#maceken/node/server/http-server.js";
-import { call, Folder, type Started } from "../cli/harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 import type { Browser } from "../lib/browser.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { withoutSlowTurns } from "../cli/harness.ts";
+import { withoutSlowTurns } from "../lib/harness.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { lacksNext as skip, NextProject } from "./next-project.ts";

@@ -18,7 +18,7 @@ import {
 import { app, list, type Messages, partOf, Service } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
 import { deskApp, type Org, type Reports, type Ticket } from "../keys/desk.ts";
-import { listMutants } from "../keys/list-mutants.ts";
+import { listMutants } from "../lists/list-mutants.ts";
 
 const orgs = call<typeof Org>("desk/orgs");
 const tickets = call<typeof Ticket>("desk/tickets");

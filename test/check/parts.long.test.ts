@@ -11,7 +11,7 @@ import { check, world } from "maceken/check";
 import { simulate } from "maceken/sim";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { repeatingTest } from "#maceken/testing/repeating-test.js";
-import { type Ended, Folder, servicesModule } from "../cli/harness.ts";
+import { type Ended, Folder, servicesModule } from "../lib/harness.ts";
 
 const names = Array.from({ length: 50 }, (_, at) => `k${at}`);
 const [[near], [far, alsoFar]] = [0, 1].map((part) => names.filter((key) => partOf(key, 2) === part)) as [

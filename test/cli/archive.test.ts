@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { call, Folder, type Started } from "./harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 import { Talker } from "../lib/services.ts";
 
 async function figure(url: string, name: string): Promise<number> {

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { BacklogReport } from "#maceken/observe/state/backlog.js";
 import { until } from "../lib/until.ts";
-import { call, Folder } from "./harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 
 const shop = `import { app, effect, ref, Service } from "maceken";
 const effects = { mail: effect(() => new Promise(() => {}), { concurrency: 1, timeoutMs: 3_600_000 }) };

@@ -13,7 +13,7 @@ import { progressLine } from "#maceken/cli/command/progress-line.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { ReplayScreen } from "#maceken/cli/check/replay-screen.js";
 import type { TraceFile } from "#maceken/check/trace/counterexample.js";
-import { Folder, servicesModule } from "./harness.ts";
+import { Folder, servicesModule } from "../lib/harness.ts";
 
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));
 

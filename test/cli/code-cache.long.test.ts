@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { installedProject, packInto, repository } from "../lib/consumer-project.ts";
 import { until } from "../lib/until.ts";
-import { bankApp, call, Folder, type Started } from "./harness.ts";
+import { bankApp, call, Folder, type Started } from "../lib/harness.ts";
 
 const spy = `const vm = require("node:vm");
 vm.Script = class extends vm.Script {

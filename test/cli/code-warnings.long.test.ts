@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../lib/until.ts";
-import { call, Folder } from "./harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 
 const shop = (delay: string, members = ""): string => `import { createHash } from "node:crypto";
 import { app, Service, type Messages } from "maceken";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { call, Folder } from "./harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 
 const files: Readonly<Record<string, string>> = {
   "package.json": '{ "name": "shop", "type": "module", "imports": { "#prices": "./src/prices.ts" } }',

@@ -9,8 +9,8 @@ import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { type DeadLetterReport, describeLetter } from "#maceken/node/operators/dead-letters.js";
 import { firstScript } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
-import { VersionedNode } from "../sleep/versions.ts";
-import { call, Folder, servicesModule, type Started } from "./harness.ts";
+import { VersionedNode } from "../keys/sleep/versions.ts";
+import { call, Folder, servicesModule, type Started } from "../lib/harness.ts";
 
 const shop = `import { appOf, Relay, script, Scripted } from "./services.ts";
 script((self, what) => {

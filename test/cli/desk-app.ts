@@ -1,6 +1,6 @@
 /** For the tests of commands on kinds and lists: a help desk whose tickets can have every kind of waiting work, and its node as processes. */
 import assert from "node:assert/strict";
-import { Folder, type Started } from "./harness.ts";
+import { Folder, type Started } from "../lib/harness.ts";
 
 /** `row`: the expression for a row of the global list. */
 export function deskApp(version = 1, row = "t.title"): string {

@@ -13,7 +13,7 @@ import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { repository } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { isAlive } from "../lib/started.ts";
-import { bankApp, call, Folder, type Started } from "./harness.ts";
+import { bankApp, call, Folder, type Started } from "../lib/harness.ts";
 
 const stock = readFileSync(join(repository, "create-maceken/template/stock.ts"), "utf8");
 

@@ -7,7 +7,7 @@ import { cpSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSyn
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { call, Folder, type Started } from "./harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 
 const run = [
   "run",

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import type { EffectReport } from "#maceken/observe/state/effects.js";
 import { until } from "../lib/until.ts";
-import { call, Folder, servicesModule } from "./harness.ts";
+import { call, Folder, servicesModule } from "../lib/harness.ts";
 
 const shop = `import { appendFileSync, existsSync } from "node:fs";
 import { effect, type EffectContext } from "maceken";

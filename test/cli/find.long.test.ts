@@ -24,7 +24,7 @@ import { matchingWord } from "#maceken/observe/format/word-match.js";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";
-import { Folder } from "./harness.ts";
+import { Folder } from "../lib/harness.ts";
 
 const outside = { charge: effect((_: EffectContext, _id: number) => new Promise<void>(() => {})) };
 

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { until } from "../lib/until.ts";
-import { call, Folder } from "./harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 
 const shop = `import { app, ref, Service, type Messages } from "maceken";
 export class Shop extends Service {

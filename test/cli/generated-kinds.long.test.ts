@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { Folder } from "./harness.ts";
+import { Folder } from "../lib/harness.ts";
 
 const folder = new Folder();
 

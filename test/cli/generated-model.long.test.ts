@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { moduleOf, twins } from "../check/racy-apps.ts";
-import { type Ended, Folder } from "./harness.ts";
+import { type Ended, Folder } from "../lib/harness.ts";
 
 const inProject = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const folder = new Folder();

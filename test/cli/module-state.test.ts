@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { Folder, servicesModule } from "./harness.ts";
+import { Folder, servicesModule } from "../lib/harness.ts";
 
 const program = `import { app, startNode } from "maceken";
 import { script, Scripted } from "./services.ts";

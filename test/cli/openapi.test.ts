@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { bankApp, Folder } from "./harness.ts";
+import { bankApp, Folder } from "../lib/harness.ts";
 
 test("the document is printed or written, with the server that was named", async () => {
   const folder = new Folder();

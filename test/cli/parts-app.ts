@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { after } from "node:test";
 import { partOf } from "#maceken/index.js";
 import { until } from "../lib/until.ts";
-import { callOnceStarted, Folder, servicesModule, Started } from "./harness.ts";
+import { callOnceStarted, Folder, servicesModule, Started } from "../lib/harness.ts";
 
 const cartsApp = `import { app, effect, Service, type Messages } from "maceken";
 import { Counter } from "./services.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { before, test } from "node:test";
 import { until } from "../lib/until.ts";
 import { promtool, skip } from "../observe/promtool.ts";
-import type { Started } from "./harness.ts";
+import type { Started } from "../lib/harness.ts";
 import { Carts, keyIn, seriesOf, token } from "./parts-app.ts";
 
 const carts = new Carts();

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { callControl } from "#maceken/node/operators/control-socket.js";
 import { until } from "../lib/until.ts";
-import { call, Folder } from "./harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 
 const program = `import { app, direct, effect, Service } from "maceken";
 export class Org extends Service {

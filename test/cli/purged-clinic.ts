@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Random } from "../lib/random.ts";
 import { until } from "../lib/until.ts";
-import { Folder, type Started } from "./harness.ts";
+import { Folder, type Started } from "../lib/harness.ts";
 
 const program = `import { app, direct, effect, list, ref, Rejection, Service } from "maceken";
 const effects = { mail: effect(async (_, text: string) => {}) };

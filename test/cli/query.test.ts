@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { evaluate } from "#maceken/cli/operate/query-expression.js";
 import { csvCell, rowsOf } from "#maceken/cli/operate/query-rows.js";
 import { plainOf } from "#maceken/observe/format/plain-value.js";
-import { call, Folder } from "./harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 
 test("query: an expression over the services, as a table, CSV and JSON; with and without the app; beside the node and without it", async () => {
   const folder = new Folder();

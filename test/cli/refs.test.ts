@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { firstScript } from "../lib/services.ts";
-import { call, Folder, servicesModule } from "./harness.ts";
+import { call, Folder, servicesModule } from "../lib/harness.ts";
 
 const program = `import { app, ref } from "maceken";
 import { script, Scripted } from "./services.ts";

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { startNode } from "maceken";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { appOf, Counter } from "../lib/services.ts";
-import { Folder } from "./harness.ts";
+import { Folder } from "../lib/harness.ts";
 
 const app = appOf({ counter: Counter });
 

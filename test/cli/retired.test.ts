@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../lib/until.ts";
-import { call, Folder } from "./harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 
 const shop = (take: string, options: string): string => `import { app, Service, type Messages } from "maceken";
 export class Sale {

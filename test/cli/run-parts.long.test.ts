@@ -11,7 +11,7 @@ import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";
-import { call, Folder, withoutSlowTurns } from "./harness.ts";
+import { call, Folder, withoutSlowTurns } from "../lib/harness.ts";
 import { about, Adders, countersApp, keysOf, runArguments, startParts } from "./run-parts.ts";
 
 function folderWith(app = countersApp()): Folder {

@@ -7,7 +7,7 @@ import { existsSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { call, Folder, withoutSlowTurns } from "./harness.ts";
+import { call, Folder, withoutSlowTurns } from "../lib/harness.ts";
 import { about, countersApp, keysOf, runArguments, startParts } from "./run-parts.ts";
 
 const folder = new Folder();

@@ -5,7 +5,7 @@ import { after } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { partOf } from "#maceken/index.js";
 import { until } from "../lib/until.ts";
-import { call, type Folder, type Started } from "./harness.ts";
+import { call, type Folder, type Started } from "../lib/harness.ts";
 
 /** `more`: further members of the class. */
 export function countersApp(version = 1, more = ""): string {

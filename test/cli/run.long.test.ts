@@ -7,7 +7,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { call, Folder, withoutSlowTurns } from "./harness.ts";
+import { call, Folder, withoutSlowTurns } from "../lib/harness.ts";
 import { Scripted } from "../lib/services.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"];

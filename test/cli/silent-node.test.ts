@@ -14,7 +14,7 @@ import { ask, operate } from "#maceken/cli/operate/ask.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { lockDirectory, lockOwner } from "#maceken/log/disk/directory-lock-node.js";
 import { startControlSocket } from "#maceken/node/operators/control-socket.js";
-import { bankApp, call, Folder, type Ended } from "./harness.ts";
+import { bankApp, call, Folder, type Ended } from "../lib/harness.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"];
 

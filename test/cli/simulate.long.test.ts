@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { repository } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { bankWorld } from "./bank-world.ts";
-import { Folder } from "./harness.ts";
+import { Folder } from "../lib/harness.ts";
 
 interface Told {
   readonly figures: { readonly runs: number; readonly turns: number; readonly crashes: number };

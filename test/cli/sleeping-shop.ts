@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { callOnceStarted, Folder, type Started } from "./harness.ts";
+import { callOnceStarted, Folder, type Started } from "../lib/harness.ts";
 
 /** An order tells another one of each change, so that parts have messages under way. */
 const shopApp = `import { app, ref, Service, type Messages } from "maceken";

@@ -6,7 +6,7 @@ import { describe, test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { asFirstProcess, descendantsOf, noProcessSpaces } from "../lib/process-space.ts";
 import { until } from "../lib/until.ts";
-import { call, Folder, type Started } from "./harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 import { about, countersApp, keysOf, type PartsNode, runArguments, startParts } from "./run-parts.ts";
 
 const folder = new Folder();

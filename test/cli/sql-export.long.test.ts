@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { createPair, findPostgres } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
-import { call, Folder, type Started } from "./harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 
 const program = `import { app, list, persistent, ref, Service, type Messages } from "maceken";
 class Money { constructor(readonly text: string) {} }

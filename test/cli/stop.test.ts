@@ -10,7 +10,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { isChildOfNpm } from "#maceken/cli/run/stop-request.js";
 import { isAlive } from "../lib/started.ts";
-import { Folder, Started } from "./harness.ts";
+import { Folder, Started } from "../lib/harness.ts";
 
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"];

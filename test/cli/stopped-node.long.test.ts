@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { EffectReport } from "#maceken/observe/state/effects.js";
 import { until } from "../lib/until.ts";
-import { call, Folder, type Started } from "./harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 
 const shop = `import { appendFileSync, existsSync } from "node:fs";
 import { app, effect, Service, type EffectContext, type Messages } from "maceken";

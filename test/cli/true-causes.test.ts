@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { transformSync } from "esbuild";
 import { repository } from "../lib/consumer-project.ts";
-import { call, Folder, servicesModule } from "./harness.ts";
+import { call, Folder, servicesModule } from "../lib/harness.ts";
 
 /** In JavaScript, so that Node can load it without the loader. */
 const shop = transformSync(`${servicesModule}\nexport default appOf({ shop: Recorder, relay: Relay });`, {

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { releases, type Release } from "../fixtures/releases.ts";
 import { repository } from "../lib/consumer-project.ts";
-import { Folder, servicesModule } from "./harness.ts";
+import { Folder, servicesModule } from "../lib/harness.ts";
 
 /** 0.1.0 has neither `effect` nor `persistent`. */
 const prices = `

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { firstScript } from "../lib/services.ts";
-import { call, Folder, type Started, servicesModule } from "./harness.ts";
+import { call, Folder, type Started, servicesModule } from "../lib/harness.ts";
 
 const v1 = `import { app, Service, type Messages } from "maceken";
 class Account { balance = 0; #moves = 0; constructor(balance: number) { this.balance = balance; } move(by: number) { this.balance += by; return ++this.#moves; } }

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { until } from "../lib/until.ts";
-import { call, Folder, type Started } from "./harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 
 const program = `import { appendFileSync } from "node:fs";
 import { app, effect, list, ref, Service, type Deferred, type Messages } from "maceken";

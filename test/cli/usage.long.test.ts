@@ -7,7 +7,7 @@ import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { bankApp, Folder, type Ended } from "./harness.ts";
+import { bankApp, Folder, type Ended } from "../lib/harness.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data"];
 

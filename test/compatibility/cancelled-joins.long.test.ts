@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { releasesSince } from "../fixtures/releases.ts";
-import { eventually, Installation } from "./installation.ts";
+import { eventually, Installation } from "../lib/installation.ts";
 
 const program = `import { app, Service } from "maceken";
 export class Desk extends Service {

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { releasesSince } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { Installation } from "./installation.ts";
+import { Installation } from "../lib/installation.ts";
 
 const root = temporaryDirectory("defaults");
 after(() => removeDirectory(root));

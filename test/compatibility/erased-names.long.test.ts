@@ -11,7 +11,7 @@ import { partOf } from "#maceken/index.js";
 import { releasesSince } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
-import { eventually, Installation, type RunningNode, whenReady } from "./installation.ts";
+import { eventually, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
 
 const root = temporaryDirectory("erased-names");
 after(() => removeDirectory(root));

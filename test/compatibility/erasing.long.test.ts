@@ -9,7 +9,7 @@ import { after, test } from "node:test";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { releasesToRun } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { eventually, Installation, type RunningNode } from "./installation.ts";
+import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 
 const root = temporaryDirectory("erasing");
 after(() => removeDirectory(root));

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { bankApp, Folder } from "../cli/harness.ts";
+import { bankApp, Folder } from "../lib/harness.ts";
 import { releasesSince } from "../fixtures/releases.ts";
-import { eventually, Installation } from "./installation.ts";
+import { eventually, Installation } from "../lib/installation.ts";
 
 test("a node of 0.2.0 is searched in part, and gets only its own token", async () => {
   const token = "token-of-city-012345";

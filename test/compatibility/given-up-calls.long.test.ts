@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { releases, releasesSince } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { eventually, Installation } from "./installation.ts";
+import { eventually, Installation } from "../lib/installation.ts";
 
 const desks = `
 import { existsSync } from "node:fs";

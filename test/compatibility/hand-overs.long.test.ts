@@ -10,11 +10,11 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { servicesModule } from "../cli/harness.ts";
+import { servicesModule } from "../lib/harness.ts";
 import { releases, releasesToRun } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
-import { eventually, Installation, type RunningNode, whenReady } from "./installation.ts";
+import { eventually, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
 
 const version = "0.2.0";
 const newest = new Installation("newest", version);

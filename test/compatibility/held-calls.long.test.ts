@@ -10,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { releasesSince } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { eventually, Installation, type RunningNode } from "./installation.ts";
+import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 
 const root = temporaryDirectory("held");
 after(() => removeDirectory(root));

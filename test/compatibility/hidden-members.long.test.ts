@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { releasesBefore } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { Installation } from "./installation.ts";
+import { Installation } from "../lib/installation.ts";
 
 const account = (members: string): Record<string, string> => ({
   "account.ts": `import { app, Service } from "maceken";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { releasesSince } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { eventually, Installation, type RunningNode } from "./installation.ts";
+import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 
 const root = temporaryDirectory("cursors");
 after(() => removeDirectory(root));

@@ -9,7 +9,7 @@ import { after, test } from "node:test";
 import { releasesBefore } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { eventually, Installation, type RunningNode } from "./installation.ts";
+import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 
 const data = temporaryDirectory("long-names");
 after(() => removeDirectory(data));

@@ -17,7 +17,7 @@ import { freePorts } from "../lib/free-ports.ts";
 import { type Release, releases } from "../fixtures/releases.ts";
 import { generator } from "../lib/random.ts";
 import { seed } from "../lib/seed.ts";
-import { eventually, Installation, type RunningNode } from "./installation.ts";
+import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 
 const [first] = releases();
 const newest = new Installation("newest", first.version);

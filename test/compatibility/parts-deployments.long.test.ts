@@ -9,7 +9,7 @@ import { about, Adders, countersApp, keysOf } from "../cli/run-parts.ts";
 import { releases } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
-import { eventually, Installation, type RunningNode } from "./installation.ts";
+import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 
 const newest = new Installation("newest", "0.1.0");
 const data = temporaryDirectory("parts-deployments");

@@ -10,7 +10,7 @@ import { partOf } from "maceken";
 import { releases, unpackData } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { eventually, Installation, type RunningNode } from "./installation.ts";
+import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 
 const newest = new Installation("newest", "0.1.0");
 writeFiles(newest.directory, {

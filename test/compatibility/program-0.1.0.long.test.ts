@@ -9,9 +9,9 @@ import { test } from "node:test";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { firstScript } from "../lib/services.ts";
-import { servicesModule, withoutSlowTurns } from "../cli/harness.ts";
+import { servicesModule, withoutSlowTurns } from "../lib/harness.ts";
 import { releases, releasesToRun } from "../fixtures/releases.ts";
-import { eventually, Installation, type HttpAnswer, type RunningNode } from "./installation.ts";
+import { eventually, Installation, type HttpAnswer, type RunningNode } from "../lib/installation.ts";
 
 const [first] = releases();
 const newest = new Installation("newest", first.version);

@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { withoutSlowTurns } from "../cli/harness.ts";
+import { withoutSlowTurns } from "../lib/harness.ts";
 import { releasesToRun } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { eventually, type HttpAnswer, Installation, type RunningNode } from "./installation.ts";
+import { eventually, type HttpAnswer, Installation, type RunningNode } from "../lib/installation.ts";
 
 const version = "0.2.0";
 const newest = new Installation("newest", version);

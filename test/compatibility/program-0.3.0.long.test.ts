@@ -10,11 +10,11 @@ import { after, test } from "node:test";
 import { partOf } from "maceken";
 import { browserClient } from "#maceken/browser/browser.js";
 import { listened, shows } from "../browser/live-harness.ts";
-import { withoutSlowTurns } from "../cli/harness.ts";
+import { withoutSlowTurns } from "../lib/harness.ts";
 import { releasesToRun } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
-import { eventually, type HttpAnswer, Installation, type RunningNode, whenReady } from "./installation.ts";
+import { eventually, type HttpAnswer, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
 
 const version = "0.3.0";
 const newest = new Installation("newest", version);

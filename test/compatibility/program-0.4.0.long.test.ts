@@ -19,7 +19,7 @@ import {
 } from "../fixtures/library-at-work.ts";
 import { releasesSince, unpackData } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { Installation } from "./installation.ts";
+import { Installation } from "../lib/installation.ts";
 
 const version = "0.4.0";
 const newest = new Installation("newest", version);

@@ -20,7 +20,7 @@ import {
 import { ask, eventuallyAnswers } from "../fixtures/library-at-work.ts";
 import { releasesSince, unpackData } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { Installation, type RunningNode } from "./installation.ts";
+import { Installation, type RunningNode } from "../lib/installation.ts";
 
 const version = "0.5.0";
 const newest = new Installation("newest", version);

@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { operate } from "../fixtures/clubs-at-work.ts";
 import { ask, eventuallyAnswers } from "../fixtures/library-at-work.ts";
 import { releasesToRun } from "../fixtures/releases.ts";
-import { eventually, Installation, type RunningNode } from "./installation.ts";
+import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 
 const version = "0.6.0";
 const newest = new Installation("newest", version);

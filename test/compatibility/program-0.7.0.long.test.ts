@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { operate } from "../fixtures/clubs-at-work.ts";
 import { ask, eventuallyAnswers } from "../fixtures/library-at-work.ts";
 import { releasesToRun } from "../fixtures/releases.ts";
-import { Installation } from "./installation.ts";
+import { Installation } from "../lib/installation.ts";
 
 const version = "0.7.0";
 const newest = new Installation("newest", version);

@@ -8,7 +8,7 @@ import { after, test } from "node:test";
 import { assertRate } from "../effects/rate-judge.ts";
 import { releasesSince } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
-import { Installation } from "./installation.ts";
+import { Installation } from "../lib/installation.ts";
 
 const root = temporaryDirectory("rates");
 after(() => removeDirectory(root));

@@ -9,7 +9,7 @@ import { after, test } from "node:test";
 import { releases, releasesToRun } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { Installation, type RunningNode } from "./installation.ts";
+import { Installation, type RunningNode } from "../lib/installation.ts";
 
 const program = `
 import { app, Service } from "maceken";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { keptArchive, keptData } from "../fixtures/formats/sorted-1-app.ts";
 import { releasesSince, unpackData } from "../fixtures/releases.ts";
-import { Installation } from "./installation.ts";
+import { Installation } from "../lib/installation.ts";
 
 const refusal = /MK_DIRECTORY_FORMAT.*(?:has format 2|records of format 5), which is newer/;
 

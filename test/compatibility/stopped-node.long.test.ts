@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { releases } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { eventually, Installation } from "./installation.ts";
+import { eventually, Installation } from "../lib/installation.ts";
 
 const desk = `import { existsSync } from "node:fs";
 import { app, Service, type Messages } from "maceken";

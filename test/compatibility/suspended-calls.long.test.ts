@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { releasesSince } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { Installation } from "./installation.ts";
+import { Installation } from "../lib/installation.ts";
 
 const program = (keys: string, charge: string): Record<string, string> => ({
   "org.ts": `import { app, Service } from "maceken";

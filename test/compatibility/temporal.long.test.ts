@@ -10,7 +10,7 @@ import { releasesBefore } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { needsTemporal } from "../temporal/samples.ts";
-import { Installation, type RunningNode } from "./installation.ts";
+import { Installation, type RunningNode } from "../lib/installation.ts";
 
 const data = temporaryDirectory("temporal");
 after(() => removeDirectory(data));

@@ -9,7 +9,7 @@ import { partOf } from "maceken";
 import { releasesSince } from "../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
-import { Installation } from "./installation.ts";
+import { Installation } from "../lib/installation.ts";
 
 const root = temporaryDirectory("throttling");
 after(() => removeDirectory(root));

@@ -12,7 +12,7 @@ import { nameOfPath } from "#maceken/base/service-key.js";
 import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
 import { hashOfFunction } from "#maceken/lists/rebuild/list-identity.js";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 const reachedCache: string[] = [];
 const reach = (what: string): void => void reachedCache.push(what);

@@ -11,7 +11,7 @@ import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { transformSync } from "esbuild";
 import typescript from "typescript-javascript";
-import { servicesModule } from "../cli/harness.ts";
+import { servicesModule } from "../lib/harness.ts";
 
 const register = new URL("../../dist/bundle/register.js", import.meta.url).href;
 const repository = fileURLToPath(new URL("../..", import.meta.url));

@@ -8,7 +8,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { call, Folder, servicesModule } from "../cli/harness.ts";
+import { call, Folder, servicesModule } from "../lib/harness.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
 

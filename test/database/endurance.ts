@@ -10,7 +10,7 @@ import { performance } from "node:perf_hooks";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { quantile } from "../../bench/lib/statistics.ts";
-import { call, Started } from "../cli/harness.ts";
+import { call, Started } from "../lib/harness.ts";
 import { campaignOptions } from "../lib/campaign-command.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { createPair } from "../lib/postgres.ts";

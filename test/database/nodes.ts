@@ -12,7 +12,7 @@ import { browserClient } from "#maceken/browser/browser.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { relay } from "#maceken/node/server/http-server.js";
 import { events, hears, listened, serve, shows } from "../browser/live-harness.ts";
-import { call, Folder, type Started } from "../cli/harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { startNode, type MaceNode } from "maceken";
-import { Folder } from "../cli/harness.ts";
+import { Folder } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";

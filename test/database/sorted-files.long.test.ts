@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import type { Started } from "../cli/harness.ts";
+import type { Started } from "../lib/harness.ts";
 import { orderCount, Shop } from "../cli/sleeping-shop.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";

@@ -7,7 +7,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { call, Folder, type Started } from "../cli/harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { type Cable, SplitMachine } from "../lib/split-machine.ts";
 import { ledger } from "./nodes.ts";

@@ -8,7 +8,7 @@ import { mkdirSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { before, test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { call, Folder, servicesModule, type Ended, type Started } from "../cli/harness.ts";
+import { call, Folder, servicesModule, type Ended, type Started } from "../lib/harness.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";
 

@@ -17,7 +17,7 @@ import { cautions } from "#maceken/database/diagnosis.js";
 import { parseLogUrl } from "#maceken/database/log-url.js";
 import { DatabaseSession } from "#maceken/database/session.js";
 import { layOut } from "#maceken/database/working-copy.js";
-import { call, Folder, type Started } from "../cli/harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { createPair, findPostgres, type PostgresPair, PostgresServer, replicate, serverUser } from "../lib/postgres.ts";
 import { until } from "../lib/until.ts";

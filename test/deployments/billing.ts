@@ -1,7 +1,7 @@
 /** A key with one named timer, on a kernel whose deployments change the timer's schedule. */
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, type Messages, type Schedule, Service } from "#maceken/index.js";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 /** When the key learns of an edit: when its old timer fires, in a read right after the deployment, in `upgraded`, or without a deployment. */
 export const ways = ["idle", "read", "upgraded", "message"] as const;

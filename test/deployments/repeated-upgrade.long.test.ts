@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Installation, type RunningNode } from "../compatibility/installation.ts";
+import { Installation, type RunningNode } from "../lib/installation.ts";
 import { releasesSince } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Version, VersionedNode } from "../sleep/versions.ts";
+import { type Version, VersionedNode } from "../keys/sleep/versions.ts";
 
 const toCents = "if (from < 2) this.price *= 100;";
 

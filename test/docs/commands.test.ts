@@ -11,7 +11,7 @@ import { pathToFileURL } from "node:url";
 import { startNode, type App } from "maceken";
 import { parseCommand } from "#maceken/cli/command/parse.js";
 import { commands } from "#maceken/cli/commands.js";
-import { Folder } from "../cli/harness.ts";
+import { Folder } from "../lib/harness.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { codeBlocks, documents, readDocument } from "../lib/markdown.ts";
 

@@ -9,7 +9,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { parseAllDocuments } from "yaml";
-import { servicesModule } from "../cli/harness.ts";
+import { servicesModule } from "../lib/harness.ts";
 import { removeDirectory, repository, temporaryDirectory, typeCheck, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { readDocument } from "../lib/markdown.ts";

@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 const root = temporaryDirectory("references");
 after(() => removeDirectory(root));

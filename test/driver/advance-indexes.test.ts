@@ -16,7 +16,7 @@ import type { AppDefinition } from "#maceken/service/app.js";
 import { countKeyOf, isRowKey } from "#maceken/lists/rows/row-entries.js";
 import { groupOfRow } from "#maceken/lists/rows/row-format.js";
 import { firstSeedOf } from "../lib/seed.ts";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 const effects = { print: effect(async () => null) };
 const failure = { ok: false, error: new MaceKenError("MK_PARKED", "no paper") } as const;

@@ -10,7 +10,7 @@ import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
 import { programExports } from "../lib/program-version.ts";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 const base = `const { app, effect, persistent, Service, volatile } = require("maceken");
   exports.made = [];

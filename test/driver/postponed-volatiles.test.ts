@@ -7,7 +7,7 @@ import { type TestContext, test } from "node:test";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { programMetrics } from "#maceken/observe/state/program-metrics.js";
 import { programExports } from "../lib/program-version.ts";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 const base = `const { app, direct, effect, list, Service, volatile } = require("maceken");
   exports.made = [];

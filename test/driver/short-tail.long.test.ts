@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { app, type Messages, Service, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { Folder } from "../cli/harness.ts";
+import { Folder } from "../lib/harness.ts";
 import { until } from "../lib/until.ts";
 
 // Keys then fall asleep whenever the node is idle.

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, effect, type Messages, Service } from "#maceken/index.js";
 import { countKept } from "#maceken/observe/kept-copies.js";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 const fax = effect(async () => {}, { markStarts: true });
 

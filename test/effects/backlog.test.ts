@@ -4,7 +4,7 @@ import { renameSync } from "node:fs";
 import { test } from "node:test";
 import { app, effect, type EffectContext, type Messages, Service } from "maceken";
 import { nodeInternals } from "#maceken/node/node.js";
-import { Folder } from "../cli/harness.ts";
+import { Folder } from "../lib/harness.ts";
 import { until } from "../lib/until.ts";
 import { started } from "./started-node.ts";
 

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { EffectReport } from "#maceken/observe/state/effects.js";
-import { call, Folder, type Started } from "../cli/harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 import { freePort } from "../lib/free-ports.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { Random } from "../lib/random.ts";

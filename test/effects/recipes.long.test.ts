@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { call, Folder } from "../cli/harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { until } from "../lib/until.ts";
 

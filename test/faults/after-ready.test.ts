@@ -12,7 +12,7 @@ import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { callControl } from "#maceken/node/operators/control-socket.js";
-import { call, Folder, Started } from "../cli/harness.ts";
+import { call, Folder, Started } from "../lib/harness.ts";
 
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));
 

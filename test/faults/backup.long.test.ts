@@ -8,7 +8,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, truncateS
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { call, Folder, type Ended, type Started } from "../cli/harness.ts";
+import { call, Folder, type Ended, type Started } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { FaultyCounter, Relay, Store, Talker } from "../lib/services.ts";
 import { until } from "../lib/until.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { call, Folder } from "../cli/harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 
 const fullDisk = `import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";

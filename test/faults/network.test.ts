@@ -16,7 +16,7 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { frameType, type Hello } from "#maceken/protocol/frame.js";
 import { TestWorld } from "../lib/test-world.ts";
 import { UnrulyProxy, type Weather } from "../lib/unruly-proxy.ts";
-import { Folder } from "../cli/harness.ts";
+import { Folder } from "../lib/harness.ts";
 import { helloFrame, written } from "../lib/written.ts";
 import { until } from "../lib/until.ts";
 import { appOf, Talker, upTo } from "../lib/services.ts";

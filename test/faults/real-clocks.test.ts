@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { call, Folder } from "../cli/harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 import { Clock, Counter } from "../lib/services.ts";
 
 const run = ["run", "alarms.ts", "--name", "alarms", "--data", "data", "--http", "0"];

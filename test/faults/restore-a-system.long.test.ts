@@ -11,7 +11,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { attentionOf } from "#maceken/node/operators/attention.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { call, Folder, type Started } from "../cli/harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { until } from "../lib/until.ts";

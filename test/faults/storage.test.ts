@@ -13,7 +13,7 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { DiskError } from "#maceken/log/disk/disk.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { call, Folder } from "../cli/harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { turnTooLongExitCode } from "#maceken/node/watching/watchdog.js";
-import { call, Folder, withoutSlowTurns, type Ended, type Started } from "../cli/harness.ts";
+import { call, Folder, withoutSlowTurns, type Ended, type Started } from "../lib/harness.ts";
 
 const app = (
   version: number,

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after } from "node:test";
-import { type Ended, Folder, type Started } from "../cli/harness.ts";
+import { type Ended, Folder, type Started } from "../lib/harness.ts";
 
 const deskApp = `import { app, Rejection, Service, type Messages } from "maceken";
 export class Org extends Service {

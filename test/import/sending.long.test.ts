@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, test } from "node:test";
-import type { Ended } from "../cli/harness.ts";
+import type { Ended } from "../lib/harness.ts";
 import { until } from "../lib/until.ts";
 import { Desk, passAll } from "./desk.ts";
 

@@ -14,7 +14,7 @@ import { RecentKeys } from "#maceken/keys/sleep/recent-keys.js";
 import { ChurnMap } from "#maceken/base/collections/churn-map.js";
 import { Random } from "../lib/random.ts";
 import { seed } from "../lib/seed.ts";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 class Device extends Service {
   static readonly messages: Messages<Device> = { beat: { creates: true }, expire: true };

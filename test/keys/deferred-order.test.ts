@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 class Item extends Service {
   static readonly messages: Messages<Item> = { make: { creates: true } };

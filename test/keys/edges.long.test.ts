@@ -8,10 +8,10 @@ import { browserClient } from "#maceken/browser/browser.js";
 import { app, type AskedMessage, partOf, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { listened, shows } from "../browser/live-harness.ts";
-import { call, Folder } from "../cli/harness.ts";
+import { call, Folder } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { upTo } from "../lib/services.ts";
-import { keyIn, scratch } from "../parts/carts.ts";
+import { keyIn, scratch } from "../cluster/carts.ts";
 import { deskApp, effects, Org } from "./desk.ts";
 
 test("each part passes calls and live queries to the part of the key's first parameter", async (t) => {

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { startNode } from "#maceken/index.js";
 import type { EffectReport } from "#maceken/observe/state/effects.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { Folder } from "../cli/harness.ts";
+import { Folder } from "../lib/harness.ts";
 import { keptData, nodeOptions, orgs, sleepingEffectsApp } from "../fixtures/formats/sleeping-effects-app.ts";
 import { unpackData } from "../fixtures/releases.ts";
 import { until } from "../lib/until.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { startNode } from "#maceken/index.js";
-import { Folder } from "../cli/harness.ts";
+import { Folder } from "../lib/harness.ts";
 import { keptData, nodeOptions, records6App } from "../fixtures/formats/records-6-app.ts";
 import { unpackData } from "../fixtures/releases.ts";
 import { until } from "../lib/until.ts";

@@ -10,7 +10,7 @@ import { startSystem } from "#maceken/testing/testing.js";
 import { retryLetter } from "#maceken/turn/work/letter-operations.js";
 import { type ActiveTurn, activeTurn } from "#maceken/turn/running/active-turn.js";
 import { unawaitedEffectOf } from "#maceken/turn/work/letter-view.js";
-import { watchKernels } from "../sleep/watched-kernels.ts";
+import { watchKernels } from "./sleep/watched-kernels.ts";
 import { outcomeOf } from "./desk.ts";
 
 const hourly = { retryDelayMs: "1 h", maxRetryDelayMs: "1 h" } as const;

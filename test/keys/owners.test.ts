@@ -18,7 +18,7 @@ import {
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { listened, run, shows } from "../browser/live-harness.ts";
-import { watchKernels } from "../sleep/watched-kernels.ts";
+import { watchKernels } from "./sleep/watched-kernels.ts";
 import { outcomeOf } from "./desk.ts";
 
 class Club extends Service {

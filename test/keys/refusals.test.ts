@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 type CardOrder = [string | number, ...(string | number)[]];
 

@@ -8,7 +8,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Entry } from "../../scripts/reference/public-names.ts";
-import { servicesModule } from "../cli/harness.ts";
+import { servicesModule } from "./harness.ts";
 import { repository } from "./consumer-project.ts";
 import { documents, modules, readDocument } from "./markdown.ts";
 

@@ -2,7 +2,7 @@
  * The services that tests use when they need some service, and not a particular one. If its subject is a few lines of a handler, a test
  * gives them to `Scripted`. It declares its own class when the class is its subject: its text, its fields, its guards, the order of its steps.
  *
- * This file imports only the public interface, so that `Folder.writeApp` of test/cli/harness.ts can copy it into a program, and only what
+ * This file imports only the public interface, so that `Folder.writeApp` of test/lib/harness.ts can copy it into a program, and only what
  * 0.1.0 has, because tests of compatibility run it on every release.
  */
 import {

@@ -233,6 +233,15 @@ export const doorRule =
     return found;
   };
 
+export const testLibRule: Rule = (files) =>
+  files
+    .filter(({ path }) => path.startsWith("test/lib/"))
+    .flatMap((file) =>
+      importedPaths(file)
+        .filter((path) => /^test\/(?!lib\/|fixtures\/)/.test(path))
+        .map((path) => `${file.path} imports ${path}, which belongs to the tests of one subject`),
+    );
+
 /** Counts what a listing shows: files and folders. */
 export const crowdRule =
   (most: number): Rule =>

@@ -1,7 +1,7 @@
 /** A node as the published command runs it, under a loop that starts it again whenever it ends. */
 import { after } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { Folder, servicesModule, type Started } from "../cli/harness.ts";
+import { Folder, servicesModule, type Started } from "./harness.ts";
 import { freePorts } from "./free-ports.ts";
 
 /** Nobody waits longer than this for ten runs, on a machine that does much else. */

@@ -20,7 +20,7 @@ import {
 } from "../kernel-checking/campaign-run.ts";
 import { noCounts } from "../kernel-checking/run.ts";
 import { sleepingSuite, workerSuite } from "../kernel-checking/suites.ts";
-import { churn } from "../sleep/churn.ts";
+import { churn } from "../keys/sleep/churn.ts";
 import type { Hunted } from "./hunted.ts";
 import { simulateOwners, simulateParts, simulateReplicated, simulateShops, simulateSleep } from "./whole-nodes.ts";
 

@@ -5,7 +5,7 @@ import type { Counts } from "../kernel-checking/run.ts";
 import { replicated } from "../sim/database/replicated-logs.ts";
 import { busyTeams } from "../sim/fair-world.ts";
 import { deployedRun } from "../sim/parts-runs.ts";
-import { sleepingWorld } from "../sleep/world.ts";
+import { sleepingWorld } from "../keys/sleep/world.ts";
 import { shops, tellers } from "../sim/worlds.ts";
 
 /** What it found; empty when nothing. A seed is a run, a death of a process a crash. */

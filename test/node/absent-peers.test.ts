@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { watchAbsentPeers } from "#maceken/node/watching/peer-notes.js";
-import { Folder } from "../cli/harness.ts";
+import { Folder } from "../lib/harness.ts";
 
 test("a peer without an address that has not connected after a minute is named, one that has is not", () => {
   const notes: Note[] = [];

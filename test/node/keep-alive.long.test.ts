@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { Folder } from "../cli/harness.ts";
+import { Folder } from "../lib/harness.ts";
 
 const folder = new Folder();
 

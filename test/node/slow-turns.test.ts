@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { app, direct, durable, ref, Rejection, Service, startNode, type Messages } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
-import { scratch } from "../parts/carts.ts";
+import { scratch } from "../cluster/carts.ts";
 
 let timesBusy = 0;
 const busy = (): void => {

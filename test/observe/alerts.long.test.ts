@@ -11,7 +11,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import pg from "pg";
 import { effect, Rejection, startNode, type NodeOptions } from "maceken";
 import { transaction } from "maceken/postgres";
-import { call } from "../cli/harness.ts";
+import { call } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { createPair, findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { appOf, EffectUser, FaultyCounter } from "../lib/services.ts";

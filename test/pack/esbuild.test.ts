@@ -7,7 +7,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { build } from "esbuild";
-import { servicesModule } from "../cli/harness.ts";
+import { servicesModule } from "../lib/harness.ts";
 import {
   linkedProject,
   packInto,

@@ -16,7 +16,7 @@ test("a room has the tests that CONTRIBUTING.md names, and those of the architec
   assert.deepEqual(testsOf("src/codec/reader.ts"), inFolders("architecture.test.ts", "codec"));
   assert.deepEqual(
     testsOf("src/cli/import/new-file.ts", "src/cluster/process/child.ts"),
-    inFolders("architecture.test.ts", "cli", "import", "parts", "restore-parts"),
+    inFolders("architecture.test.ts", "cli", "import", "cluster"),
   );
   const named: string[] = readTable().flatMap(({ tests }: { tests: string[] }) => tests);
   assert.deepEqual(

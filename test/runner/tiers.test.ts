@@ -124,5 +124,5 @@ function needingPrograms(files: readonly string[]): string[] {
 
 test("no file of the tiers quick and core needs Chromium, PostgreSQL, Prometheus or Python", () => {
   assert.deepEqual(needingPrograms([...quick, ...core]), [], "name the test under the tier ci in scripts/tiers.mjs");
-  assert.ok(needingPrograms(["test/parts/machines.test.ts"]).includes("test/lib/postgres.ts"));
+  assert.ok(needingPrograms(["test/cluster/machines.test.ts"]).includes("test/lib/postgres.ts"));
 });

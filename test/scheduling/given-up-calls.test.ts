@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, Rejection, Service } from "#maceken/index.js";
 import type { ExternalRequest } from "#maceken/kernel/contract/kernel-input.js";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { org, range, seat } from "./tenants.ts";
 
 let ran: string[] = [];

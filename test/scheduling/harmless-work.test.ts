@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
 import type { DefaultsVersion } from "#maceken/service/defaults.js";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { org, range } from "./tenants.ts";
 
 const effects = { mail: effect(async (_, text: string) => text), fetch: effect(async () => true) };

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { range } from "./tenants.ts";
 
 const effects = {

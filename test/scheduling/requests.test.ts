@@ -10,7 +10,7 @@ import type { DefaultsVersion } from "#maceken/service/defaults.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { events, hears, run } from "../browser/live-harness.ts";
 import { until } from "../lib/until.ts";
-import { KernelOnFiles, shown } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles, shown } from "../lib/kernel-on-files.ts";
 import { org, range, seat } from "./tenants.ts";
 
 let ran: string[] = [];

@@ -10,7 +10,7 @@ import type { AppDefinition } from "#maceken/service/app.js";
 import type { DefaultsVersion } from "#maceken/service/defaults.js";
 import fc from "../lib/fast-check.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
-import { KernelOnFiles, shown } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles, shown } from "../lib/kernel-on-files.ts";
 import { org, range, seat } from "./tenants.ts";
 
 const effects = { mail: effect(async (_, text: string) => text) };

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, ref, Service } from "#maceken/index.js";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { Org, org, range } from "./tenants.ts";
 
 class Plan extends Service {

@@ -9,7 +9,7 @@ import { enoughMemory, type KernelLimits } from "#maceken/kernel/contract/kernel
 import { type BacklogReport, mergeBacklogs } from "#maceken/observe/state/backlog.js";
 import { appOf, FaultyCounter, Relay } from "../lib/services.ts";
 import { TestWorld } from "../lib/test-world.ts";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { metricsOfKernel, shownWaits } from "./shown-waits.ts";
 import { org, range, seat, Tenants } from "./tenants.ts";
 

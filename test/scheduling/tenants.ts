@@ -1,7 +1,7 @@
 /** An app with tenants whose handlers report what runs, and a kernel for it whose keys sleep when the test says so. */
 import { app, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
-import { KernelOnFiles } from "../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 /** Called by handlers, so a turn that is undone shows too. */
 let report: (event: string) => void = () => {};

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Conditions, type ConditionWait } from "#maceken/kernel/waiting/conditions.js";
 import { activeTurn } from "#maceken/turn/running/active-turn.js";
-import { shown } from "../sleep/kernel-on-files.ts";
+import { shown } from "../lib/kernel-on-files.ts";
 import { shownWaits } from "./shown-waits.ts";
 import { org, range, Tenants } from "./tenants.ts";
 

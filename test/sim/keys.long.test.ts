@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { call, maskedFaults, simulate, world } from "#maceken/sim/sim.js";
 import { deskApp, type Org, type Ticket } from "../keys/desk.ts";
-import { listMutants } from "../keys/list-mutants.ts";
+import { listMutants } from "../lists/list-mutants.ts";
 import { keysRun, keysScenarios } from "./keys-runs.ts";
 
 const seeds = 4 * Number(process.env["MACEKEN_EFFORT"] ?? 1);

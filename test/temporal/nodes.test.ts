@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { call, Folder, type Started } from "../cli/harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { needsTemporal } from "./samples.ts";
 

@@ -22,7 +22,7 @@ import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts"
 import { HeapHarness } from "../lib/heap-harness.ts";
 import { appOf, Relay, script, Scripted } from "../lib/services.ts";
 import { TestWorld } from "../lib/test-world.ts";
-import { watchKernels } from "../sleep/watched-kernels.ts";
+import { watchKernels } from "../keys/sleep/watched-kernels.ts";
 import { describeAll, needsTemporal, samples, Temporal } from "./samples.ts";
 
 function sent(value: unknown): unknown {

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { callsOfKey } from "#maceken/keys/sleep/sleeper-operations.js";
 import { Random } from "../../lib/random.ts";
-import { KernelOnFiles } from "../../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import type { Difference } from "../compare-program.ts";
 import { randomPlan } from "./plan.ts";
 import { PlanModel } from "./plan-model.ts";

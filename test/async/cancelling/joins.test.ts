@@ -8,7 +8,7 @@ import { app, type Deferred, effect, type MaceKenError, type Messages, Service }
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
 import { callsOfKey } from "#maceken/keys/sleep/sleeper-operations.js";
 import { seed } from "../../lib/seed.ts";
-import { KernelOnFiles } from "../../sleep/kernel-on-files.ts";
+import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import { compareCancelledPlan } from "./compare-plan.ts";
 import { joinKinds } from "./plan.ts";
 

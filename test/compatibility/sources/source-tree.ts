@@ -7,7 +7,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSyn
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { brotliDecompressSync } from "node:zlib";
-import { type Ended, Started } from "../../cli/harness.ts";
+import { type Ended, Started } from "../../lib/harness.ts";
 import type { Plan, Release, Verdict } from "../../fixtures/releases.ts";
 import { repository } from "../../lib/consumer-project.ts";
 import { seed } from "../../lib/seed.ts";

@@ -1,6 +1,6 @@
 /** Edits that move and change a step, and harmless edits that look like them. The call waits at `A`. */
 import assert from "node:assert/strict";
-import type { Version } from "../../sleep/versions.ts";
+import type { Version } from "../../keys/sleep/versions.ts";
 import { program, suspended } from "./places.ts";
 
 /** In `text`, `mail(…)` and `charge(…)` are effects. The steps before `>>` never run, and helpers follow a `|`. */

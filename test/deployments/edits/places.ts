@@ -1,7 +1,7 @@
 /** Pairs of small async methods, with what must become of a suspended call when the one replaces the other. */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Version, VersionedNode } from "../../sleep/versions.ts";
+import { type Version, VersionedNode } from "../../keys/sleep/versions.ts";
 import { withoutFlows } from "./older-frames.ts";
 
 /**

@@ -1,7 +1,7 @@
 /** Suspends a drawn method at each of its awaits, deploys a drawn commit, and compares what the call does with the judge. */
 import assert from "node:assert/strict";
 import { Random } from "../../lib/random.ts";
-import { VersionedNode } from "../../sleep/versions.ts";
+import { VersionedNode } from "../../keys/sleep/versions.ts";
 import { drawWorkflow, flagCount } from "./draw.ts";
 import { type Edit, edited, edits } from "./edits.ts";
 import { type Inputs, JudgedCall, nativeLog } from "./judge.ts";

@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { Installation } from "../../compatibility/installation.ts";
+import { Installation } from "../../lib/installation.ts";
 import { writeFiles } from "../../lib/consumer-project.ts";
 import { freePorts } from "../../lib/free-ports.ts";
 import { isInstalled, startNginx } from "../../lib/reverse-proxies.ts";

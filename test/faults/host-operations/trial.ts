@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { Started } from "../../cli/harness.ts";
+import { Started } from "../../lib/harness.ts";
 import { mayStop } from "./outcomes.ts";
 import { faultyFileSystemVariable, type FaultReport, type FaultyFileSystem } from "../../lib/faulty-file-system.ts";
 

@@ -9,7 +9,7 @@ import type { SimulatedNode } from "../../lib/kernel-world/simulated-node.ts";
 import { KernelWorld } from "../../lib/kernel-world/world.ts";
 import { programVersion } from "../../lib/program-version.ts";
 import { Random } from "../../lib/random.ts";
-import { shown } from "../../sleep/kernel-on-files.ts";
+import { shown } from "../../lib/kernel-on-files.ts";
 import type { Violation } from "../judge.ts";
 import { Model } from "./model.ts";
 import { type Edit, type Event, ownerOf, owners, type Program } from "./program.ts";

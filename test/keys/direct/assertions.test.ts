@@ -1,0 +1,124 @@
+/** Goal: a turn in which an assertion has failed never commits, whatever the program catches. Method: handlers that trip one. */
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import { assert as assertInvariant, assertionPolicy } from "#maceken/base/assert.js";
+import { app, Service } from "#maceken/index.js";
+import { KeyedServices } from "#maceken/keys/life/keyed-services.js";
+import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
+import { callee, type Code, hooks, numberOf, refuse, startKeys } from "./scripted-keys.ts";
+
+const trip = () => assertInvariant(false, "planted");
+const failure = { name: "AssertionFailure", message: "planted" };
+/** The compiler has not seen this code, so it has no catch guard. */
+const swallow = new Function("run", "try { run(); } catch {}") as (run: () => void) => void;
+
+function asInProduction(t: TestContext): void {
+  assertionPolicy.areAlwaysFatal = false;
+  t.after(() => void (assertionPolicy.areAlwaysFatal = true));
+}
+
+const handlers: Record<string, Code> = {
+  "nobody catches it": trip,
+  "a library swallows it": () => swallow(trip),
+  "the handler refuses afterwards": () => (swallow(trip), refuse()),
+  "a callee swallows it": () => callee("b", () => swallow(trip)),
+  "a caller tries again and again"() {
+    for (;;)
+      try {
+        return callee("b", trip);
+      } catch {}
+  },
+  "a function that nobody awaits trips it": (key) => void key.after(0, numberOf(trip)),
+  "the restarted() of a callee trips it"() {
+    hooks.restarted = () => ((hooks.restarted = undefined), trip());
+    swallow(() => callee("c", () => {}));
+  },
+};
+
+for (const [name, handler] of Object.entries(handlers))
+  test(`nothing is stored if ${name}`, (t) => {
+    asInProduction(t);
+    const writeAndTrip: Code = (key) => (key.entries.push(1), handler(key));
+    const older = startKeys({ keys: "asleep" });
+    const { error } = older.wait("a", "run", writeAndTrip);
+    assert.deepEqual(
+      [error.code, error.message],
+      ["MK_ASSERTION_FAILED", "an assertion of MaceKen has failed: planted"],
+    );
+    assert.deepEqual(older.entries("a"), []);
+
+    const newer = startKeys({ keys: "asleep", defaults: "0.7" });
+    assert.throws(() => newer.call("a", writeAndTrip), failure);
+    newer.node.restart();
+    assert.deepEqual(newer.entries("a"), []);
+  });
+
+test("it ends each node of this project's tests", () => {
+  assert.throws(() => startKeys().call("a", () => swallow(trip)), failure);
+});
+
+test("behind an await, no `catch` block commits, and the dead letter names MaceKen", (t) => {
+  asInProduction(t);
+  const keys = startKeys();
+  const { error } = keys.wait("a", "later", trip, (key) => key.entries.push("caught"));
+  assert.match(error.message, /an assertion of MaceKen has failed/);
+  assert.deepEqual(keys.entries("a"), []);
+  assert.match([...keys.node.kernel.state.dead.values()][0]!.error, /assertion of MaceKen[^]*assertions\.test/);
+});
+
+test("the request may be repeated with its idempotency key", (t) => {
+  asInProduction(t);
+  const { node } = startKeys();
+  let runs = 0;
+  const args = [numberOf(() => (runs++ === 0 ? trip() : "done"))];
+  assert.deepEqual(
+    [1, 2].map(() => node.call("desk.run", args, { key: "k" })),
+    ["MK_ASSERTION_FAILED", "done"],
+  );
+});
+
+test("after the commit it ends every node, and the turn gets no record", (t) => {
+  asInProduction(t);
+  const keys = startKeys();
+  t.mock.method(KeyedServices.prototype, "didCommit", trip, { times: 1 });
+  assert.throws(() => keys.call("a", (key) => key.entries.push(1)), failure);
+  keys.node.restart();
+  assert.deepEqual(keys.entries("a"), []);
+});
+
+test("it ends a start, even if a hook swallows it", (t) => {
+  asInProduction(t);
+  class Hasty extends Service {
+    static readonly messages = {};
+    born() {
+      swallow(trip);
+    }
+  }
+  assert.throws(() => new KernelOnFiles(app({ version: 1 }).service("hasty", () => new Hasty())), failure);
+});
+
+test("a guard that changes its answer is the program's mistake, and no failed assertion", () => {
+  class Gate extends Service {
+    static readonly messages = {
+      touch: true,
+      pass: { guard: (gate: any) => gate.turn.now() < 0, otherwise: "defer" },
+    } as const;
+    count = 0;
+    touch() {
+      this.count++;
+    }
+    pass() {}
+  }
+  const node = new KernelOnFiles(app({ version: 1, defaults: "0.7" }).service("gate", () => new Gate()));
+  const outcome = node.ask("gate.pass");
+  node.call("gate.touch");
+  node.pass(60_000);
+  assert.match(outcome()!.error!.message, /the guard of gate.pass has given two answers/);
+});
+
+test("it ends the node while volatile fields are made again", () => {
+  const keys = startKeys({ keys: "recovered", defaults: "0.7" });
+  hooks.restarted = (key) => key.entries.push(1);
+  hooks.volatile = trip;
+  assert.throws(() => keys.call("a", refuse), failure);
+});
