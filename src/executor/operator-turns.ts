@@ -4,7 +4,7 @@
  */
 import { touch } from "../heap/changes/barrier.ts";
 import type { SortedFileInfo } from "../base/sorted-files.ts";
-import { dropExpiredFromBuffer, forgetKey, listOnly } from "../keys/sleep/stored-upkeep.ts";
+import { dropExpiredFromBuffer, forgetSleeper, listOnly } from "../keys/sleep/stored-upkeep.ts";
 import type { TurnInput } from "../turn/contract/turn-input.ts";
 import { deleteExpiredPauses, type NodeState } from "../turn/state/node-state.ts";
 import { dropEffect, pauseEffect, pauseEffectOf } from "../turn/work/failed-effects.ts";
@@ -26,7 +26,7 @@ export { flushedEntries } from "../keys/sleep/stored-upkeep.ts";
 
 export type StateOperation =
   /** `entries`: the keys of its other entries in the sorted files. */
-  | { readonly kind: "forgetKey"; readonly name: string; readonly entries: readonly string[] }
+  | { readonly kind: "forgetSleeper"; readonly name: string; readonly entries: readonly string[] }
   /** A stopped node has `merged` all its sorted files, if it has any. */
   | { readonly kind: "notePurge"; readonly merged?: SortedFileInfo | undefined }
   | { readonly kind: "retryDeadLetter"; readonly id: number }
@@ -50,13 +50,13 @@ export interface OperatedState {
 
 export function operatorTurn(node: OperatedState, operation: StateOperation): Extract<TurnInput, { kind: "system" }> {
   switch (operation.kind) {
-    case "forgetKey": {
+    case "forgetSleeper": {
       const { name, entries } = operation;
       return {
         kind: "system",
         what: "forget a lost key",
         run: () => {
-          const isForgotten = forgetKey(node.state, node.sleepers, name, entries);
+          const isForgotten = forgetSleeper(node.state, node.sleepers, name, entries);
           if (isForgotten) node.keyIndexes?.cache.delete(name);
         },
       };

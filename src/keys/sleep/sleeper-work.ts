@@ -21,11 +21,11 @@ export const tagsOfWork: ReadonlySet<string> = new Set([
   ...[workTag.awaitedTimer, workTag.continuation, workTag.awaitedReply],
 ]);
 
-export type WorkTables = Required<Pick<NodeState, "timers" | "calls" | "suspended" | "effects">>;
+export type SleeperTables = Required<Pick<NodeState, "timers" | "calls" | "suspended" | "effects">>;
 
 /** The entries that the node's tables have for a key, given the roots and objects of its image. */
-export function workTablesOf(roots: readonly object[], objects: readonly object[]): WorkTables {
-  const tables: WorkTables = { timers: new Map(), calls: new Map(), suspended: new Set(), effects: new Map() };
+export function workTablesOf(roots: readonly object[], objects: readonly object[]): SleeperTables {
+  const tables: SleeperTables = { timers: new Map(), calls: new Map(), suspended: new Set(), effects: new Map() };
   for (const work of [...roots, ...objects.filter(isForwardedEvent)]) {
     if (work instanceof TimerState) tables.timers.set(work.id, work);
     else if (work instanceof ReplyState) tables.calls.set(work.call, work);

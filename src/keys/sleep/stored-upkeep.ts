@@ -30,7 +30,7 @@ export function isUnreadable(state: NodeState, sleepers: Sleepers, name: string)
  * `entries` are its other entries, such as rows, which only its header lists. The counts of sleepers keep the key, because its
  * tags are lost too, and a count that is too low would hide other keys.
  */
-export function forgetKey(state: NodeState, sleepers: Sleepers, name: string, entries: readonly string[]): boolean {
+export function forgetSleeper(state: NodeState, sleepers: Sleepers, name: string, entries: readonly string[]): boolean {
   if (!isUnreadable(state, sleepers, name)) return false;
   const { store } = sleepers;
   const own = store.getUnlessDamaged(sleeperKey(name));

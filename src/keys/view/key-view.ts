@@ -19,7 +19,7 @@ import { mergeSorted } from "../../turn/state/sorted-texts.ts";
 import { AwakeKey, awakeKeys, SleepingKey, workOfKey } from "./found-keys.ts";
 import type { KeySource, NameQuery, ViewPage } from "./key-source.ts";
 import { firstNames } from "./name-pages.ts";
-import { countRows, firstRows, type FoundRow, type RowQuery } from "./row-pages.ts";
+import { countStoredRows, firstRows, type FoundRow, type RowQuery } from "./row-pages.ts";
 import { SleeperScans } from "./sleeper-scans.ts";
 import { absentServiceOf } from "../../turn/work/letter-view.ts";
 import { SleepingEffects, type UnreadEffect } from "./sleeping-effects.ts";
@@ -286,8 +286,8 @@ export class KeyView {
   }
 
   /** The number of those rows. */
-  countRows(list: string): number {
-    return countRows(this.#source.state.lists!.get(list)!, this.#indexes?.lists.stored);
+  countStoredRows(list: string): number {
+    return countStoredRows(this.#source.state.lists!.get(list)!, this.#indexes?.lists.stored);
   }
 
   /** How many rows the selections of this process have scanned, by the name of each list, and the memory of the scan cache. */

@@ -117,7 +117,7 @@ function searchOf({ list, search = "" }: RowQuery): TextSearch | undefined {
   }
 }
 
-export function countRows({ rows, rowsOnDisk = 0 }: StoredList, indexes: StoredLists | undefined): number {
+export function countStoredRows({ rows, rowsOnDisk = 0 }: StoredList, indexes: StoredLists | undefined): number {
   if (indexes !== undefined) return rowsOnDisk + indexes.indexOf(rows).size;
   let count = rowsOnDisk;
   for (const ofKey of rows.values()) count += rowsIn(ofKey).length;
