@@ -68,11 +68,9 @@ const manifest = JSON.parse(readFileSync(join(repository, "package.json"), "utf8
   scripts: Record<string, string>;
 };
 
-/** The rows of the table below a heading of ARCHITECTURE.md: the folder in the first cell, and the last cell. */
-function rowsOf(heading: string): [folder: string, last: string][] {
-  const section = readFileSync(join(repository, "ARCHITECTURE.md"), "utf8")
-    .split(`\n## ${heading}\n`)[1]!
-    .split("\n## ")[0]!;
+/** The rows of the table below a heading of a page: the folder in the first cell, and the last cell. */
+function rowsOf(page: string, heading: string): [folder: string, last: string][] {
+  const section = readFileSync(join(repository, page), "utf8").split(`\n## ${heading}\n`)[1]!.split("\n## ")[0]!;
   return [...section.matchAll(/^\| `([^`]+)\/` \|(?:.*\|)? *(.*?) *\|$/gm)].map(([, folder, last]) => [folder!, last!]);
 }
 
@@ -119,7 +117,7 @@ describe("rooms and imports", () => {
   test("every folder of src is a room", () => {
     holds(roomsRule);
     finds(roomsRule, { "src/attic/chest.ts": "" }, /src\/attic is not a room/);
-    const described = rowsOf("Rooms").map(([room]) => room);
+    const described = rowsOf("ARCHITECTURE.md", "Rooms").map(([room]) => room);
     assert.deepEqual([...described, "index"].sort(), Object.keys(allowed).sort());
   });
 
@@ -129,7 +127,7 @@ describe("rooms and imports", () => {
   });
 
   test("within a room, no import goes to a folder above, types included", () => {
-    holds(folderRule(rowsOf("Folders").map(([folder]) => folder)));
+    holds(folderRule(rowsOf("docs/internals/folders.md", "From the ground up").map(([folder]) => folder)));
     const rule = folderRule(["log/disk", "log/format"]);
     const room = {
       "src/log/disk/a.ts": "",

@@ -199,7 +199,8 @@ export const folderRule =
       folderOf(path) === undefined ? Infinity : folders.indexOf(folderOf(path)!);
     const found = new Set(files.flatMap(({ path }) => folderOf(path) ?? []));
     const unknown = [...found].filter((folder) => !folders.includes(folder));
-    if (unknown.length > 0) return unknown.map((folder) => `src/${folder} is not a folder of ARCHITECTURE.md`);
+    if (unknown.length > 0)
+      return unknown.map((folder) => `src/${folder} is not a folder of docs/internals/folders.md`);
     return [
       ...folders.filter((folder) => !found.has(folder)).map((folder) => `there is no folder src/${folder}`),
       ...files.flatMap((file) =>
