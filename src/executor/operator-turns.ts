@@ -26,7 +26,7 @@ export { flushedEntries } from "../keys/sleep/stored-upkeep.ts";
 
 export type StateOperation =
   /** `entries`: the keys of its other entries in the sorted files. */
-  | { readonly kind: "forgetSleeper"; readonly name: string; readonly entries: readonly string[] }
+  | { readonly kind: "forgetKey"; readonly name: string; readonly entries: readonly string[] }
   /** A stopped node has `merged` all its sorted files, if it has any. */
   | { readonly kind: "notePurge"; readonly merged?: SortedFileInfo | undefined }
   | { readonly kind: "retryDeadLetter"; readonly id: number }
@@ -50,7 +50,7 @@ export interface OperatedState {
 
 export function operatorTurn(node: OperatedState, operation: StateOperation): Extract<TurnInput, { kind: "system" }> {
   switch (operation.kind) {
-    case "forgetSleeper": {
+    case "forgetKey": {
       const { name, entries } = operation;
       return {
         kind: "system",

@@ -286,7 +286,7 @@ export class KeyView {
   }
 
   /** The number of those rows. */
-  countStoredRows(list: string): number {
+  countRows(list: string): number {
     return countStoredRows(this.#source.state.lists!.get(list)!, this.#indexes?.lists.stored);
   }
 
