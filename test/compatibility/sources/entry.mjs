@@ -5,8 +5,10 @@ import { pathToFileURL } from "node:url";
 let onLoaded;
 const loaded = new Promise((resolve) => (onLoaded = resolve));
 test("loads", () => loaded);
-const file = pathToFileURL(process.argv[2]);
+// The product's server parses the arguments of the process, and refuses those that it does not know.
+const path = process.argv.pop();
+const file = pathToFileURL(path);
 // A new project finds its page relative to its own folder.
-process.chdir(/^projects\/\w+/.exec(process.argv[2])?.[0] ?? ".");
+process.chdir(/^projects\/\w+/.exec(path)?.[0] ?? ".");
 await import(file.href);
 onLoaded();
