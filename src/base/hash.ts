@@ -106,8 +106,8 @@ export function noteLoadedHelper(text: string): void {
   Atomics.add(sumOfHelpers(), 0, BigInt(`0x${contentHash(text).slice(0, 16)}`));
 }
 
-export function hashOfLoadedHelpers(): bigint {
-  return Atomics.load(sumOfHelpers(), 0);
+export function hashOfLoadedHelpers(): string {
+  return String(Atomics.load(sumOfHelpers(), 0));
 }
 
 function sumOfHelpers(): BigUint64Array {

@@ -58,7 +58,7 @@ export interface CodeMoment {
   /** A hash of all modules that were loaded by then. */
   readonly codeHash: number;
   /** A hash of the helper modules among them (base/hash.ts), with the versions of their packages. */
-  readonly helpersHash: bigint;
+  readonly helpersHash: string;
 }
 
 /** Older instances of a file are forgotten when a node starts, so that a day of edits does not fill the memory. */
