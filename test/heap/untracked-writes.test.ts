@@ -54,7 +54,9 @@ async function open(context: TestContext, audit: "rolling" | "off", data?: strin
     /** The state that a start would find if the process were killed now. */
     async stateAfterCrash(): Promise<unknown> {
       const copy = temporaryDirectory("untracked");
-      cpSync(directory, copy, { recursive: true, filter: (path) => !/sock|lock/.test(path.slice(directory.length)) });
+      // The node may remove the file of an abandoned snapshot during the copy.
+      const filter = (path: string): boolean => !/sock|lock|\.tmp$/.test(path.slice(directory.length));
+      cpSync(directory, copy, { recursive: true, filter });
       const { client } = await open(context, "off", copy);
       return client.run(read);
     },
