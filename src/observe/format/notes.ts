@@ -133,10 +133,13 @@ export function notesToStderr(json: boolean, part?: number): (note: Note) => voi
   return (note) => (printer ??= makePrinter(json, part))(note);
 }
 
+/** If stderr is closed, notes are lost, but the node continues. */
+function ignoreClosedStream(): void {}
+
 function makePrinter(json: boolean, part: number | undefined): (note: Note) => void {
   const { stderr } = process;
-  // If stderr is closed, notes are lost, but the node continues.
-  stderr.on("error", () => {});
+  // All nodes of a process share one listener, because none of them removes it.
+  if (!stderr.listeners("error").includes(ignoreClosedStream)) stderr.on("error", ignoreClosedStream);
   const coloured = !json && stderr.isTTY && stderr.hasColors();
   return notePrinter(stderr, {
     json,
