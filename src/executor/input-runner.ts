@@ -22,7 +22,7 @@ import { callHandler, type HandlerResult, refuseThenable } from "../turn/running
 import { consume, consumeRead, releaseIdempotencyKey, takeIdempotencyKey } from "../turn/running/consume.ts";
 import { deadlockOf } from "../turn/running/deadlocks.ts";
 import { requireReadable, dispatch, guarded, isUnknown, type Dispatch } from "../turn/running/dispatch.ts";
-import { lockGroup } from "../turn/running/exclusive.ts";
+import { takeLock } from "../turn/running/exclusive.ts";
 import { hasFailed, keepFailedEffect } from "../turn/work/failed-effects.ts";
 import type { KeyedServices } from "../keys/life/keyed-services.ts";
 import { eraseInput } from "../keys/life/erasing.ts";
@@ -233,7 +233,7 @@ export class InputRunner {
       if (this.#ports.drains === true && !isOwn(request)) return this.#waitForDrain(turn, request);
       const call = this.#suspend(turn, result.value, request.origin, what, request.args);
       if (!(call instanceof SuspendedCall)) return call;
-      lockGroup(turn, classOfService(service), request.service, request.method, call);
+      takeLock(turn, classOfService(service), request.service, request.method, call);
     } else {
       const isPart = result.value instanceof ReplyState && !this.#onlyPassesOn(turn, result.value, changes);
       this.#answer(turn, request.origin, result.value, what, isPart);

@@ -64,7 +64,7 @@ export interface HeapView extends Readonly<Pick<Heap, "growthBytes" | "patchGapB
   };
 }
 
-/** The heap behind a view, for an ImageMeter or a GroupReader, which do not change it. */
+/** The heap behind a view, for an ImageMeter or a SubgraphReader, which do not change it. */
 export function heapToMeasure(view: HeapView): ImagedHeap {
   assert(view instanceof Heap, "a heap is its own view");
   return view;

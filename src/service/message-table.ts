@@ -83,7 +83,7 @@ export function formatRequest({ service, method }: Pick<Addressed, "service" | "
 }
 
 /** Whether the message belongs to the class's `exclusive` group. */
-export function isInGroup({ exclusive }: ServiceClass, method: string): boolean {
+export function needsLock({ exclusive }: ServiceClass, method: string): boolean {
   if (exclusive === undefined || exclusive === true) return exclusive === true;
   const messages = "messages" in exclusive ? exclusive.messages : exclusive;
   return messages === true || messages.includes(method);

@@ -3,7 +3,7 @@
  * memory does not grow with their number. A column that is not needed gets no cells, but keeps its name from the others.
  */
 import { visibleLine } from "../../base/visible-text.ts";
-import type { FieldFilter } from "../../heap/loading/group-reader.ts";
+import type { FieldFilter } from "../../heap/loading/subgraph-reader.ts";
 import type { Properties } from "../../heap/objects/own-properties.ts";
 import { sameKeys } from "../../heap/objects/shapes.ts";
 import { fieldNamesOf } from "../../observe/format/view.ts";

@@ -1,7 +1,7 @@
 /** Finds the suspended functions that hold a group of a list, or loop over its pages: for `maceken upgrade --dry-run`. */
 import { type CallFrame, frameFields } from "../../async/call-frame.ts";
 import { describeFrame, isSuspended } from "../../async/suspended-calls.ts";
-import type { StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { groupIn, type ListGroup } from "../../lists/list-group.ts";
@@ -46,7 +46,7 @@ export class HeldLists {
     for (const object of reachableFrom(state, roots)) this.#add(object);
   }
 
-  addSleeper({ objects }: StoredGroup): void {
+  addSleeper({ objects }: StoredSubgraph): void {
     for (const object of objects) this.#add(object);
   }
 

@@ -6,7 +6,7 @@
 import type { MaceKenError } from "../../base/error.ts";
 import { formatName } from "../../base/service-key.ts";
 import { operation } from "../../heap/changes/keyed-changes.ts";
-import type { StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import type { ClassChange } from "../../heap/loading/outdated-objects.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { PatchDescriber } from "../../observe/state/describe-patch.ts";
@@ -91,12 +91,12 @@ export class SleeperFindings {
     if (isDue) this.#due++;
     let changes: KeyChanges | undefined;
     const error = this.#trials.try(sleeper, {
-      loaded: (group) => {
-        this.heldLists.addSleeper(group);
-        const hasChangedClass = this.#countObjects(sleeper, group);
+      loaded: (subgraph) => {
+        this.heldLists.addSleeper(subgraph);
+        const hasChangedClass = this.#countObjects(sleeper, subgraph);
         if (!isDue && !hasChangedClass) return;
-        this.#trials.addEarlierFields(sleeper, group);
-        changes = new KeyChanges(sleeper.name, group);
+        this.#trials.addEarlierFields(sleeper, subgraph);
+        changes = new KeyChanges(sleeper.name, subgraph);
       },
       done: (_, outputs) => {
         if (changes !== undefined) this.#addChanges(changes.take());
@@ -107,7 +107,7 @@ export class SleeperFindings {
     if (error !== undefined) this.#fail(formatName(sleeper.name), error);
   }
 
-  #countObjects(sleeper: Sleeper, { shapes }: StoredGroup): boolean {
+  #countObjects(sleeper: Sleeper, { shapes }: StoredSubgraph): boolean {
     if (this.#classes.size === 0) return false;
     const { era } = serviceTagOf(sleeper);
     const changes = shapes.flatMap(({ number }) => this.#classes.get(`${era} ${number}`) ?? []);
@@ -147,7 +147,7 @@ class KeyChanges {
   readonly #describer = new PatchDescriber();
   readonly #entriesBefore = new Map<Collection, Map<unknown, unknown>>();
 
-  constructor(name: string, { roots, objects, shapes }: StoredGroup) {
+  constructor(name: string, { roots, objects, shapes }: StoredSubgraph) {
     const { paths } = this.#describer;
     paths.name(roots[0]!, name);
     paths.spread(roots[0]!);

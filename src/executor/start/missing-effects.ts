@@ -1,6 +1,6 @@
 /** Finds the effects that have pending calls, awake or asleep, but that the new code does not have. */
 import type { AppDefinition } from "../../service/app.ts";
-import { countSleepingEffects, sleepingEffectGroups } from "../../turn/sorted/effect-entries.ts";
+import { countSleepingEffects, sleepingEffectTallies } from "../../turn/sorted/effect-entries.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { StartNote } from "./upgrade-facts.ts";
 
@@ -12,7 +12,7 @@ export function missingEffectNotes(
 ): StartNote[] {
   const pending = new Set<string>();
   for (const [key, { name }] of suspects) if (state.effects.has(key)) pending.add(name);
-  for (const { name } of sleepingEffectGroups(state)) if (countSleepingEffects(state, name) > 0) pending.add(name);
+  for (const { name } of sleepingEffectTallies(state)) if (countSleepingEffects(state, name) > 0) pending.add(name);
   const missing = [...pending].filter((name) => effects[name] === undefined);
   return missing.sort().map((name) => ({
     level: "warn",

@@ -8,7 +8,7 @@
 import type { MaceKenError } from "../../base/error.ts";
 import { moveFields, movesOf } from "../../heap/loading/field-moves.ts";
 import { type FieldRisk, FieldRisks, type LastCode } from "../../heap/loading/field-risks.ts";
-import type { StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import { copyOfUniform } from "../../heap/loading/uniform-fields.ts";
 import { setOwn } from "../../heap/objects/own-properties.ts";
 import type { ArgumentProblem } from "../../turn/work/outdated-arguments.ts";
@@ -76,16 +76,16 @@ export class SleeperTrials {
     const checks = entries.length === 0 ? undefined : this.#checksOf(entries);
     let work: readonly [tag: string | undefined, work: object][] = [];
     const error = executor.tryWaking(sleeper.name, this.#ports.clock(), {
-      loaded: (group) => {
-        trial?.loaded(group);
-        for (const entry of entries) seeObjects(checks!, entry, group);
-        if (problems.size > 0) work = group.roots.map((root) => [workTagOf(root, group), root]);
+      loaded: (subgraph) => {
+        trial?.loaded(subgraph);
+        for (const entry of entries) seeObjects(checks!, entry, subgraph);
+        if (problems.size > 0) work = subgraph.roots.map((root) => [workTagOf(root, subgraph), root]);
       },
       initialised: () => checks?.watch(),
-      done: (group, outputs) => {
-        if (checks !== undefined) this.#noteRisks(checks, entries, group);
+      done: (subgraph, outputs) => {
+        if (checks !== undefined) this.#noteRisks(checks, entries, subgraph);
         for (const [tag, each] of work) if (tag !== undefined && this.#isPending(each)) this.#keptTags.add(tag);
-        trial?.done(group, outputs);
+        trial?.done(subgraph, outputs);
       },
     });
     if (error === undefined) for (const tag of tags) this.#tried.set(tag, (this.#tried.get(tag) ?? 0) + 1);
@@ -94,7 +94,7 @@ export class SleeperTrials {
   }
 
   /** Gives a loaded key the fields that earlier starts have added while it slept, so that they do not count as changes of this start. */
-  addEarlierFields(sleeper: Sleeper, { objects, shapes }: StoredGroup): void {
+  addEarlierFields(sleeper: Sleeper, { objects, shapes }: StoredSubgraph): void {
     const { era } = serviceTagOf(sleeper);
     for (const entry of this.plan.shapes) {
       if (entry.era !== era || entry.carried.size === 0) continue;
@@ -108,7 +108,7 @@ export class SleeperTrials {
     return work instanceof TimerState ? timers.has(work.id) : work instanceof ReplyState && calls.has(work.call);
   }
 
-  #noteRisks(checks: FieldRisks, entries: readonly PlannedShape[], { roots }: StoredGroup): void {
+  #noteRisks(checks: FieldRisks, entries: readonly PlannedShape[], { roots }: StoredSubgraph): void {
     const found = checks.find();
     const reached = found.length === 0 ? undefined : reachableFrom(this.#ports.executor.state, roots, roots[0]);
     for (const { risk, objects } of found)
@@ -214,7 +214,7 @@ function unreportedPartOf(risk: FieldRisk, entries: readonly PlannedShape[]): Fi
 }
 
 /** The checks read the fields that earlier starts would have added, so the objects get them at once. */
-function seeObjects(checks: FieldRisks, entry: PlannedShape, { objects, shapes }: StoredGroup): void {
+function seeObjects(checks: FieldRisks, entry: PlannedShape, { objects, shapes }: StoredSubgraph): void {
   for (const [at, object] of objects.entries()) {
     if (shapes[at] !== entry.shape) continue;
     addCarried(object, entry);
@@ -226,10 +226,10 @@ function addCarried(object: object, entry: PlannedShape): void {
   for (const [name, value] of entry.carried) setOwn(object, name, copyOfUniform(value));
 }
 
-function workTagOf(work: object, group: StoredGroup): string | undefined {
-  return work instanceof EffectState ? effectTagOf(work) : methodTagOf(work, shapeNumberIn(group));
+function workTagOf(work: object, subgraph: StoredSubgraph): string | undefined {
+  return work instanceof EffectState ? effectTagOf(work) : methodTagOf(work, shapeNumberIn(subgraph));
 }
 
-function shapeNumberIn({ objects, shapes }: StoredGroup): (object: object) => number {
+function shapeNumberIn({ objects, shapes }: StoredSubgraph): (object: object) => number {
   return (object) => shapes[objects.indexOf(object)]!.number;
 }

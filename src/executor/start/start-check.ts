@@ -45,7 +45,7 @@ import { hasSameOutline, LastOutline, noteOutline } from "../../turn/state/code-
 import type { NodeState } from "../../turn/state/node-state.ts";
 import type { KeySource } from "../../keys/view/key-source.ts";
 import { KeyView } from "../../keys/view/key-view.ts";
-import { sleepingEffectGroups } from "../../turn/sorted/effect-entries.ts";
+import { sleepingEffectTallies } from "../../turn/sorted/effect-entries.ts";
 
 /** What the check needs of the executor. */
 type CheckedExecutor = KeySource & TrialPorts["executor"];
@@ -189,9 +189,9 @@ export class StartCheck {
       const problem = problemOfCall(call, app, this.#outline!);
       if (problem !== undefined) this.#problems.set(call.tag, problem);
     }
-    for (const group of isSameOutline ? [] : sleepingEffectGroups(state)) {
-      const problem = problemOfEffects(group, app, this.#outline!);
-      if (problem !== undefined) this.#problems.set(group.tag, problem);
+    for (const tally of isSameOutline ? [] : sleepingEffectTallies(state)) {
+      const problem = problemOfEffects(tally, app, this.#outline!);
+      if (problem !== undefined) this.#problems.set(tally.tag, problem);
     }
     this.#mayChangeSleepers = sleepers.isNew || (!isSameOutline && state.outline !== undefined);
     const sleepingServices = [...sleepers.code.services.values()].flat();

@@ -4,14 +4,14 @@ import type { KeyedServices } from "../../keys/life/keyed-services.ts";
 import { finishEntered } from "../../keys/life/finishing.ts";
 import { mustWait } from "../../turn/running/needs.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
-import type { StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import { describeFailure } from "../../keys/sleep/woken-upgrade.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { WakingWatch } from "../../turn/current/entered-keys.ts";
 
 export interface WakingTrial extends WakingWatch {
   /** Called before the turn is undone, unless it has failed or the key is being erased. */
-  done(group: StoredGroup, outputs: TurnOutputs): void;
+  done(subgraph: StoredSubgraph, outputs: TurnOutputs): void;
 }
 
 /** Returns why the key cannot wake; undefined if it can. */
@@ -22,9 +22,9 @@ export function wakeOnTrial(
   trial: WakingTrial,
 ): MaceKenError | undefined {
   const { heap } = turn.host;
-  let group: StoredGroup | undefined;
-  const loaded = (stored: StoredGroup): void => {
-    group = stored;
+  let subgraph: StoredSubgraph | undefined;
+  const loaded = (stored: StoredSubgraph): void => {
+    subgraph = stored;
     trial.loaded(stored);
   };
   try {
@@ -33,7 +33,7 @@ export function wakeOnTrial(
     turn.settleSends();
     finishEntered(turn, keyed.indexes, heap);
     if (turn.entered.currentKey !== undefined) heap.tryCommit();
-    if (group !== undefined) trial.done(group, turn.outputs);
+    if (subgraph !== undefined) trial.done(subgraph, turn.outputs);
     return undefined;
   } catch (error) {
     return mustWait(turn, error) ? undefined : describeFailure(name, error);

@@ -1,6 +1,6 @@
 /**
- * Writes the image of a group whose objects are a copy, and not part of the heap (keys/sleep/visits.ts). The layout is
- * that of group-image.ts. It takes only what needs nothing from the heap or its log; for any other group the caller uses a patch.
+ * Writes the image of a subgraph whose objects are a copy, and not part of the heap (keys/sleep/visits.ts). The layout is
+ * that of subgraph-image.ts. It takes only what needs nothing from the heap or its log; for any other subgraph the caller uses a patch.
  *
  * Between the turns of its key, a copy is *sealed*: the barrier refuses writes to it, because they would reach no image.
  */
@@ -14,7 +14,7 @@ import { idOf, mark, setState, shapeIn, stateOf, unloggedLengthState } from "../
 import type { Shape } from "../objects/shapes.ts";
 import { sleepingShape } from "../objects/sleeping-shape.ts";
 import { isError } from "./error-copies.ts";
-import { GroupMembers } from "./group-members.ts";
+import { SubgraphMembers } from "./subgraph-members.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { ModuleObjects } from "./module-objects.ts";
 import { shapeOf, usualShapeOf } from "./storable-shape.ts";
@@ -35,7 +35,7 @@ const maxKeptBytes = 128 * 1024;
 
 export class CopyImageWriter extends ImageWriter {
   readonly #ofModules = new ModuleObjects();
-  #members = new GroupMembers();
+  #members = new SubgraphMembers();
   #hasNewObjects = false;
   /** The new objects in the images of the running turn. No two images may have the same one. */
   #taken: Set<object> | undefined;
@@ -45,7 +45,7 @@ export class CopyImageWriter extends ImageWriter {
   }
 
   /**
-   * Undefined if the image would exceed `maxBytes`, or needs a shape that the log lacks. Also if the group has an object of the heap
+   * Undefined if the image would exceed `maxBytes`, or needs a shape that the log lacks. Also if the subgraph has an object of the heap
    * or of a module, a constant, an encoded value, an error, or a value that cannot be stored.
    */
   write(roots: readonly object[], maxBytes: number): CopyImage | undefined {
@@ -66,7 +66,7 @@ export class CopyImageWriter extends ImageWriter {
       if (!(error instanceof Refused)) throw error;
       return undefined;
     } finally {
-      this.#members = new GroupMembers();
+      this.#members = new SubgraphMembers();
       table.truncate(shapeCount);
       // One large value must not hold memory for ever.
       if (writer.length > maxKeptBytes) this.writer = new Writer(4096);

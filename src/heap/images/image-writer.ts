@@ -224,7 +224,7 @@ export abstract class ImageWriter<Heap extends ImagedHeap = ImagedHeap> {
     }
   }
 
-  /** Begins the image of a group, as a patch that has the array of the roots as its new root (group-image.ts). */
+  /** Begins the image of a subgraph, as a patch that has the array of the roots as its new root (subgraph-image.ts). */
   protected writeRoots(roots: readonly object[]): void {
     const shape = this.shapes.fixed["denseArray"]!;
     this.writer.u8(1);

@@ -1,8 +1,8 @@
 /**
- * Finds out which groups of objects nothing else refers to, in slices between turns. A *group* is the objects of one
- * key that may go to sleep. First each group *claims* the objects that it reaches. Then a walk from the root *keeps*
- * all that it meets, without following the tables' entries for the groups. An object is also kept if two groups claim
- * it, or if a patch changes it or refers to it meanwhile. A group without a kept object can leave the heap.
+ * Finds out which subgraphs of objects nothing else refers to, in slices between turns. A *subgraph* is the objects of one
+ * key that may go to sleep. First each subgraph *claims* the objects that it reaches. Then a walk from the root *keeps*
+ * all that it meets, without following the tables' entries for the subgraphs. An object is also kept if two subgraphs claim
+ * it, or if a patch changes it or refers to it meanwhile. A subgraph without a kept object can leave the heap.
  */
 import { Writer } from "../../codec/writer.ts";
 import type { SnapshottedHeap } from "./heap-snapshot.ts";
@@ -21,11 +21,11 @@ export class SharingCheck extends ImageWriter<SnapshottedHeap> implements PatchW
   readonly #tables: ReadonlySet<object>;
   readonly #isListed: (object: object) => boolean;
   readonly #claimed = new IdSet();
-  /** The claimed objects that stand in a table for their group. */
+  /** The claimed objects that stand in a table for their subgraph. */
   readonly #listed = new IdSet();
   readonly #kept = new IdSet();
-  /** The objects of the group that is claiming; undefined during the walk. */
-  #group: Set<object> | undefined;
+  /** The objects of the subgraph that is claiming; undefined during the walk. */
+  #subgraph: Set<object> | undefined;
   /** The kept objects whose children are not kept yet. */
   readonly #pending: object[] = [];
   /** The rest of the children of a large collection. */
@@ -33,8 +33,8 @@ export class SharingCheck extends ImageWriter<SnapshottedHeap> implements PatchW
   #isInTable = false;
 
   /**
-   * `tables`: the Maps and Sets that list the roots of the groups. `isListed`: whether an object that is no root has an entry there
-   * that leaves with its group.
+   * `tables`: the Maps and Sets that list the roots of the subgraphs. `isListed`: whether an object that is no root has an entry there
+   * that leaves with its subgraph.
    */
   constructor(heap: SnapshottedHeap, tables: readonly object[], isListed: (object: object) => boolean) {
     super(new Writer(4096), heap);
@@ -45,21 +45,21 @@ export class SharingCheck extends ImageWriter<SnapshottedHeap> implements PatchW
     this.keep(heap.root);
   }
 
-  /** Returns about how much memory the group takes. All groups must claim before the walk begins. */
+  /** Returns about how much memory the subgraph takes. All subgraphs must claim before the walk begins. */
   claim(roots: readonly object[]): number {
-    const group = new Set<object>();
-    this.#group = group;
+    const subgraph = new Set<object>();
+    this.#subgraph = subgraph;
     this.loadBytes = 0;
     for (const root of roots) {
       this.#listed.add(idOf(root));
       this.writeSlot(root);
     }
     // The loop also visits the objects that it adds.
-    for (const object of group) {
+    for (const object of subgraph) {
       if (this.#isListed(object)) this.#listed.add(idOf(object));
       this.#visit(object, shapeIn(object)!);
     }
-    this.#group = undefined;
+    this.#subgraph = undefined;
     return this.loadBytes;
   }
 
@@ -100,7 +100,7 @@ export class SharingCheck extends ImageWriter<SnapshottedHeap> implements PatchW
     else this.writeSlot(value);
   }
 
-  /** Whether only its group refers to a claimed object. The answer holds after a complete walk, until the next turn. */
+  /** Whether only its subgraph refers to a claimed object. The answer holds after a complete walk, until the next turn. */
   isExclusive(object: object): boolean {
     const id = idOf(object);
     return this.#claimed.has(id) && !this.#kept.has(id);
@@ -124,19 +124,20 @@ export class SharingCheck extends ImageWriter<SnapshottedHeap> implements PatchW
     this.work++;
     if (typeof value === "string") this.loadBytes += textBytes(value.length);
     if (typeof value !== "object" || value === null) return;
-    // Refs, constants and encoded values have no ID. Nobody changes them, so each group can take a copy.
+    // Refs, constants and encoded values have no ID. Nobody changes them, so each subgraph can take a copy.
     const id = idOf(value);
     if (id !== 0 && this.heap.owns(value)) this.writeReference(value, id);
   }
 
   protected override writeReference(object: object, id: number): void {
-    const group = this.#group;
-    if (group?.has(object) === true) return;
-    if (group !== undefined && !this.#kept.has(id) && this.#claimed.add(id) && id < this.#firstNewId) group.add(object);
+    const subgraph = this.#subgraph;
+    if (subgraph?.has(object) === true) return;
+    if (subgraph !== undefined && !this.#kept.has(id) && this.#claimed.add(id) && id < this.#firstNewId)
+      subgraph.add(object);
     else this.#keepAlso(object, id);
   }
 
-  /** A new object is not walked, but it still keeps the group that has it. */
+  /** A new object is not walked, but it still keeps the subgraph that has it. */
   #keepAlso(object: object, id: number): void {
     if (id >= this.#firstNewId) this.#kept.add(id);
     else this.see(object, id);

@@ -21,16 +21,16 @@ export interface UpgradedImage extends CopyImage {
 }
 
 /** The objects of the earlier image, as they were loaded. */
-interface LoadedGroup {
+interface LoadedSubgraph {
   readonly roots: readonly object[];
   readonly objects: readonly object[];
 }
 
 interface OpenImage {
-  readonly group: LoadedGroup;
+  readonly subgraph: LoadedSubgraph;
   readonly shared: ReadonlyMap<object, number>;
   readonly sharedNumbers: Set<number>;
-  /** The objects of `group`. They are listed when the first encoded value is met. */
+  /** The objects of `subgraph`. They are listed when the first encoded value is met. */
   loaded?: ReadonlySet<object>;
   /** What stands for each encoded value that the upgrade has added. */
   contents?: Map<object, object>;
@@ -41,13 +41,17 @@ export class UpgradedImageWriter extends CopyImageWriter {
 
   /**
    * `shared` has the numbers of the heap's objects that the earlier image refers to. Returns undefined if the image would exceed `maxBytes`,
-   * or needs a shape or a constant that the log lacks. Also if the group has come to share an object, or cannot be stored as it is.
+   * or needs a shape or a constant that the log lacks. Also if the subgraph has come to share an object, or cannot be stored as it is.
    */
-  writeUpgraded(group: LoadedGroup, shared: ReadonlyMap<object, number>, maxBytes: number): UpgradedImage | undefined {
+  writeUpgraded(
+    subgraph: LoadedSubgraph,
+    shared: ReadonlyMap<object, number>,
+    maxBytes: number,
+  ): UpgradedImage | undefined {
     const sharedNumbers = new Set<number>();
-    this.#open = { group, shared, sharedNumbers };
+    this.#open = { subgraph, shared, sharedNumbers };
     try {
-      const image = this.write(group.roots, maxBytes);
+      const image = this.write(subgraph.roots, maxBytes);
       return image && { ...image, sharedNumbers };
     } finally {
       this.#open = undefined;
@@ -74,7 +78,7 @@ export class UpgradedImageWriter extends CopyImageWriter {
     const open = this.#open!;
     const stored = this.heap.encoded.contentOf(value);
     if (stored !== undefined) {
-      open.loaded ??= new Set(open.group.objects);
+      open.loaded ??= new Set(open.subgraph.objects);
       if (open.loaded.has(stored)) return stored;
     }
     const content = open.contents?.get(value) ?? this.#encode(value);

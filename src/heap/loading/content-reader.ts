@@ -1,6 +1,6 @@
 /**
  * Reads the content of one object, as images/image-writer.ts has written it. The subclasses know what an ID means: in a
- * snapshot or a patch (image-reader.ts), or in the image of a sleeping key (group-decoder.ts). No code of the program runs here.
+ * snapshot or a patch (image-reader.ts), or in the image of a sleeping key (subgraph-decoder.ts). No code of the program runs here.
  */
 import { errors, makeView, setSparseLength, typedArrays } from "../../codec/built-in.ts";
 import { notPrimitive, readPrimitive } from "../../codec/primitive.ts";
@@ -29,7 +29,7 @@ export abstract class ContentReader {
   /** Reads the ID and the shape of an object whose content follows later, and returns that object. */
   protected abstract readAnnouncement(reader: Reader): object;
 
-  /** Only the image of a group refers to objects that have stayed in the heap. */
+  /** Only the image of a subgraph refers to objects that have stayed in the heap. */
   protected findShared(_number: number): object | undefined {
     return undefined;
   }

@@ -1,12 +1,12 @@
 /**
- * Decodes a *projection* of a group: some fields of its first root, with all objects that they lead to. The other fields are
+ * Decodes a *projection* of a subgraph: some fields of its first root, with all objects that they lead to. The other fields are
  * undefined. It passes over the other objects without making them, and stops after the last object that it needs.
  */
 import type { Reader } from "../../codec/reader.ts";
 import { tag } from "../../codec/tags.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { isProgramConstant } from "./content-reader.ts";
-import { type DecodedGroup, GroupDecoder, notMade } from "./group-decoder.ts";
+import { type DecodedSubgraph, SubgraphDecoder, notMade } from "./subgraph-decoder.ts";
 
 /** Whether a field is needed. The name of a private one begins with `#`. The answer for a name must not change. */
 export type FieldFilter = (field: string) => boolean;
@@ -14,7 +14,7 @@ export type FieldFilter = (field: string) => boolean;
 /** Thrown when a needed field leads to an object that was passed over. */
 class PassedOver {}
 
-export class FieldDecoder extends GroupDecoder {
+export class FieldDecoder extends SubgraphDecoder {
   #filter: FieldFilter | undefined;
   /** For the shapes of first roots: the answers of the filter, by the positions of the fields. */
   #answers = new Map<Shape, readonly boolean[]>();
@@ -28,7 +28,7 @@ export class FieldDecoder extends GroupDecoder {
    * The result has only the first root, and `notMade` among its objects. It is undefined if a needed object first occurs in
    * another field or root.
    */
-  decodeFields(reader: Reader, filter: FieldFilter): DecodedGroup | undefined {
+  decodeFields(reader: Reader, filter: FieldFilter): DecodedSubgraph | undefined {
     if (filter !== this.#filter) this.#answers = new Map();
     this.#filter = filter;
     try {
@@ -39,7 +39,7 @@ export class FieldDecoder extends GroupDecoder {
     }
   }
 
-  protected override readGroup(reader: Reader, { roots, objects, shapes }: DecodedGroup): void {
+  protected override readSubgraph(reader: Reader, { roots, objects, shapes }: DecodedSubgraph): void {
     const rootCount = reader.count();
     this.#emptyCount = 0;
     this.#isSkipping = false;

@@ -1,5 +1,5 @@
 /**
- * The shape of objects that have left the heap with a sleeping key (images/group-image.ts). The write barrier
+ * The shape of objects that have left the heap with a sleeping key (images/subgraph-image.ts). The write barrier
  * recognises it, and refuses writes to them.
  */
 import { MaceKenError } from "../../base/error.ts";

@@ -11,7 +11,7 @@ import { Queue } from "../../base/queue.ts";
 import { type EffectPolicy, policyIn, withoutLimits } from "../../service/effect.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { effectsAbove } from "../../turn/contract/who-waits.ts";
-import { type QueuePlace, sleepingEffectGroups } from "../../turn/sorted/effect-entries.ts";
+import { type QueuePlace, sleepingEffectTallies } from "../../turn/sorted/effect-entries.ts";
 import { type EffectState, isPausedFor } from "../../turn/state/node-state.ts";
 import { yieldPositionOf } from "../../turn/state/yielded-values.ts";
 import { runOf } from "../contract/crash-note.ts";
@@ -143,7 +143,7 @@ export class EffectQueues implements QueuedEffectsView {
     this.#throttling.restore((name) => this.#queueOf(name));
     this.#unqueued = [...state.effects.keys()].reverse();
     this.#queueFound(restoredPerStep);
-    for (const { name } of sleepingEffectGroups(state)) this.#queueOf(name).sleeping.searchAgain(false);
+    for (const { name } of sleepingEffectTallies(state)) this.#queueOf(name).sleeping.searchAgain(false);
     this.#hasChanged = true;
   }
 
@@ -628,7 +628,7 @@ export class EffectQueues implements QueuedEffectsView {
 
   /** Call it after a turn that has resumed effects. */
   resumed(): void {
-    const asleep = new Set(sleepingEffectGroups(this.#kernel.state).map(({ name }) => name));
+    const asleep = new Set(sleepingEffectTallies(this.#kernel.state).map(({ name }) => name));
     for (const queue of this.#queues.values()) queue.resumeOwners(asleep.has(queue.name));
     this.#hasChanged = true;
   }

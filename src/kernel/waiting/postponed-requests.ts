@@ -12,7 +12,7 @@ const maxRequests = 1_000;
 /** After this time, the caller gets MK_HELD_BACK with the cause. */
 const timeoutMs = 10_000;
 
-interface Group {
+interface SideQueue {
   readonly lane: Lane;
   readonly requests: Queue<ExternalRequest>;
   /** Node time until which the requests of the lane may wait. */
@@ -24,8 +24,8 @@ export class PostponedRequests {
   /** Node time until which no request may wait. */
   refusesUntil = 0;
   /** The lanes behind which later requests stay, by service, under the name that the callers used. */
-  readonly #groups = new Map<string, Group>();
-  readonly #byLane = new Map<Lane, Group>();
+  readonly #queues = new Map<string, SideQueue>();
+  readonly #byLane = new Map<Lane, SideQueue>();
   readonly #admit: (requests: Queue<ExternalRequest>, lane: Lane) => TurnInput | undefined;
 
   /** `admit` returns the input of the first request that needs a turn, and removes those before it. */
@@ -39,14 +39,14 @@ export class PostponedRequests {
 
   /** Whether the request must wait behind an earlier one for the same service. */
   isBehindOthers({ service }: ExternalRequest): boolean {
-    return this.#groups.size > 0 && this.#groups.has(service);
+    return this.#queues.size > 0 && this.#queues.has(service);
   }
 
   /** Whether the request at the head of the lane may wait once more. */
   mayWait(lane: Lane, now: number): boolean {
     if (now < this.refusesUntil) return false;
-    const group = this.#byLane.get(lane);
-    return group === undefined ? !this.isFull : now < group.deadline;
+    const queue = this.#byLane.get(lane);
+    return queue === undefined ? !this.isFull : now < queue.deadline;
   }
 
   lanes(): Iterable<Lane> {
@@ -64,20 +64,20 @@ export class PostponedRequests {
   /** Returns the lane in which the request waits now. */
   add(request: ExternalRequest, now: number, onlyReads: boolean): Lane {
     const { service } = request;
-    const group = this.#groups.get(service) ?? this.#makeGroup(service, now + timeoutMs);
-    if (!onlyReads) this.#groups.set(service, group);
-    group.requests.push(request);
+    const queue = this.#queues.get(service) ?? this.#makeQueue(service, now + timeoutMs);
+    if (!onlyReads) this.#queues.set(service, queue);
+    queue.requests.push(request);
     this.length++;
-    return group.lane;
+    return queue.lane;
   }
 
-  #makeGroup(service: string, deadline: number): Group {
+  #makeQueue(service: string, deadline: number): SideQueue {
     const requests = new Queue<ExternalRequest>();
     const removed = (count: number): void => {
       this.length -= count;
       if (requests.length > 0) return;
       this.#byLane.delete(lane);
-      if (this.#groups.get(service) === group) this.#groups.delete(service);
+      if (this.#queues.get(service) === queue) this.#queues.delete(service);
     };
     const peek = (): TurnInput | undefined => {
       const { length } = requests;
@@ -90,8 +90,8 @@ export class PostponedRequests {
       removed(1);
     };
     const lane: Lane = makeLane("external", false, { isEmpty: () => requests.length === 0, peek, take }, "side");
-    const group: Group = { lane, requests, deadline };
-    this.#byLane.set(lane, group);
-    return group;
+    const queue: SideQueue = { lane, requests, deadline };
+    this.#byLane.set(lane, queue);
+    return queue;
   }
 }

@@ -36,13 +36,13 @@ export interface RetryPorts {
   now(): number;
   /** The owner that has sent a message of the node to itself. Empty for all messages that keep one order. */
   senderOf(id: number): string;
-  /** Called when a group has no inputs left, so that the messages behind it may run. */
+  /** Called when a queue has no inputs left, so that the messages behind it may run. */
   emptied(lane: Lane): void;
   /** The maximum size of the peers' messages that wait in retry lanes. */
   readonly maxBytes: number;
 }
 
-interface Group {
+interface SideQueue {
   readonly lane: Lane;
   readonly inputs: Queue<AsideInput>;
   /** The memory that each of these inputs uses. */
@@ -52,8 +52,8 @@ interface Group {
 }
 
 export class RetryLanes {
-  readonly #groups = new LinkedMap<string, Group>();
-  readonly #byLane = new WeakMap<Lane, Group>();
+  readonly #queues = new LinkedMap<string, SideQueue>();
+  readonly #byLane = new WeakMap<Lane, SideQueue>();
   readonly #ports: RetryPorts;
   #length = 0;
   #bytes = 0;
@@ -64,7 +64,7 @@ export class RetryLanes {
   }
 
   get isEmpty(): boolean {
-    return this.#groups.size === 0;
+    return this.#queues.size === 0;
   }
 
   get isFull(): boolean {
@@ -77,8 +77,8 @@ export class RetryLanes {
 
   /** Whether a peer's message at the head of this lane would stop a channel, or delay a call, if it waited for a backlog (admission.ts). */
   isUrgent(lane: Lane): boolean {
-    const group = this.#byLane.get(lane);
-    return this.#isDraining || (group?.lastCall !== undefined && group.lastCall !== group.inputs.peek());
+    const queue = this.#byLane.get(lane);
+    return this.#isDraining || (queue?.lastCall !== undefined && queue.lastCall !== queue.inputs.peek());
   }
 
   /** Undefined if this is no retry lane, or its first message is still in its channel. */
@@ -88,15 +88,15 @@ export class RetryLanes {
 
   /** All inputs of a lane are of the same kind as its head, and from the same sender. */
   *sizes(): Iterable<LaneSize & { readonly head: AsideInput }> {
-    for (const { lane, inputs } of this.#groups.values()) {
+    for (const { lane, inputs } of this.#queues.values()) {
       const head = inputs.peek();
       if (head !== undefined) yield { lane, head, count: inputs.length - (this.#isPending(head) ? 0 : 1) };
     }
   }
 
-  /** The lane of the input's group; undefined if none of the group has failed. `peer`: the sender, for a peer's message. */
+  /** The lane of the input's queue; undefined if none of the queue has failed. `peer`: the sender, for a peer's message. */
   laneFor(input: TurnInput, peer?: string): Lane | undefined {
-    return this.isEmpty ? undefined : this.#groups.get(this.#keyOf(input, peer))?.lane;
+    return this.isEmpty ? undefined : this.#queues.get(this.#keyOf(input, peer))?.lane;
   }
 
   /** A message whose sender is unknown may be from any owner, so the messages of all owners stay behind it. */
@@ -104,21 +104,21 @@ export class RetryLanes {
     const state = this.#ports.state();
     const message = input.kind === "local" ? state.local.get(input.id) : undefined;
     const sender = peer ?? (message && keptFor(message));
-    const key = groupOf(input, state, sender);
+    const key = queueKeyOf(input, state, sender);
     const owner = input.kind === "local" && sender === undefined ? this.#ports.senderOf(input.id) : "";
-    return owner === "" || this.#groups.has(key) ? key : groupOf(input, state, `owner ${owner}`);
+    return owner === "" || this.#queues.has(key) ? key : queueKeyOf(input, state, `owner ${owner}`);
   }
 
   /** Makes a lane for a peer's message that will follow. `name` says in notes where the message comes from. */
   expect(input: TurnInput, name: string, peer: string): Lane {
-    return this.#groupOf(input, name, peer).lane;
+    return this.#queueOf(input, name, peer).lane;
   }
 
   /** Returns the lane that the input has now. */
   add(input: TurnInput, name: string): Lane {
     const { conditions } = this.#ports;
-    const group = this.#groupOf(input, name);
-    const { lane, inputs, weights } = group;
+    const queue = this.#queueOf(input, name);
+    const { lane, inputs, weights } = queue;
     const message = input.kind === "local" ? this.#ports.state().local.get(input.id) : undefined;
     const bytes = message === undefined ? 0 : weightOf(message);
     inputs.push(input as AsideInput);
@@ -126,7 +126,7 @@ export class RetryLanes {
     this.#length++;
     this.#bytes += bytes;
     if (message !== undefined && isCallOfPeer(message)) {
-      group.lastCall = input;
+      queue.lastCall = input;
       if (lane.wait?.ofKind.kind === "backlog") conditions.broadcast("backlog", lane.wait.ofTopic.topic);
     }
     if (this.isFull && !this.#isDraining) {
@@ -136,12 +136,12 @@ export class RetryLanes {
     return lane;
   }
 
-  #groupOf(input: TurnInput, name: string, peer?: string): Group {
+  #queueOf(input: TurnInput, name: string, peer?: string): SideQueue {
     const key = this.#keyOf(input, peer);
-    const known = this.#groups.get(key);
+    const known = this.#queues.get(key);
     if (known !== undefined) return known;
     const inputs = new Queue<AsideInput>();
-    const group: Group = {
+    const queue: SideQueue = {
       inputs,
       weights: new Queue<number>(),
       lastCall: undefined,
@@ -150,38 +150,38 @@ export class RetryLanes {
         true,
         {
           isEmpty: () => inputs.length === 0,
-          peek: () => this.#peek(key, group),
-          take: () => this.#take(key, group),
+          peek: () => this.#peek(key, queue),
+          take: () => this.#take(key, queue),
         },
         "side",
       ),
     };
-    this.#groups.set(key, group);
-    this.#byLane.set(group.lane, group);
-    return group;
+    this.#queues.set(key, queue);
+    this.#byLane.set(queue.lane, queue);
+    return queue;
   }
 
-  #peek(key: string, group: Group): TurnInput | undefined {
-    const { inputs } = group;
-    while (inputs.length > 0 && !this.#isPending(inputs.peek()!)) this.#take(key, group);
+  #peek(key: string, queue: SideQueue): TurnInput | undefined {
+    const { inputs } = queue;
+    while (inputs.length > 0 && !this.#isPending(inputs.peek()!)) this.#take(key, queue);
     return inputs.peek();
   }
 
-  #take(key: string, group: Group): void {
-    const { lane, inputs, weights } = group;
+  #take(key: string, queue: SideQueue): void {
+    const { lane, inputs, weights } = queue;
     const input = inputs.shift();
-    if (input === group.lastCall) group.lastCall = undefined;
+    if (input === queue.lastCall) queue.lastCall = undefined;
     this.#length--;
     this.#bytes -= weights.shift()!;
     this.#isDraining &&= this.#isFilledTo(drainedShare);
     if (inputs.length > 0) return;
-    this.#groups.delete(key);
+    this.#queues.delete(key);
     this.#ports.emptied(lane);
   }
 
-  /** Closes the groups whose first message is still in its channel, because it may be gone with the channel. */
+  /** Closes the queues whose first message is still in its channel, because it may be gone with the channel. */
   dropExpected(): void {
-    for (const [key, { inputs }] of this.#groups) if (inputs.length === 0) this.#groups.delete(key);
+    for (const [key, { inputs }] of this.#queues) if (inputs.length === 0) this.#queues.delete(key);
   }
 
   /** Returns false for an input that was cancelled or rescheduled in the meantime. */
@@ -200,8 +200,8 @@ export class RetryLanes {
   }
 }
 
-/** Inputs of the same group run in order. */
-function groupOf(input: TurnInput, state: NodeState, sender: string | undefined): string {
+/** Inputs of the same queue run in order. */
+function queueKeyOf(input: TurnInput, state: NodeState, sender: string | undefined): string {
   switch (input.kind) {
     case "timer":
     case "deferred":
@@ -213,13 +213,13 @@ function groupOf(input: TurnInput, state: NodeState, sender: string | undefined)
     case "outcome":
     case "system":
     case "unusable":
-      return groupOfMessage(input, state, sender);
+      return queueKeyOfMessage(input, state, sender);
   }
 }
 
-function groupOfMessage(input: TurnInput, state: NodeState, sender = ""): string {
+function queueKeyOfMessage(input: TurnInput, state: NodeState, sender = ""): string {
   const request = requestOf(input, state);
-  // A message that wakes a sleeping key gets a group of its own, so that a key that cannot wake holds up no other
+  // A message that wakes a sleeping key gets a queue of its own, so that a key that cannot wake holds up no other
   // background work. The messages of an upgrade are not tried again, and keep their order.
   const sleeper = request === undefined || request.method === "upgradeKey" ? undefined : keyToWake(request);
   if (sleeper !== undefined) return `waking ${sleeper}`;

@@ -16,7 +16,7 @@ import {
 } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
-import { GroupEditor } from "../../heap/loading/group-editor.ts";
+import { SubgraphEditor } from "../../heap/loading/subgraph-editor.ts";
 import { callingServiceOf, type ServiceOrigin } from "../../turn/work/open-answers.ts";
 import { encodeCount } from "../../lists/rows/row-counts.ts";
 import { WriteBuffer } from "../../turn/sorted/write-buffer.ts";
@@ -125,7 +125,7 @@ export class OldEntries {
 
   /** Where the answers go that sleeping keys have yet to give, each with the new part that gives it. `heap`: that of the old part. */
   *origins(heap: Heap): Iterable<[origin: ServiceOrigin, part: number]> {
-    const editor = new GroupEditor(heap);
+    const editor = new SubgraphEditor(heap);
     for (const [key, value] of this.scan(allSleepers)) {
       const { name, tags, image } = decodeSleeper(nameInSleeperKey(key), value);
       if (!tags.includes(sleeperTag.callers)) continue;
@@ -180,7 +180,7 @@ export class EntryDivider {
   /** The state of the old part. */
   readonly #whole: NodeState;
   readonly #files: NewFiles;
-  readonly #editor: GroupEditor;
+  readonly #editor: SubgraphEditor;
   /** By table: how many parameters of their keys the positions of a global list have. 0 for the list of an owner. */
   readonly #paramCounts: ReadonlyMap<number, number>;
   readonly #tags = new PartCounts<string>();
@@ -194,7 +194,7 @@ export class EntryDivider {
     this.#old = old;
     this.#whole = whole;
     this.#files = files;
-    this.#editor = new GroupEditor(heap);
+    this.#editor = new SubgraphEditor(heap);
     const countOf = (id: string): number => whole.kinds!.get(id.split(".", 1)[0]!)!.path.split(":").length - 1;
     const lists = [...(whole.lists ?? [])];
     this.#paramCounts = new Map(lists.map(([id, { table, isGlobal }]) => [table, isGlobal ? countOf(id) : 0]));

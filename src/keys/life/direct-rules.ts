@@ -6,7 +6,7 @@ import { formatHandler, formatName } from "../../base/service-key.ts";
 import { withoutCompilerNames } from "../../async/frame-paths.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { KindKey } from "../../service/kinds.ts";
-import { entryOf, isInGroup } from "../../service/message-table.ts";
+import { entryOf, needsLock } from "../../service/message-table.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import { withTrueCause } from "../../turn/running/call-handler.ts";
@@ -83,7 +83,7 @@ export function requireDirectEntry(type: ServiceClass, method: string, what: str
   if (entry.from === "http" || entry.from === "program")
     throw directRefused(what, `the message has \`from: "${entry.from}"\``, "Remove `from`, or call another message.");
   if (entry.otherwise === "defer") throw directRefused(what, "its guard can defer it", useRef);
-  if (isInGroup(type, method)) throw directRefused(what, "it can wait for its `exclusive` group", useRef);
+  if (needsLock(type, method)) throw directRefused(what, "it can wait for its `exclusive` group", useRef);
   return entry;
 }
 

@@ -25,7 +25,7 @@ import {
   type LocalMessage,
   type NodeState,
   type Origin,
-  releaseGroup,
+  releaseLock,
   type RequestMessage,
   type ReplyState,
 } from "../../turn/state/node-state.ts";
@@ -356,7 +356,7 @@ export function dropSuspended(turn: ActiveTurn, calls: readonly SuspendedCall[],
     origin === null ? 0 : origin.kind === "external" ? origin.request : origin.call;
   for (const call of calls.toSorted((a, b) => a.since - b.since || numberOf(a) - numberOf(b))) {
     if (!turn.state.suspended!.delete(call)) continue;
-    releaseGroup(turn.state, call, turn.outputs);
+    releaseLock(turn.state, call, turn.outputs);
     if (hasWaitingCaller(turn, call.origin))
       sendOutcome(turn, call.origin!, mayHaveRun({ ok: false, error }), call.what);
   }

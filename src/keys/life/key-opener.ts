@@ -6,9 +6,9 @@
 import { formatName, keyOfName } from "../../base/service-key.ts";
 import { whileWriting } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
-import { watchGroup } from "../../heap/loading/group-reader.ts";
+import { watchSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { type Addressed, entryOf, isInGroup } from "../../service/message-table.ts";
+import { type Addressed, entryOf, needsLock } from "../../service/message-table.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService, methodOf } from "../../service/service-class.ts";
 import type { AwakeServices } from "../../turn/contract/turn-ports.ts";
@@ -128,9 +128,9 @@ export class KeyOpener {
   upgradeCallee(turn: ActiveTurn, sleeper: Sleeper): EnteredKey {
     const wake = (): EnteredKey => {
       const key = adoptSleeper(turn, this.#ports, sleeper, false);
-      this.#ports.heap.requireStorable(key.copy!.group.roots);
-      watchGroup(key.copy!.group);
-      turn.savepoints.noteUpgraded(key.copy!.group.objects);
+      this.#ports.heap.requireStorable(key.copy!.subgraph.roots);
+      watchSubgraph(key.copy!.subgraph);
+      turn.savepoints.noteUpgraded(key.copy!.subgraph.objects);
       this.#ports.indexes().lists.stageUpgraded(turn, key);
       return key;
     };
@@ -223,5 +223,5 @@ export function onlyReads(type: ServiceClass, method: string): boolean {
 /** A message of a locked group has to be deferred, even if it only reads. */
 function servesRead({ service, sleeper }: KeyCopy, method: string): boolean {
   const type = classOfService(service);
-  return onlyReads(type, method) && !(sleeper.tags.includes(sleeperTag.locked) && isInGroup(type, method));
+  return onlyReads(type, method) && !(sleeper.tags.includes(sleeperTag.locked) && needsLock(type, method));
 }

@@ -8,7 +8,7 @@ import { shardName } from "../../base/service-key.ts";
 import type { Heap } from "../../heap/heap.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { Kinds } from "../../service/kinds.ts";
-import { isInGroup } from "../../service/message-table.ts";
+import { needsLock } from "../../service/message-table.ts";
 import { methodOf } from "../../service/service-class.ts";
 import type { Lists } from "../../lists/lists.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
@@ -181,7 +181,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
       const cached = this.indexes.cache.peek(name);
       const sleeper = cached?.sleeper ?? this.#sleepers.find(name);
       if (sleeper === undefined) return "runs";
-      if (sleeper.tags.includes(sleeperTag.locked) && isInGroup(type, method)) return "waits";
+      if (sleeper.tags.includes(sleeperTag.locked) && needsLock(type, method)) return "waits";
       // The pass of the upgrade wakes the key, and the guard is asked then.
       if (awaitsUpgrade(state, sleeper)) return "waits";
       return (cached ?? makeCopy(state, this.#ports, sleeper))?.service ?? "runs";
@@ -253,7 +253,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     this.indexes.visits.didCommit(turn);
     for (const { state, copy } of entered.all) {
       if (copy === undefined || state === "asleep") continue;
-      for (const object of copy.group.objects)
+      for (const object of copy.subgraph.objects)
         if (object instanceof ReplyState && isPersistent(object)) replies.loaded(object);
     }
   }

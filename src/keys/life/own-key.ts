@@ -129,7 +129,7 @@ export class OwnKeys {
 /** A read may be deferred, end its key, or leave a function behind that writes. */
 function hasDoneMore(turn: ActiveTurn, { fate, state, copy }: EnteredKey): boolean {
   if (fate !== "kept" || state !== "asleep" || turn.request.outcome === undefined) return true;
-  return turn.hasWork && (turn.startedCount > 0 || copy!.group.objects.some((object) => stateOf(object) < 0));
+  return turn.hasWork && (turn.startedCount > 0 || copy!.subgraph.objects.some((object) => stateOf(object) < 0));
 }
 
 /** An undo would also take back the upgrades of callees, which the answer may show. Returns false if the new key has left something that needs one. */

@@ -167,7 +167,7 @@ export class KeyBatch {
     this.#hasUpgraded = true;
     const key = { name, params, service: copy.service };
     const computed = this.#compute(key, lists);
-    sealCopy(copy.group);
+    sealCopy(copy.subgraph);
     this.#writes.push(() => this.#writeSleeper(key, sleeper, copy.sleeper, stored, computed));
     return true;
   }

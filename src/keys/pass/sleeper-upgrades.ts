@@ -8,7 +8,7 @@ import { hasAsyncWork } from "../../async/ready-jobs.ts";
 import { MaceKenError, stackOf } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { UpgradedImage } from "../../heap/images/upgraded-image.ts";
-import { watchGroup } from "../../heap/loading/group-reader.ts";
+import { watchSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import type { KeyCopy } from "../../turn/current/entered-keys.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
@@ -70,14 +70,14 @@ export class SleeperUpgrades {
     const { state, entered } = turn;
     const { name } = sleeper;
     this.#begin(turn, name);
-    const group = this.#ports.sleepers.load(sleeper, { decodes: true });
-    const copy = { name, service: group.roots[0]!, sleeper, group };
+    const subgraph = this.#ports.sleepers.load(sleeper, { decodes: true });
+    const copy = { name, service: subgraph.roots[0]!, sleeper, subgraph };
     noteKeyed(copy.service, name);
     const key = entered.addCopy(copy, true);
     entered.noteLoaded(key, true);
     if (hasWork(copy)) adoptKey(turn, this.#ports, key);
     const { changeCount } = turn;
-    upgradeWoken(turn, this.#ports, sleeper, group);
+    upgradeWoken(turn, this.#ports, sleeper, subgraph);
     const hasStartedWork = turn.changeCount !== changeCount || turn.hasWork || hasAsyncWork();
     const maySleepOn = !hasStartedWork && key.state === "asleep" && key.fate === "kept";
     const image = maySleepOn ? this.#writeImage(state, copy) : undefined;
@@ -88,14 +88,14 @@ export class SleeperUpgrades {
     }
     entered.leave(key);
     this.#suspect = undefined;
-    watchGroup(group);
+    watchSubgraph(subgraph);
     return { ...copy, sleeper: withImage(state, copy, image) };
   }
 
-  #writeImage({ sleep }: NodeState, { sleeper, group }: KeyCopy): UpgradedImage | undefined {
+  #writeImage({ sleep }: NodeState, { sleeper, subgraph }: KeyCopy): UpgradedImage | undefined {
     const shared = sharedObjectsOf(sleep!, sleeper.tags);
     return this.#indexes.visits.upgradedImages.writeUpgraded(
-      group,
+      subgraph,
       shared,
       this.#ports.sleepers.store.maxRewrittenBytes,
     );
@@ -177,14 +177,14 @@ export function noteFailedUpgrade({ state, outputs }: ActiveTurn, error: MaceKen
 /** The entry of a key as if it fell asleep now. The first object of the image is its service. */
 function withImage(
   { version, sleep }: NodeState,
-  { sleeper, group }: KeyCopy,
+  { sleeper, subgraph }: KeyCopy,
   { bytes, objects, shapes, sharedNumbers }: UpgradedImage,
 ): Sleeper {
   const formerVersion = sleeperTag.version(sleeper.version);
   const tags = sleeper.tags.filter((tag) => tag !== formerVersion && !isCodeTag(tag) && !isSharedTag(tag));
   for (const number of sharedNumbers) tags.push(sharedTag(number));
   tags.push(sleeperTag.version(version), ...shapeTagsOf(sleep!.era ?? 0, spaceOf(sleeper.name), shapes[0]!, shapes));
-  for (const timer of group.roots.slice(1))
+  for (const timer of subgraph.roots.slice(1))
     tags.push(methodTagOf(timer, (service) => shapes[objects.indexOf(service)]!.number)!);
   return { ...sleeper, version, tags, image: bytes };
 }

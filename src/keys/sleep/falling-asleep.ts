@@ -7,7 +7,7 @@ import { assert } from "../../base/assert.ts";
 import { Writer } from "../../codec/writer.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
-import { GroupImageWriter, markAsleep } from "../../heap/images/group-image.ts";
+import { SubgraphImageWriter, markAsleep } from "../../heap/images/subgraph-image.ts";
 import { SharingCheck } from "../../heap/images/sharing.ts";
 import {
   bytesOfRows,
@@ -159,7 +159,7 @@ export class FallingAsleep {
   readonly #replies: WaitingReplies;
   readonly #plan: SleepPlan;
   readonly #sharing: SharingCheck;
-  readonly #images: GroupImageWriter;
+  readonly #images: SubgraphImageWriter;
   readonly #image = new Writer(4096);
   #sliceEnd = sliceWork;
 
@@ -171,7 +171,7 @@ export class FallingAsleep {
     this.#replies = replies;
     this.#plan = plan;
     const numbers = new SharedNumbers(state.sleep);
-    this.#images = new GroupImageWriter(this.#image, heap, (object) =>
+    this.#images = new SubgraphImageWriter(this.#image, heap, (object) =>
       this.#sharing.isExclusive(object) ? undefined : numbers.getOrCreate(object),
     );
     const tables = [state.keyed!, state.timers, state.calls, state.effects, state.suspended, state.holds, state.dead];

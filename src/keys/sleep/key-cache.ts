@@ -7,7 +7,7 @@
  * So a scan displaces few keys, and its copies die before the garbage collector has to move them.
  */
 import { sealCopy, sizeOfCopy, unsealCopy } from "../../heap/images/copy-image.ts";
-import type { StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import { isStored } from "../../heap/objects/mark.ts";
 import { methodOf } from "../../service/service-class.ts";
 import { Counts } from "../../base/collections/churn-map.ts";
@@ -33,7 +33,7 @@ export class CachedKey extends UseLink implements KeyCopy {
   readonly name: string;
   readonly service: object;
   sleeper: Sleeper;
-  group: StoredGroup;
+  subgraph: StoredSubgraph;
   /** How many changes of the clock its timers have followed. */
   readonly shiftCount: number;
   /** The memory that the cache counts for it. */
@@ -44,12 +44,12 @@ export class CachedKey extends UseLink implements KeyCopy {
   seal: number | undefined;
   isOnProbation = true;
 
-  constructor({ name, service, sleeper, group }: KeyCopy, shiftCount: number) {
+  constructor({ name, service, sleeper, subgraph }: KeyCopy, shiftCount: number) {
     super();
     this.name = name;
     this.service = service;
     this.sleeper = sleeper;
-    this.group = group;
+    this.subgraph = subgraph;
     this.shiftCount = shiftCount;
   }
 }
@@ -108,8 +108,8 @@ export class KeyCache {
   open(name: string, isUse: boolean): CachedKey | undefined {
     const key = this.#keys.get(name);
     if (key === undefined) return undefined;
-    const hasStaleTimers = key.group.roots.length > 1 && key.shiftCount !== this.#state().sleep!.shifts.length;
-    if (hasStaleTimers || (key.seal !== undefined && !unsealCopy(key.group, key.seal))) {
+    const hasStaleTimers = key.subgraph.roots.length > 1 && key.shiftCount !== this.#state().sleep!.shifts.length;
+    if (hasStaleTimers || (key.seal !== undefined && !unsealCopy(key.subgraph, key.seal))) {
       this.#remove(key);
       return undefined;
     }
@@ -133,10 +133,10 @@ export class KeyCache {
   }
 
   /** Call it when a write to the key has committed. */
-  update(key: CachedKey, sleeper: Sleeper, group: StoredGroup): void {
+  update(key: CachedKey, sleeper: Sleeper, subgraph: StoredSubgraph): void {
     assert(key.seal === undefined, "only a copy that its turn has opened is written");
     key.sleeper = sleeper;
-    key.group = group;
+    key.subgraph = subgraph;
     this.#measure(key);
   }
 
@@ -167,10 +167,10 @@ export class KeyCache {
     for (const key of this.#opened) {
       if (!key.isLinked) continue;
       // An undo takes the marks from the objects that it restores, and cannot restore those that have got new fields.
-      const isRestored = isUndone && key.seal === undefined && !key.group.objects.every(isStored);
+      const isRestored = isUndone && key.seal === undefined && !key.subgraph.objects.every(isStored);
       if (isRestored && eraOf(this.#state(), key.sleeper) !== undefined) this.#drop(key);
       // A read of a large key must not cost its size.
-      else if (isRestored || key.sleeper.image.length <= maxImageBytes) key.seal = sealCopy(key.group);
+      else if (isRestored || key.sleeper.image.length <= maxImageBytes) key.seal = sealCopy(key.subgraph);
     }
     this.#opened = [];
     this.#evict();
@@ -233,7 +233,7 @@ export class KeyCache {
   }
 
   #drop(key: CachedKey): void {
-    key.seal ??= sealCopy(key.group);
+    key.seal ??= sealCopy(key.subgraph);
     this.#remove(key);
   }
 
@@ -248,14 +248,14 @@ export class KeyCache {
 
   #measure(key: CachedKey): void {
     const { image, rows } = key.sleeper;
-    const bytes = bytesPerKey + image.length + sizeOfCopy(key.group, image.length) + bytesOfRows(rows.values());
+    const bytes = bytesPerKey + image.length + sizeOfCopy(key.subgraph, image.length) + bytesOfRows(rows.values());
     this.bytes += bytes - key.bytes;
     key.bytes = bytes;
   }
 }
 
 /** Loading such a key runs code of the program, which may be costly. So it leaves only as the least recently used one. */
-function noticesLoading({ service, group }: KeyCopy): boolean {
+function noticesLoading({ service, subgraph }: KeyCopy): boolean {
   if (methodOf(service, "restarted") !== undefined) return true;
-  return group.shapes.some(({ record }) => record !== undefined && record.volatiles.size > 0);
+  return subgraph.shapes.some(({ record }) => record !== undefined && record.volatiles.size > 0);
 }

@@ -96,10 +96,10 @@ export class Visits {
 
   #settleCopy(turn: ActiveTurn, key: EnteredKey, hasRoom: boolean): void {
     const copy = key.copy!;
-    const { name, sleeper, group } = copy;
+    const { name, sleeper, subgraph } = copy;
     this.#sleepers.store.openBuffer();
     const mayStay = hasRoom && key.state === "asleep" && this.#indexes.cache.peek(name)!.loggedBytes < maxLoggedBytes;
-    const image = mayStay ? this.#images.write(group.roots, maxImageBytes) : undefined;
+    const image = mayStay ? this.#images.write(subgraph.roots, maxImageBytes) : undefined;
     if (image !== undefined && keepsTags(copy, image.shapes)) this.#visit(turn, key, image);
     else this.#wake(turn, key);
     // The earlier image of a key that shares objects could not be read after the turn.
@@ -125,7 +125,12 @@ export class Visits {
     const { objects, shapes } = image;
     this.#sleepers.store.openBuffer();
     state.keyed!.delete(name);
-    key.sleepFromBirth({ name, service, sleeper: newSleeper(state, name, image), group: { roots, objects, shapes } });
+    key.sleepFromBirth({
+      name,
+      service,
+      sleeper: newSleeper(state, name, image),
+      subgraph: { roots, objects, shapes },
+    });
     this.#visit(turn, key, image);
   }
 
@@ -173,7 +178,7 @@ export class Visits {
       return;
     }
     const cached = cache.peek(copy!.name)!;
-    cache.update(cached, stored!, { roots: cached.group.roots, objects: image.objects, shapes: image.shapes });
+    cache.update(cached, stored!, { roots: cached.subgraph.roots, objects: image.objects, shapes: image.shapes });
     cached.loggedBytes += image.bytes.length + bytesPerVisit;
     this.counts.stored++;
   }
@@ -195,7 +200,7 @@ export class Visits {
  */
 function isWrittenFromOutside({ state, isOwn, mayHaveChanged, copy }: EnteredKey): boolean {
   if (state !== "asleep" || isOwn || mayHaveChanged || copy!.sleeper.image.length > maxImageBytes) return false;
-  return copy!.group.objects.some((object) => stateOf(object) < 0);
+  return copy!.subgraph.objects.some((object) => stateOf(object) < 0);
 }
 
 /** The entry of a new key without work, before it has its rows. The first object of the image is its service. */
@@ -213,8 +218,8 @@ export function needsTables({ sleep }: NodeState, { tags, shifts }: Sleeper): bo
 }
 
 /** Whether the key has other waiting work than the timers of `schedule` and `every`. Its code can change that only when it is in the node's tables. */
-export function hasWork({ sleeper, group }: KeyCopy): boolean {
-  return sleeper.tags.some((tag) => tagsOfWork.has(tag)) || group.shapes.some(isOfWork);
+export function hasWork({ sleeper, subgraph }: KeyCopy): boolean {
+  return sleeper.tags.some((tag) => tagsOfWork.has(tag)) || subgraph.shapes.some(isOfWork);
 }
 
 /** A rebuild relies on the rows in the heap. */
@@ -237,11 +242,11 @@ function startsWork(turn: ActiveTurn): boolean {
 }
 
 /** The header keeps its tags, of which there is one for each class and constant of the program that the key has. */
-function keepsTags({ sleeper, group }: KeyCopy, shapes: readonly Shape[]): boolean {
+function keepsTags({ sleeper, subgraph }: KeyCopy, shapes: readonly Shape[]): boolean {
   const ofProgram: Shape[] = [];
   for (const shape of shapes) {
     if (shape.record === undefined || ofProgram.includes(shape)) continue;
-    if (!group.shapes.includes(shape)) return false;
+    if (!subgraph.shapes.includes(shape)) return false;
     if (isShapeOfProgram(shape)) ofProgram.push(shape);
   }
   return ofProgram.length === sleeper.tags.filter(isShapeTag).length;

@@ -9,7 +9,7 @@ import { assert } from "../../base/assert.ts";
 import { appended } from "../../base/short-list.ts";
 import { DurablePromise } from "../../async/durable-promise.ts";
 import type { Heap } from "../../heap/heap.ts";
-import type { StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { rowsOfSleeper, rowsWake } from "../../lists/rows/sleeper-rows.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
@@ -22,7 +22,7 @@ import { getOrCreateSuspended } from "../../turn/state/suspended-call.ts";
 import { workTablesOf } from "./sleeper-work.ts";
 import { upgradeWoken } from "./woken-upgrade.ts";
 import { placesOfSleeper } from "../../turn/sorted/effect-entries.ts";
-import { GroupLock } from "../../turn/running/exclusive.ts";
+import { ExclusiveLock } from "../../turn/running/exclusive.ts";
 import { promiseOfLetter } from "../../turn/work/letter-view.ts";
 import { replaceStubs } from "./sleeping-letters.ts";
 import type { EnteredKey } from "../../turn/current/entered-keys.ts";
@@ -43,14 +43,14 @@ export function wakeKey(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper):
 /** Loads, adopts and upgrades a sleeper. */
 export function adoptSleeper(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper, isOwn: boolean): EnteredKey {
   const { entered } = turn;
-  const group = ports.sleepers.load(sleeper, { decodes: true });
-  const service = group.roots[0]!;
+  const subgraph = ports.sleepers.load(sleeper, { decodes: true });
+  const service = subgraph.roots[0]!;
   noteKeyed(service, sleeper.name);
-  const key = entered.addCopy({ name: sleeper.name, service, sleeper, group }, isOwn);
+  const key = entered.addCopy({ name: sleeper.name, service, sleeper, subgraph }, isOwn);
   turn.savepoints.onRollback(() => entered.remove(key));
   adoptKey(turn, ports, key);
-  entered.trial?.loaded(group);
-  const hasRunCode = upgradeWoken(turn, ports, sleeper, group);
+  entered.trial?.loaded(subgraph);
+  const hasRunCode = upgradeWoken(turn, ports, sleeper, subgraph);
   entered.noteLoaded(key, hasRunCode);
   return key;
 }
@@ -61,16 +61,16 @@ export function adoptKey(
   ports: Pick<WakingPorts, "sleepers" | "hasDeferred">,
   key: EnteredKey,
 ): void {
-  const { sleeper, group } = key.copy!;
+  const { sleeper, subgraph } = key.copy!;
   assert(!turn.state.keyed!.has(sleeper.name), "a key is either asleep or awake");
   requireRestorable(turn.state, ports.sleepers, sleeper);
   const places = placesOfSleeper(ports.sleepers.store, sleeper.entries);
-  addToTables(turn.state, ports.sleepers, sleeper, group);
+  addToTables(turn.state, ports.sleepers, sleeper, subgraph);
   key.beginWaking();
   turn.savepoints.onRollback(() => key.rollBackWaking());
   const { outputs } = turn;
-  for (const root of group.roots) if (root instanceof TimerState) outputs.timers = appended(outputs.timers, root);
-  for (const effect of places.size === 0 ? [] : group.roots.filter((root) => root instanceof EffectState)) {
+  for (const root of subgraph.roots) if (root instanceof TimerState) outputs.timers = appended(outputs.timers, root);
+  for (const effect of places.size === 0 ? [] : subgraph.roots.filter((root) => root instanceof EffectState)) {
     const place = places.get(effect.call);
     if (place !== undefined) outputs.wokenEffects = appended(outputs.wokenEffects, { effect, place });
   }
@@ -80,11 +80,11 @@ export function adoptKey(
 
 /** The second half of waking. */
 export function finishWaking({ state, entered }: ActiveTurn, sleepers: Sleepers, key: EnteredKey): void {
-  const { sleeper, group } = key.copy!;
+  const { sleeper, subgraph } = key.copy!;
   leaveFiles(state, sleepers, sleeper);
   key.finishWaking();
   if (!sleeper.tags.includes(sleeperTag.calls)) return;
-  for (const object of group.objects)
+  for (const object of subgraph.objects)
     if (object instanceof ReplyState && object.isOpen) entered.noteWokenCall(object.call);
 }
 
@@ -100,18 +100,18 @@ export function restoreKey(
   sleepers: Sleepers,
   sleeper: Sleeper,
   options: { readonly decodes: boolean },
-): StoredGroup {
-  const group = sleepers.load(sleeper, options);
-  noteKeyed(group.roots[0]!, sleeper.name);
-  addToTables(turn.state, sleepers, sleeper, group);
+): StoredSubgraph {
+  const subgraph = sleepers.load(sleeper, options);
+  noteKeyed(subgraph.roots[0]!, sleeper.name);
+  addToTables(turn.state, sleepers, sleeper, subgraph);
   leaveFiles(turn.state, sleepers, sleeper);
-  return group;
+  return subgraph;
 }
 
-function addToTables(state: NodeState, { heap, store }: Sleepers, sleeper: Sleeper, group: StoredGroup): void {
-  state.keyed!.set(sleeper.name, group.roots[0]!);
+function addToTables(state: NodeState, { heap, store }: Sleepers, sleeper: Sleeper, subgraph: StoredSubgraph): void {
+  state.keyed!.set(sleeper.name, subgraph.roots[0]!);
   restoreUnfinished(state, store, sleeper.entries);
-  restoreWork(state, heap, sleeper, group);
+  restoreWork(state, heap, sleeper, subgraph);
 }
 
 function leaveFiles(state: NodeState, sleepers: Sleepers, sleeper: Sleeper): void {
@@ -119,7 +119,7 @@ function leaveFiles(state: NodeState, sleepers: Sleepers, sleeper: Sleeper): voi
   rowsWake(state, sleepers.store, sleeper.name, sleeper.rows);
 }
 
-function restoreWork(state: NodeState, heap: Heap, sleeper: Sleeper, { roots, objects }: StoredGroup): void {
+function restoreWork(state: NodeState, heap: Heap, sleeper: Sleeper, { roots, objects }: StoredSubgraph): void {
   const service = roots[0]!;
   const adopt = (promise: unknown): void => {
     // A promise of a release before 0.4.0 stores no owner, and the one that the start has found is lost with the object.
@@ -137,7 +137,7 @@ function restoreWork(state: NodeState, heap: Heap, sleeper: Sleeper, { roots, ob
     adopt(reply.promise);
   }
   if (!sleeper.tags.includes(sleeperTag.work)) return;
-  const lock = roots.find((root) => root instanceof GroupLock);
+  const lock = roots.find((root) => root instanceof ExclusiveLock);
   if (lock !== undefined) state.holds!.set(sleeper.name, lock);
   const letters = lettersOfSleeper(sleeper, roots);
   replaceStubs(state, letters);

@@ -11,7 +11,7 @@ import type { ErrorCode } from "../../base/error-codes.ts";
 import { formatName } from "../../base/service-key.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
 import { StandInRecord } from "../../heap/classes/class-registry.ts";
-import { completeGroup, type StoredGroup } from "../../heap/loading/group-reader.ts";
+import { completeSubgraph, type StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import type { OutdatedObjects } from "../../heap/loading/outdated-objects.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
 import { currentTurn, setRunningTurn } from "../../service/turn-context.ts";
@@ -34,16 +34,21 @@ export function upgradeCopy(
   state: NodeState,
   { sleepers }: WakingPorts,
   sleeper: Sleeper,
-  group: StoredGroup,
-): StoredGroup | undefined {
-  const outdated = sleepers.findOutdated(sleeper, group);
-  if (needsCode(state, sleeper, group, outdated)) return undefined;
-  if (outdated === undefined) return group;
+  subgraph: StoredSubgraph,
+): StoredSubgraph | undefined {
+  const outdated = sleepers.findOutdated(sleeper, subgraph);
+  if (needsCode(state, sleeper, subgraph, outdated)) return undefined;
+  if (outdated === undefined) return subgraph;
   outdated.bringUpToDate();
-  return sleepers.groups.withGiven(group, outdated);
+  return sleepers.subgraphs.withGiven(subgraph, outdated);
 }
 
-function needsCode(state: NodeState, sleeper: Sleeper, { shapes }: StoredGroup, outdated?: OutdatedObjects): boolean {
+function needsCode(
+  state: NodeState,
+  sleeper: Sleeper,
+  { shapes }: StoredSubgraph,
+  outdated?: OutdatedObjects,
+): boolean {
   return awaitsUpgrade(state, sleeper) || outdated?.areUniform === false || shapes.some(isOfMissingClass);
 }
 
@@ -52,14 +57,19 @@ function isOfMissingClass(shape: Shape): boolean {
 }
 
 /** Call it when the key is in the node's tables again. It also completes the key's objects. Returns whether it has run code of the program. Errors name the key. */
-export function upgradeWoken(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper, group: StoredGroup): boolean {
-  const outdated = ports.sleepers.findOutdated(sleeper, group);
-  if (needsCode(turn.state, sleeper, group, outdated)) {
-    new KeyUpgrade(turn, ports, sleeper, group).run(outdated);
+export function upgradeWoken(
+  turn: ActiveTurn,
+  ports: WakingPorts,
+  sleeper: Sleeper,
+  subgraph: StoredSubgraph,
+): boolean {
+  const outdated = ports.sleepers.findOutdated(sleeper, subgraph);
+  if (needsCode(turn.state, sleeper, subgraph, outdated)) {
+    new KeyUpgrade(turn, ports, sleeper, subgraph).run(outdated);
     return true;
   }
   outdated?.bringUpToDate();
-  completeKey(sleeper.name, group);
+  completeKey(sleeper.name, subgraph);
   turn.entered.trial?.initialised?.();
   return false;
 }
@@ -68,11 +78,11 @@ export function upgradeWoken(turn: ActiveTurn, ports: WakingPorts, sleeper: Slee
  * Makes the volatile fields of a key. A start does that while no turn runs, so they do not get `this.turn` here either. Otherwise a program
  * that uses it would pass its tests, in which all keys sleep, and then fail to start with a key that is awake.
  */
-export function completeKey(name: string, group: StoredGroup): void {
+export function completeKey(name: string, subgraph: StoredSubgraph): void {
   const turn = currentTurn();
   setRunningTurn(undefined);
   try {
-    completeGroup(group);
+    completeSubgraph(subgraph);
   } catch (error) {
     if (error instanceof AssertionFailure) throw error;
     throw describeFailure(name, error, "the function of a volatile field");
@@ -85,18 +95,18 @@ class KeyUpgrade {
   readonly #turn: ActiveTurn;
   readonly #ports: WakingPorts;
   readonly #name: string;
-  readonly #group: StoredGroup;
+  readonly #subgraph: StoredSubgraph;
   readonly #service: object;
   readonly #era: Era | undefined;
   /** For people: the code of the program that runs. */
   #step = "the function of a volatile field";
 
-  constructor(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper, group: StoredGroup) {
+  constructor(turn: ActiveTurn, ports: WakingPorts, sleeper: Sleeper, subgraph: StoredSubgraph) {
     this.#turn = turn;
     this.#ports = ports;
     this.#name = sleeper.name;
-    this.#group = group;
-    this.#service = group.roots[0]!;
+    this.#subgraph = subgraph;
+    this.#service = subgraph.roots[0]!;
     this.#era = eraOf(turn.state, sleeper);
   }
 
@@ -113,19 +123,19 @@ class KeyUpgrade {
   #upgrade(outdated: OutdatedObjects | undefined): void {
     const turn = this.#turn;
     const service = this.#service;
-    const { objects, shapes } = this.#group;
+    const { objects, shapes } = this.#subgraph;
     const missing = shapes.find(isOfMissingClass)?.record;
     if (missing !== undefined)
       throw new MaceKenError("MK_CLASS_MISSING", `the class ${missing.compiledName} does not exist any more`);
     const frames = objects.filter((object) => isOutdated(object) && isSuspended(object));
     const fates = new Map(frames.map((frame): [object, FrameFate] => [frame, fateOf(frame)]));
     // A held call whose code is gone stays a dead letter, which can only be dropped.
-    for (const frame of heldFramesOf(turn.state, this.#group.roots))
+    for (const frame of heldFramesOf(turn.state, this.#subgraph.roots))
       if ("why" in (fates.get(frame) ?? {})) fates.delete(frame);
     const lostFrames = [...fates].flatMap(([frame, fate]) =>
       "why" in fate ? [lostFrame(frame, fate.why, service)] : [],
     );
-    const lost = [...findLostWorkOfKey(turn.state, this.#group.roots), ...lostFrames];
+    const lost = [...findLostWorkOfKey(turn.state, this.#subgraph.roots), ...lostFrames];
     if (lost.length > 0 && this.#ports.app.missingMethods !== "dead-letters")
       throw lostFrames.length > 0
         ? new MaceKenError("MK_FRAMES_OUTDATED", `a call waits in code that has changed: ${lostFrames[0]!.what}`)
@@ -135,7 +145,7 @@ class KeyUpgrade {
     const earlierFailures = hasAsyncWork() ? turn.work.uncaughtSoFar() : undefined;
     applyFates(fates);
     outdated?.bringUpToDate();
-    completeKey(this.#name, this.#group);
+    completeKey(this.#name, this.#subgraph);
     turn.entered.trial?.initialised?.();
     for (const { park } of lost) park(turn);
     const from = this.#era?.missed.get(shapes[objects.indexOf(service)]!.number)?.upgradeFrom;
@@ -163,7 +173,7 @@ class KeyUpgrade {
 
   /** The start has relied on `upgraded` to remove these fields. */
   #requireNothingHidden(): void {
-    const { roots, objects, shapes } = this.#group;
+    const { roots, objects, shapes } = this.#subgraph;
     let reached: ReadonlySet<object> | undefined;
     for (const [at, { number, record }] of shapes.entries())
       for (const field of this.#era?.missed.get(number)?.hiding ?? []) {

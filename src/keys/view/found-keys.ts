@@ -1,6 +1,6 @@
 /** Reads one key for the view, from the heap or from its image. A copy of a sleeper is not added to the node's state, so no key wakes. */
 import { Reader } from "../../codec/reader.ts";
-import { type FieldFilter, type StoredGroup, watchGroup } from "../../heap/loading/group-reader.ts";
+import { type FieldFilter, type StoredSubgraph, watchSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import { callsOfKey, findCallOfKey } from "../sleep/sleeper-operations.ts";
 import { workTablesOf } from "../sleep/sleeper-work.ts";
 import { isFrameTag } from "../../turn/sorted/code-tags.ts";
@@ -10,7 +10,7 @@ import { noteKeyed } from "../../turn/state/service-table.ts";
 import { nameOfLetter, serviceOfWork } from "../../turn/work/key-of-work.ts";
 import type { KeySource } from "./key-source.ts";
 import type { FoundKey, FoundSleeper, KeyContent, KeyReadOptions, WorkOfKey, WorkSort } from "./key-view.ts";
-import { GroupLock } from "../../turn/running/exclusive.ts";
+import { ExclusiveLock } from "../../turn/running/exclusive.ts";
 
 export class AwakeKey implements FoundKey {
   readonly name: string;
@@ -62,19 +62,21 @@ export class SleepingKey implements FoundSleeper {
     return sorts.includes("unawaitedCall") && tags.some(isFrameTag);
   }
 
-  #load(): StoredGroup {
+  #load(): StoredSubgraph {
     const { sleepers } = this.#source;
-    const group = sleepers.load(this.#sleeper, { decodes: true });
-    const outdated = sleepers.findOutdated(this.#sleeper, group);
+    const subgraph = sleepers.load(this.#sleeper, { decodes: true });
+    const outdated = sleepers.findOutdated(this.#sleeper, subgraph);
     if (outdated?.areUniform === true) outdated.bringUpToDate();
-    return group;
+    return subgraph;
   }
 
   /** Undefined if the whole key is needed. Whether an outdated object gets its new fields depends on all the others. */
-  #loadFields(filter: FieldFilter): StoredGroup | undefined {
+  #loadFields(filter: FieldFilter): StoredSubgraph | undefined {
     const { sleepers } = this.#source;
-    const group = sleepers.groups.readFields(new Reader(this.#sleeper.image), filter, this.name);
-    return group !== undefined && sleepers.findOutdated(this.#sleeper, group) === undefined ? group : undefined;
+    const subgraph = sleepers.subgraphs.readFields(new Reader(this.#sleeper.image), filter, this.name);
+    return subgraph !== undefined && sleepers.findOutdated(this.#sleeper, subgraph) === undefined
+      ? subgraph
+      : undefined;
   }
 
   readService(filter?: FieldFilter): object {
@@ -84,17 +86,17 @@ export class SleepingKey implements FoundSleeper {
 
   read({ isMeasured = false }: KeyReadOptions = {}): KeyContent {
     const { state } = this.#source;
-    const group = this.#load();
-    if (isMeasured) watchGroup(group);
-    const service = group.roots[0]!;
+    const subgraph = this.#load();
+    if (isMeasured) watchSubgraph(subgraph);
+    const service = subgraph.roots[0]!;
     noteKeyed(service, this.name);
-    const lock = group.roots.find((root) => root instanceof GroupLock);
+    const lock = subgraph.roots.find((root) => root instanceof ExclusiveLock);
     const own: NodeState = {
       ...state,
-      ...workTablesOf(group.roots, group.objects),
+      ...workTablesOf(subgraph.roots, subgraph.objects),
       keyed: new Map([[this.name, service]]),
       holds: lock === undefined ? noEntries : new Map([[this.name, lock]]),
-      dead: lettersOfSleeper(this.#sleeper, group.roots),
+      dead: lettersOfSleeper(this.#sleeper, subgraph.roots),
       local: noEntries,
       deferred: noEntries,
     };

@@ -5,7 +5,7 @@
  */
 import { MaceKenError } from "../../base/error.ts";
 import type { Scan } from "../../base/first-items.ts";
-import type { FieldFilter } from "../../heap/loading/group-reader.ts";
+import type { FieldFilter } from "../../heap/loading/subgraph-reader.ts";
 import { type KindDefinition, Kinds } from "../../service/kinds.ts";
 import type { KeyIndexes } from "../life/key-indexes.ts";
 import { countSleepers, countTags, totalsOf } from "../sleep/sleeper-work.ts";

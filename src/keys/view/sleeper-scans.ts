@@ -8,7 +8,7 @@ import { countDueKeys, isFrameTag } from "../../turn/sorted/code-tags.ts";
 import {
   queueRange,
   type SleepingEffect,
-  sleepingEffectGroups,
+  sleepingEffectTallies,
   sleepingEffectsIn,
 } from "../../turn/sorted/effect-entries.ts";
 import {
@@ -120,7 +120,7 @@ export class SleeperScans {
   /** The effects that wait in their queues while their keys sleep. It decodes no key. Turns may run between two effects. */
   *queuedEffects(): Generator<Pick<SleepingEffect, "effect" | "name" | "at" | "lastTry">, void> {
     const { state, sleepers } = this.#source;
-    for (const effect of new Set(sleepingEffectGroups(state).map(({ name }) => name))) {
+    for (const effect of new Set(sleepingEffectTallies(state).map(({ name }) => name))) {
       const range = queueRange(effect);
       yield* this.#acrossMerges(range.from, (from) => sleepingEffectsIn(sleepers.store, { ...range, from }));
     }

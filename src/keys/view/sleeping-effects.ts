@@ -9,7 +9,7 @@ import {
   laneOfOwner,
   laneRange,
   type SleepingEffect,
-  sleepingEffectGroups,
+  sleepingEffectTallies,
   sleepingEffectsIn,
 } from "../../turn/sorted/effect-entries.ts";
 import { workTag } from "../../turn/sorted/sleeper-format.ts";
@@ -42,7 +42,7 @@ export class SleepingEffects {
 
   /** The names of the effects that have sleeping runs. It reads no file. */
   names(): Set<string> {
-    return new Set(sleepingEffectGroups(this.#source.state).map(({ name }) => name));
+    return new Set(sleepingEffectTallies(this.#source.state).map(({ name }) => name));
   }
 
   find(id: number): EffectOfSleeper | undefined {

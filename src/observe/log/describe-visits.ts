@@ -4,7 +4,7 @@ import { refAddress } from "../../codec/ref-value.ts";
 import { operation } from "../../heap/changes/keyed-changes.ts";
 import { Reader } from "../../codec/reader.ts";
 import { type HeapView, heapToMeasure } from "../../heap/heap.ts";
-import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.ts";
+import { SubgraphReader, type StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import { decodeEarlierImage } from "../../keys/sleep/earlier-images.ts";
 import { decodeEntry, keyInRequestEntry } from "../../turn/sorted/idempotency-format.ts";
 import { decodeSleeper, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
@@ -30,8 +30,8 @@ function bufferedImage({ sorted }: NodeState, name: string): Uint8Array | undefi
 }
 
 /** A key that shares objects has no earlier image, and is not born into the buffer. */
-function groupIn(heap: HeapView, name: string, image: Uint8Array): StoredGroup {
-  return new GroupReader(heapToMeasure(heap), () => undefined).read(new Reader(image), name);
+function subgraphIn(heap: HeapView, name: string, image: Uint8Array): StoredSubgraph {
+  return new SubgraphReader(heapToMeasure(heap), () => undefined).read(new Reader(image), name);
 }
 
 export interface VisitedKeys {
@@ -50,13 +50,13 @@ export function describeVisits(heap: HeapView, state: NodeState, earlierImages: 
   const names = new Set<string>();
   const findBorn = (name: string): object | undefined => {
     const image = names.has(name) ? undefined : bufferedImage(state, name);
-    return image && groupIn(heap, name, image).roots[0];
+    return image && subgraphIn(heap, name, image).roots[0];
   };
   const visited: VisitedKeys = { names, earlierWork, changes: [], findBorn };
   for (const { name, restore } of earlierImages.map(decodeEarlierImage)) {
     const image = bufferedImage(state, name);
-    const earlier = groupIn(heap, name, restore(image));
-    const service = image === undefined ? state.keyed!.get(name) : groupIn(heap, name, image).roots[0];
+    const earlier = subgraphIn(heap, name, restore(image));
+    const service = image === undefined ? state.keyed!.get(name) : subgraphIn(heap, name, image).roots[0];
     visited.names.add(name);
     for (const [table, key] of entriesOfWork(state, name, earlier)) earlierWork.get(table)!.add(key);
     if (service !== undefined) visited.changes.push(...changesBetween(name, earlier.roots[0]!, service));
@@ -67,7 +67,7 @@ export function describeVisits(heap: HeapView, state: NodeState, earlierImages: 
 function* entriesOfWork(
   state: NodeState,
   name: string,
-  { roots, objects }: StoredGroup,
+  { roots, objects }: StoredSubgraph,
 ): Iterable<[table: object, key: unknown]> {
   const work = workTablesOf(roots, objects);
   for (const table of ["timers", "calls", "effects"] as const)

@@ -4,7 +4,7 @@
  */
 import { visibleLine } from "../../base/visible-text.ts";
 import { idOf } from "../../heap/objects/mark.ts";
-import { isInGroup } from "../../service/message-table.ts";
+import { needsLock } from "../../service/message-table.ts";
 import { classOfService } from "../../service/service-class.ts";
 import type { RequestMessage } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
@@ -47,7 +47,7 @@ function obstacleOf({ service, method }: RequestMessage, kernel: KernelView): st
   const type = classOfService(receiver);
   // Without the app's code, nobody knows which messages belong to the group.
   if (type.exclusive === undefined) return `its guard, or for ${lock}`;
-  return isInGroup(type, method) ? lock : "its guard";
+  return needsLock(type, method) ? lock : "its guard";
 }
 
 /** `deferred  gate.enter("ann"), from http, waits for its guard` */

@@ -7,7 +7,7 @@
  * file counts from the turn that *lists* it in the node's state.
  */
 import type { KeyRange, SortedEntry } from "../../base/sorted-files.ts";
-import { completeGroup, watchGroup } from "../../heap/loading/group-reader.ts";
+import { completeSubgraph, watchSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import { workTablesOf } from "../../keys/sleep/sleeper-work.ts";
 import { bytesOfText } from "../../turn/sorted/write-buffer.ts";
 import { allRowEntries, isRowKey } from "../../lists/rows/row-entries.ts";
@@ -22,7 +22,7 @@ import {
 import type { Sleepers } from "../../turn/sorted/sleepers.ts";
 import type { EffectState, NodeState, ReplyState, TimerState, DeadLetter } from "../../turn/state/node-state.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
-import { GroupLock } from "../../turn/running/exclusive.ts";
+import { ExclusiveLock } from "../../turn/running/exclusive.ts";
 
 export interface MirroredKey {
   readonly name: string;
@@ -32,7 +32,7 @@ export interface MirroredKey {
   readonly calls: readonly ReplyState[];
   readonly suspended: readonly SuspendedCall[];
   readonly letters: ReadonlyMap<number, DeadLetter>;
-  readonly lock: GroupLock | undefined;
+  readonly lock: ExclusiveLock | undefined;
   readonly effects: readonly EffectState[];
 }
 
@@ -128,13 +128,13 @@ export class SleeperMirror {
 
   #make(name: string, bytes: Uint8Array): MirroredKey {
     const sleeper = decodeSleeper(name, bytes);
-    const group = this.#sleepers.load(sleeper, { decodes: true });
-    const { roots, objects } = group;
-    const outdated = this.#sleepers.findOutdated(sleeper, group);
+    const subgraph = this.#sleepers.load(sleeper, { decodes: true });
+    const { roots, objects } = subgraph;
+    const outdated = this.#sleepers.findOutdated(sleeper, subgraph);
     // Initialisers must run only once, in the turn that wakes the key.
     if (outdated?.areUniform === true) outdated.bringUpToDate();
-    completeGroup(group);
-    watchGroup(group);
+    completeSubgraph(subgraph);
+    watchSubgraph(subgraph);
     const work = workTablesOf(roots, objects);
     return {
       name,
@@ -144,7 +144,7 @@ export class SleeperMirror {
       calls: [...work.calls.values()],
       suspended: [...work.suspended],
       letters: lettersOfSleeper(sleeper, roots),
-      lock: roots.find((root) => root instanceof GroupLock),
+      lock: roots.find((root) => root instanceof ExclusiveLock),
       effects: [...work.effects.values()],
     };
   }

@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.ts";
 import { appended, none } from "../../base/short-list.ts";
 import type { CopyImage } from "../../heap/images/copy-image.ts";
-import type { StoredGroup } from "../../heap/loading/group-reader.ts";
+import type { StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import type { Watch } from "../../service/aspect.ts";
 import type { DeclaredList, KindKey, Kinds } from "../../service/kinds.ts";
 import type { Sleeper, StoredRows } from "../state/key-tables.ts";
@@ -27,7 +27,7 @@ export interface KeyCopy {
   readonly name: string;
   readonly service: object;
   readonly sleeper: Sleeper;
-  readonly group: StoredGroup;
+  readonly subgraph: StoredSubgraph;
 }
 
 /** The new image of a key that sleeps on after a write, and its new rows by the numbers of their tables (keys/sleep/visits.ts). */
@@ -54,7 +54,7 @@ export interface NewKey {
 /** Sees the objects of a key while it wakes in a turn that will be undone. */
 export interface WakingWatch {
   /** They are as they were stored. */
-  loaded(group: StoredGroup): void;
+  loaded(subgraph: StoredSubgraph): void;
   /** They have their new fields, and `upgraded` has not run yet. */
   initialised?(): void;
 }

@@ -103,7 +103,7 @@ export class CleanCalls {
       if (lock?.call === call) own.add(lock.timer?.service);
     }
     // The work of a callee that wakes only returns to the tables.
-    const woken = new Set(turn.entered.all.flatMap((key) => (key.state === "waking" ? key.copy!.group.roots : [])));
+    const woken = new Set(turn.entered.all.flatMap((key) => (key.state === "waking" ? key.copy!.subgraph.roots : [])));
     if (woken.size > 0) own.add(state.effects).add(state.keys);
     const isOfOthers = (timer: TimerState): boolean => !own.has(timer.service) && !woken.has(timer);
     if (outputs.timers.some((timer) => state.timers.has(timer.id) && isOfOthers(timer))) return false;

@@ -9,7 +9,7 @@ import { childrenOf } from "../../async/suspended-calls.ts";
 import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { formatHandler, splitHandler } from "../../base/service-key.ts";
-import { isInGroup } from "../../service/message-table.ts";
+import { needsLock } from "../../service/message-table.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { objectsBelow } from "../state/waiting-calls.ts";
 import { EventState, type NodeState, type Origin, ReplyState, type RequestMessage } from "../state/node-state.ts";
@@ -149,7 +149,7 @@ class CycleSearch {
     const lock = this.#state.holds?.get(name);
     const service = findService(this.#state, name);
     // A time limit ends the wait.
-    if (lock?.timer !== null || service === undefined || !isInGroup(classOfService(service), method)) return undefined;
+    if (lock?.timer !== null || service === undefined || !needsLock(classOfService(service), method)) return undefined;
     const { call: holder } = lock;
     const waits = this.ofPromise(holder.promise);
     if (waits === undefined || replyOf(this.#state, holder.origin) === reply) return waits;

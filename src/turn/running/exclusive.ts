@@ -8,9 +8,9 @@ import { durationRemedy, millisecondsOf } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { registerClass } from "../../heap/classes/class-registry.ts";
-import { isInGroup } from "../../service/message-table.ts";
+import { needsLock } from "../../service/message-table.ts";
 import type { FailureRule, ServiceClass } from "../../service/messages.ts";
-import { releaseGroup, type NodeState, type TimerState } from "../state/node-state.ts";
+import { releaseLock, type NodeState, type TimerState } from "../state/node-state.ts";
 import { activeTurn, type ActiveTurn } from "./active-turn.ts";
 import { watchCallsAbove } from "./clean-calls.ts";
 import type { SuspendedCall } from "../state/suspended-call.ts";
@@ -18,27 +18,27 @@ import { TimedPromise } from "../state/timed-promises.ts";
 
 /** Whether the message must wait until the call that has locked its group has ended. */
 export function isLockedOut(state: NodeState, type: ServiceClass, service: string, method: string): boolean {
-  return state.holds?.has(service) === true && isInGroup(type, method);
+  return state.holds?.has(service) === true && needsLock(type, method);
 }
 
 /** The call is suspended from now on. If its message belongs to the group, the call locks the group. */
-export function lockGroup(
+export function takeLock(
   turn: ActiveTurn,
   type: ServiceClass,
   service: string,
   method: string,
   call: SuspendedCall,
 ): void {
-  if (!isInGroup(type, method)) return;
+  if (!needsLock(type, method)) return;
   const { state } = turn;
   if (state.holds === undefined) touch(state).holds = new Map();
-  const lock = new GroupLock(call, limitOf(type) ?? 0);
+  const lock = new ExclusiveLock(call, limitOf(type) ?? 0);
   if (lock.maxMs > 0) lock.timer = turn.startTimer(lock, "due", [], turn.now + lock.maxMs, 0);
   state.holds!.set(service, lock);
 }
 
 /** A service's group, locked by a call, for no longer than the class allows. */
-export class GroupLock extends TimedPromise {
+export class ExclusiveLock extends TimedPromise {
   readonly call: SuspendedCall;
   /** 0 for no limit. */
   readonly maxMs: number;
@@ -54,7 +54,7 @@ export class GroupLock extends TimedPromise {
     const { call, maxMs } = this;
     const turn = activeTurn("the end of a lock");
     watchCallsAbove(turn, call.promise);
-    releaseGroup(turn.state, call, turn.outputs);
+    releaseLock(turn.state, call, turn.outputs);
     turn.work.cancel(
       call.promise,
       new MaceKenError(
@@ -65,11 +65,11 @@ export class GroupLock extends TimedPromise {
   }
 }
 
-registerClass(GroupLock, "maceken#Hold");
+registerClass(ExclusiveLock, "maceken#Hold");
 
 /** The promise that fails if the input for `settled` is parked. The time limit of a lock still has to end the call that has it. */
 export function promiseEndedBy(settled: DurablePromise | undefined): DurablePromise | undefined {
-  return settled instanceof GroupLock ? settled.call.promise : settled;
+  return settled instanceof ExclusiveLock ? settled.call.promise : settled;
 }
 
 function limitOf({ exclusive }: ServiceClass): number | undefined {
@@ -93,7 +93,7 @@ export function checkExclusive(type: ServiceClass, failure: FailureRule): void {
     );
   const maxMs = limitOf(type);
   const held = Object.entries(messages).find(
-    ([name, entry]) => isInGroup(type, name) && ((entry !== true && entry.failure) || failure) === "hold",
+    ([name, entry]) => needsLock(type, name) && ((entry !== true && entry.failure) || failure) === "hold",
   );
   if (maxMs === undefined && held !== undefined)
     throw new MaceKenError(

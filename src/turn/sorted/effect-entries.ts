@@ -163,7 +163,7 @@ export function placesOfSleeper(store: SortedStore, entries: readonly string[]):
 // ---- tags
 
 /** The effects of sleepers that have the same name and number of arguments, as their tag `E COUNT GIVEN YIELDS NAME` says. */
-export interface SleepingEffectGroup {
+export interface SleepingEffectTally {
   readonly tag: string;
   readonly count: number;
   readonly name: string;
@@ -177,15 +177,15 @@ export function effectTagOf({ name, args, yielded }: EffectState): string {
 }
 
 /** Reads no file. */
-export function sleepingEffectGroups({ sleep }: Pick<NodeState, "sleep">): SleepingEffectGroup[] {
-  const groups: SleepingEffectGroup[] = [];
+export function sleepingEffectTallies({ sleep }: Pick<NodeState, "sleep">): SleepingEffectTally[] {
+  const tallies: SleepingEffectTally[] = [];
   for (const [tag, count] of sleep?.counts ?? []) {
     if (!tag.startsWith("E ")) continue;
     const [, length, given, yields, ...name] = tag.split(" ");
     const args = Array.from({ length: Number(length) }, (_, at) => (at < Number(given) ? null : undefined));
-    groups.push({ tag, count, name: name.join(" "), args, yields: yields === "1" });
+    tallies.push({ tag, count, name: name.join(" "), args, yields: yields === "1" });
   }
-  return groups;
+  return tallies;
 }
 
 /** The tag that counts the effects of forgotten keys. With " NAME" behind it, it counts those of one name. */
@@ -193,7 +193,7 @@ export const forgottenEffectTag = "-effect";
 
 /** How many effects of this name sleep. Reads no file. */
 export function countSleepingEffects(state: Pick<NodeState, "sleep">, name: string): number {
-  const tagged = sleepingEffectGroups(state).reduce((sum, group) => sum + (group.name === name ? group.count : 0), 0);
+  const tagged = sleepingEffectTallies(state).reduce((sum, tally) => sum + (tally.name === name ? tally.count : 0), 0);
   return tagged - (state.sleep?.counts.get(`${forgottenEffectTag} ${name}`) ?? 0);
 }
 

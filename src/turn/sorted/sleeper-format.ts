@@ -1,7 +1,7 @@
 /**
  * The entries that a sleeping key has in the sorted files. Stored data depend on this format.
  *
- *   k SPACE " " NAME   a header, then the image of the key's objects (heap/images/group-image.ts)
+ *   k SPACE " " NAME   a header, then the image of the key's objects (heap/images/subgraph-image.ts)
  *   t DUE ID           for the key's first timer: NAME
  *   c CALL             for each call whose outcome the key waits for: NAME, the node that was called, and what the call was
  *   d ID               for each dead letter among the roots of the image, in their order: NAME

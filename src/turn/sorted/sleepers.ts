@@ -6,7 +6,7 @@ import { MaceKenError } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Heap } from "../../heap/heap.ts";
-import { GroupReader, type StoredGroup } from "../../heap/loading/group-reader.ts";
+import { SubgraphReader, type StoredSubgraph } from "../../heap/loading/subgraph-reader.ts";
 import type { OutdatedObjects, PastCode } from "../../heap/loading/outdated-objects.ts";
 import type { Shape } from "../../heap/objects/shapes.ts";
 import type { MayWait } from "../running/needs.ts";
@@ -39,7 +39,7 @@ export type AwaitedCall = Pick<ReplyState, "call" | "node" | "what">;
 
 export class Sleepers {
   readonly store: SortedStore;
-  readonly groups: GroupReader;
+  readonly subgraphs: SubgraphReader;
   readonly heap: Heap;
   /** For the simulator: learns the name of each key for which new objects are decoded. */
   onDecode: ((name: string) => void) | undefined;
@@ -49,7 +49,7 @@ export class Sleepers {
   constructor(heap: Heap, store: SortedStore) {
     this.heap = heap;
     this.store = store;
-    this.groups = new GroupReader(heap, (number) => this.#state!.shared?.objects.get(number));
+    this.subgraphs = new SubgraphReader(heap, (number) => this.#state!.shared?.objects.get(number));
   }
 
   get #state(): SleepState | undefined {
@@ -131,24 +131,25 @@ export class Sleepers {
   }
 
   /** New objects for a sleeper, whose first root is its service. Without `decodes`, no code of the program runs. */
-  load(sleeper: Sleeper, { decodes }: { readonly decodes: boolean }): StoredGroup {
+  load(sleeper: Sleeper, { decodes }: { readonly decodes: boolean }): StoredSubgraph {
     if (decodes) this.onDecode?.(sleeper.name);
-    const group = this.groups.read(new Reader(sleeper.image), decodes ? sleeper.name : undefined);
+    const subgraph = this.subgraphs.read(new Reader(sleeper.image), decodes ? sleeper.name : undefined);
     const shifts = this.#state!.shifts.slice(sleeper.shifts);
-    if (shifts.length > 0) for (const root of group.roots) if (root instanceof TimerState) followShifts(root, shifts);
-    return group;
+    if (shifts.length > 0)
+      for (const root of subgraph.roots) if (root instanceof TimerState) followShifts(root, shifts);
+    return subgraph;
   }
 
   /** The shapes of a sleeper's objects, apart from the program's constants. Runs no code of the program. */
   shapesOf({ image }: Sleeper): readonly Shape[] {
-    return this.groups.read(new Reader(image)).shapes;
+    return this.subgraphs.read(new Reader(image)).shapes;
   }
 
   /** The objects of a loaded sleeper whose classes have changed since it fell asleep. Undefined if there are none. */
-  findOutdated(sleeper: Sleeper, group: StoredGroup): OutdatedObjects | undefined {
+  findOutdated(sleeper: Sleeper, subgraph: StoredSubgraph): OutdatedObjects | undefined {
     const state = this.heap.root as NodeState;
     if (this.#present.constructed !== state.constructed) this.#present = { constructed: state.constructed };
-    return this.groups.findOutdated(group, eraOf(state, sleeper) ?? this.#present);
+    return this.subgraphs.findOutdated(subgraph, eraOf(state, sleeper) ?? this.#present);
   }
 
   // ---- in a turn

@@ -195,11 +195,7 @@ export interface StoredClock {
 export type Jump = readonly [now: number, ms: number];
 
 /** The call no longer locks any group: messages that were deferred because of it may run. */
-export function releaseGroup(
-  { holds }: NodeState,
-  call: SuspendedCall,
-  outputs: { unlocked: readonly string[] },
-): void {
+export function releaseLock({ holds }: NodeState, call: SuspendedCall, outputs: { unlocked: readonly string[] }): void {
   if (holds === undefined || holds.size === 0) return;
   const { service } = splitHandler(call.what);
   const lock = holds.get(service);

@@ -24,7 +24,7 @@ import { readLetter } from "../state/letter-inputs.ts";
 import type { EffectState, NodeState, WorkTables } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 import { TimedPromise } from "../state/timed-promises.ts";
-import type { SleepingEffectGroup } from "../sorted/effect-entries.ts";
+import type { SleepingEffectTally } from "../sorted/effect-entries.ts";
 
 export interface ArgumentProblem {
   /** For people: `a timer`. */
@@ -90,7 +90,7 @@ function formOfCall(service: object | undefined, name: string, args: readonly un
 }
 
 export function problemOfEffects(
-  { name, args, yields }: SleepingEffectGroup,
+  { name, args, yields }: SleepingEffectTally,
   app: AppDefinition,
   last: LastOutline,
 ): ArgumentProblem | undefined {

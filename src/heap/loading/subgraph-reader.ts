@@ -1,5 +1,5 @@
 /**
- * Makes new objects from the *image of a group*, the serialised objects of a sleeping key (images/group-image.ts). They
+ * Makes new objects from the *image of a subgraph*, the serialised objects of a sleeping key (images/subgraph-image.ts). They
  * have no IDs in the heap yet, so the turn that stores them writes them as new, and a recovery needs no image.
  */
 import { formatName } from "../../base/service-key.ts";
@@ -16,7 +16,7 @@ import type { Shape } from "../objects/shapes.ts";
 import { decodeLoaded, undecodable } from "./decode-loaded.ts";
 import { isProgramConstant } from "./content-reader.ts";
 import { FieldDecoder, type FieldFilter } from "./field-decoder.ts";
-import { type DecodedGroup, type FindShared, GroupDecoder, notMade } from "./group-decoder.ts";
+import { type DecodedSubgraph, type FindShared, SubgraphDecoder, notMade } from "./subgraph-decoder.ts";
 import type { ListedObjects } from "./loaded-objects.ts";
 import { forgetLast } from "../changes/barrier.ts";
 import { OutdatedObjects, type PastCode } from "./outdated-objects.ts";
@@ -25,15 +25,15 @@ import { collectionKind } from "./uniform-fields.ts";
 export type { FieldFilter };
 
 /** The objects of an image as they were stored, without the program's constants and the shared objects. */
-export interface StoredGroup {
+export interface StoredSubgraph {
   readonly roots: readonly object[];
   readonly objects: readonly object[];
   readonly shapes: readonly Shape[];
 }
 
-export class GroupReader {
+export class SubgraphReader {
   readonly #heap: ImagedHeap;
-  readonly #decoder: GroupDecoder;
+  readonly #decoder: SubgraphDecoder;
   readonly #fieldDecoder: FieldDecoder;
   /**
    * A cache for each earlier version of the code under which keys went to sleep. `model` knows the fields that each
@@ -43,7 +43,7 @@ export class GroupReader {
 
   constructor(heap: ImagedHeap, findShared: FindShared) {
     this.#heap = heap;
-    this.#decoder = new GroupDecoder(heap.shapes, findShared);
+    this.#decoder = new SubgraphDecoder(heap.shapes, findShared);
     this.#fieldDecoder = new FieldDecoder(heap.shapes, findShared);
   }
 
@@ -51,19 +51,19 @@ export class GroupReader {
    * Runs no code of the program, unless `decodes` is given: then encoded values are decoded, and errors name the key with this stored name.
    * Errors: MK_CODEC_INVALID.
    */
-  read(reader: Reader, decodes?: string): StoredGroup {
+  read(reader: Reader, decodes?: string): StoredSubgraph {
     return this.#finish(this.#decoder.decode(reader), decodes);
   }
 
   /** Like `read`, for some fields of the first root (field-decoder.ts). Undefined if they cannot be read without the others. */
-  readFields(reader: Reader, filter: FieldFilter, decodes: string): StoredGroup | undefined {
-    const group = this.#fieldDecoder.decodeFields(reader, filter);
-    return group && this.#finish(group, decodes);
+  readFields(reader: Reader, filter: FieldFilter, decodes: string): StoredSubgraph | undefined {
+    const subgraph = this.#fieldDecoder.decodeFields(reader, filter);
+    return subgraph && this.#finish(subgraph, decodes);
   }
 
-  #finish(group: DecodedGroup, decodes: string | undefined): StoredGroup {
-    keepNewObjects(group);
-    const { objects, shapes } = group;
+  #finish(subgraph: DecodedSubgraph, decodes: string | undefined): StoredSubgraph {
+    keepNewObjects(subgraph);
+    const { objects, shapes } = subgraph;
     let hasEncoded = false;
     for (let i = 0; i < shapes.length; i++) {
       const { record } = shapes[i]!;
@@ -71,25 +71,25 @@ export class GroupReader {
       hasEncoded ||= record.info?.codec !== undefined;
       if (record instanceof StandInRecord && record.isOfFrames) record.shapesOfCopies.set(objects[i]!, shapes[i]!);
     }
-    if (hasEncoded && decodes !== undefined) this.#decodeValues(group, decodes);
-    return group;
+    if (hasEncoded && decodes !== undefined) this.#decodeValues(subgraph, decodes);
+    return subgraph;
   }
 
-  #decodeValues({ objects, shapes }: StoredGroup, name: string): void {
+  #decodeValues({ objects, shapes }: StoredSubgraph, name: string): void {
     const loaded: ListedObjects = { each: (_which, see) => objects.forEach((object, i) => see(object, shapes[i]!)) };
     for (const [content, failure] of decodeLoaded(this.#heap.encoded, loaded, "all", new Map()))
       throw undecodable(`a value of ${formatName(name)}`, content as Content, failure, []);
   }
 
-  /** The group with the empty collections of its new fields, so that the barrier can watch those too. */
-  withGiven({ roots, objects, shapes }: StoredGroup, { givenCollections }: OutdatedObjects): StoredGroup {
+  /** The subgraph with the empty collections of its new fields, so that the barrier can watch those too. */
+  withGiven({ roots, objects, shapes }: StoredSubgraph, { givenCollections }: OutdatedObjects): StoredSubgraph {
     const kinds = givenCollections.map((collection) => collectionKind(collection)!);
     const added = kinds.map((kind) => this.#heap.shapes.fixed[kind === "object" ? "dictionary" : kind]!);
     return { roots, objects: [...objects, ...givenCollections], shapes: [...shapes, ...added] };
   }
 
-  /** The objects of the group whose classes have changed since it was stored. Undefined if there are none. */
-  findOutdated({ objects, shapes }: StoredGroup, past: PastCode): OutdatedObjects | undefined {
+  /** The objects of the subgraph whose classes have changed since it was stored. Undefined if there are none. */
+  findOutdated({ objects, shapes }: StoredSubgraph, past: PastCode): OutdatedObjects | undefined {
     let known = this.#pasts.get(past);
     if (known === undefined) {
       known = { model: new OutdatedObjects(this.#heap.shapes, past), current: new Set() };
@@ -109,7 +109,7 @@ export class GroupReader {
 }
 
 /** Removes the program's constants, and the objects that were passed over. */
-function keepNewObjects({ objects, shapes }: DecodedGroup): void {
+function keepNewObjects({ objects, shapes }: DecodedSubgraph): void {
   let count = 0;
   for (let i = 0; i < objects.length; i++) {
     if (objects[i] === notMade || isProgramConstant(shapes[i]!)) continue;
@@ -124,7 +124,7 @@ function keepNewObjects({ objects, shapes }: DecodedGroup): void {
 }
 
 /** Call it when the objects have all their stored fields: makes volatile fields, and freezes what was frozen. */
-export function completeGroup({ objects, shapes }: StoredGroup): void {
+export function completeSubgraph({ objects, shapes }: StoredSubgraph): void {
   for (let i = 0; i < objects.length; i++) {
     const object = objects[i]!;
     const shape = shapes[i]!;
@@ -135,8 +135,8 @@ export function completeGroup({ objects, shapes }: StoredGroup): void {
   for (let i = 0; i < objects.length; i++) if (shapes[i]!.integrity !== 0) restoreIntegrity(objects[i]!, shapes[i]!);
 }
 
-/** Lets the barrier see writes to a group that is only read. Its objects get no IDs, so they are not part of the heap. */
-export function watchGroup({ objects, shapes }: StoredGroup): void {
+/** Lets the barrier see writes to a subgraph that is only read. Its objects get no IDs, so they are not part of the heap. */
+export function watchSubgraph({ objects, shapes }: StoredSubgraph): void {
   for (let i = 0; i < objects.length; i++) mark(objects[i]!, 0, shapes[i]!);
   forgetLast();
 }

@@ -1,8 +1,8 @@
 /**
- * Serialises a *group*, the objects of a key that goes to sleep, as an *image*: bytes that can be read without the rest
- * of the heap (loading/group-reader.ts). It has the layout of a patch whose new root is an array of the group's roots
+ * Serialises a *subgraph*, the objects of a key that goes to sleep, as an *image*: bytes that can be read without the rest
+ * of the heap (loading/subgraph-reader.ts). It has the layout of a patch whose new root is an array of the subgraph's roots
  * (patch-writer.ts). Its IDs count from 1, and its shapes have the numbers of the heap's log, which keeps each shape
- * that an image uses. An object that the group shares with others stays in the heap, and the image has only its number.
+ * that an image uses. An object that the subgraph shares with others stays in the heap, and the image has only its number.
  */
 import { tag } from "../../codec/tags.ts";
 import type { Writer } from "../../codec/writer.ts";
@@ -10,17 +10,17 @@ import type { SnapshottedHeap } from "./heap-snapshot.ts";
 import { idOf, mark, shapeIn } from "../objects/mark.ts";
 import type { Shape } from "../objects/shapes.ts";
 import { sleepingShape } from "../objects/sleeping-shape.ts";
-import { GroupMembers } from "./group-members.ts";
+import { SubgraphMembers } from "./subgraph-members.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { refuseDetached } from "./storable-shape.ts";
 
 const noShared: ReadonlyMap<number, object> = new Map();
 
-export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
-  #members = new GroupMembers();
+export class SubgraphImageWriter extends ImageWriter<SnapshottedHeap> {
+  #members = new SubgraphMembers();
   #shapes: readonly Shape[] = [];
   #own: object[] = [];
-  /** Whether the children of a constant or of an encoded value are being written. Other groups may have copies of them. */
+  /** Whether the children of a constant or of an encoded value are being written. Other subgraphs may have copies of them. */
   #isInCopy = false;
   #copies: boolean[] = [];
   #shared = new Map<number, object>();
@@ -33,7 +33,7 @@ export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
   }
 
   /**
-   * Appends the image to the writer, and returns the objects that belong to the group. Undefined if one of them has an untracked write,
+   * Appends the image to the writer, and returns the objects that belong to the subgraph. Undefined if one of them has an untracked write,
    * which a turn must log first.
    */
   write(writer: Writer, roots: readonly object[]): object[] | undefined {
@@ -55,7 +55,7 @@ export class GroupImageWriter extends ImageWriter<SnapshottedHeap> {
       if (!(error instanceof Refused)) throw error;
       return undefined;
     } finally {
-      this.#members = new GroupMembers();
+      this.#members = new SubgraphMembers();
       this.#isInCopy = false;
     }
   }

@@ -1,17 +1,17 @@
 /**
- * Makes and fills the objects in the *image of a group*, the serialised objects of a sleeping key (images/group-image.ts).
+ * Makes and fills the objects in the *image of a subgraph*, the serialised objects of a sleeping key (images/subgraph-image.ts).
  * Such an image has only new objects, and their IDs, announcements and contents are all in the same order. So a list replaces the
  * tables that a recovery needs (image-reader.ts).
  */
 import type { Reader } from "../../codec/reader.ts";
 import { tag } from "../../codec/tags.ts";
-import { firstMemberId } from "../images/group-members.ts";
+import { firstMemberId } from "../images/subgraph-members.ts";
 import { minTotalLength, RepeatedStrings } from "../objects/repeated-strings.ts";
 import type { Shape, ShapeTable } from "../objects/shapes.ts";
 import { ContentReader, isProgramConstant } from "./content-reader.ts";
 import { EmptyObjects } from "./empty-objects.ts";
 
-export interface DecodedGroup {
+export interface DecodedSubgraph {
   readonly roots: object[];
   /** In the order of their IDs, with the program's constants and without the array of the roots. */
   readonly objects: object[];
@@ -24,13 +24,13 @@ export type FindShared = (number: number) => object | undefined;
 /** Takes the place of an object that is announced, but not made. */
 export const notMade: object = Object.freeze({});
 
-const noGroup: DecodedGroup = { roots: [], objects: [], shapes: [] };
+const noSubgraph: DecodedSubgraph = { roots: [], objects: [], shapes: [] };
 
-export class GroupDecoder extends ContentReader {
+export class SubgraphDecoder extends ContentReader {
   readonly #table: ShapeTable;
   readonly #findShared: FindShared;
   readonly #empty = new EmptyObjects();
-  #group: DecodedGroup = noGroup;
+  #subgraph: DecodedSubgraph = noSubgraph;
   /** Only a large image has this table. */
   #strings: RepeatedStrings | undefined;
 
@@ -40,16 +40,16 @@ export class GroupDecoder extends ContentReader {
     this.#findShared = findShared;
   }
 
-  decode(reader: Reader): DecodedGroup {
-    const group: DecodedGroup = { roots: [], objects: [], shapes: [] };
-    this.#group = group;
+  decode(reader: Reader): DecodedSubgraph {
+    const subgraph: DecodedSubgraph = { roots: [], objects: [], shapes: [] };
+    this.#subgraph = subgraph;
     if (reader.remaining > minTotalLength) this.#strings = new RepeatedStrings();
     try {
       this.#readHead(reader);
-      this.readGroup(reader, group);
-      return group;
+      this.readSubgraph(reader, subgraph);
+      return subgraph;
     } finally {
-      this.#group = noGroup;
+      this.#subgraph = noSubgraph;
       this.#strings = undefined;
     }
   }
@@ -58,10 +58,10 @@ export class GroupDecoder extends ContentReader {
   #readHead(reader: Reader): void {
     const hasRoot = reader.u8() === 1 && reader.u8() === tag.newObject && reader.uint() === 1;
     if (!hasRoot || this.#readShape(reader).kind !== "denseArray" || reader.uint() !== 0)
-      reader.fail("not the image of a group");
+      reader.fail("not the image of a subgraph");
   }
 
-  protected readGroup(reader: Reader, { roots, objects, shapes }: DecodedGroup): void {
+  protected readSubgraph(reader: Reader, { roots, objects, shapes }: DecodedSubgraph): void {
     for (let left = reader.count(); left > 0; left--) roots.push(this.readSlot(reader) as object);
     // The loop also visits the objects that it adds.
     for (let i = 0; i < objects.length; i++) {
@@ -76,7 +76,7 @@ export class GroupDecoder extends ContentReader {
   /** The log has defined all shapes that an image uses. */
   #readShape(reader: Reader): Shape {
     const head = reader.uint();
-    if (head % 2 === 1) reader.fail("the image of a group defines a shape");
+    if (head % 2 === 1) reader.fail("the image of a subgraph defines a shape");
     return this.#table.at(head / 2) ?? reader.fail(`shape ${head / 2} is not defined`);
   }
 
@@ -87,13 +87,13 @@ export class GroupDecoder extends ContentReader {
 
   protected override readReference(reader: Reader): object {
     const id = reader.uint();
-    return this.#group.objects[id - firstMemberId] ?? reader.fail(`object ${id} is not known`);
+    return this.#subgraph.objects[id - firstMemberId] ?? reader.fail(`object ${id} is not known`);
   }
 
   protected override readAnnouncement(reader: Reader): object {
-    const { objects, shapes } = this.#group;
+    const { objects, shapes } = this.#subgraph;
     const index = reader.uint() - firstMemberId;
-    if (index !== objects.length) reader.fail("the objects of a group are out of order");
+    if (index !== objects.length) reader.fail("the objects of a subgraph are out of order");
     const shape = this.#readShape(reader);
     shapes.push(shape);
     // A typed array has its ID before its buffer, but is made after it.

@@ -1,4 +1,4 @@
-/** Numbers the objects in the image of a group while it is written (group-image.ts, copy-image.ts). */
+/** Numbers the objects in the image of a subgraph while it is written (subgraph-image.ts, copy-image.ts). */
 import type { Shape } from "../objects/shapes.ts";
 
 /** The array of the roots has the ID 1, and is no member. */
@@ -7,7 +7,7 @@ export const firstMemberId = 2;
 /** Most keys have a few objects, and searching so short a list is faster than building a Map. */
 const maxSearched = 64;
 
-export class GroupMembers {
+export class SubgraphMembers {
   /** In the order of their IDs. */
   readonly objects: object[] = [];
   readonly shapes: Shape[] = [];

@@ -1,5 +1,5 @@
 /**
- * Changes primitive fields in the *image of a group*, the serialised objects of a sleeping key (images/group-image.ts),
+ * Changes primitive fields in the *image of a subgraph*, the serialised objects of a sleeping key (images/subgraph-image.ts),
  * for a tool that has no program. The objects never enter the heap. They keep their shapes, so the new image needs no
  * shape that the log lacks.
  */
@@ -8,10 +8,10 @@ import { tag } from "../../codec/tags.ts";
 import { Writer } from "../../codec/writer.ts";
 import { type ImagedHeap, ImageWriter } from "../images/image-writer.ts";
 import type { Shape } from "../objects/shapes.ts";
-import { GroupDecoder } from "./group-decoder.ts";
+import { SubgraphDecoder } from "./subgraph-decoder.ts";
 
-export class GroupEditor extends ImageWriter {
-  readonly #decoder: GroupDecoder;
+export class SubgraphEditor extends ImageWriter {
+  readonly #decoder: SubgraphDecoder;
   #roots: readonly object[] = [];
   /** The objects of the image that was read last. */
   readonly #shapeOf = new Map<object, Shape>();
@@ -22,7 +22,7 @@ export class GroupEditor extends ImageWriter {
 
   constructor(heap: ImagedHeap) {
     super(new Writer(4096), heap);
-    this.#decoder = new GroupDecoder(heap.shapes, (number) => {
+    this.#decoder = new SubgraphDecoder(heap.shapes, (number) => {
       const placeholder = {};
       this.#placeholders.set(placeholder, number);
       return placeholder;
