@@ -8,12 +8,13 @@
  *
  * The text is only compared. Turns run on the state itself.
  */
+import { DurablePromise } from "../../async/durable-promise.ts";
 import { refAddress } from "../../codec/ref-value.ts";
 import { shownAs } from "../../codec/value-codec.ts";
 import { asRecovered } from "../../heap/classes/encoded-values.ts";
 import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { isTrackingMethod } from "../../heap/changes/tracked-collections.ts";
-import { DeadLetter, EffectState, NodeState, type ReplyState, TimerState } from "../../turn/state/node-state.ts";
+import { DeadLetter, EffectState, NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { isOpaque } from "./volatile-fields.ts";
 import { idOf, shapeIn } from "../../heap/objects/mark.ts";
@@ -298,6 +299,7 @@ function leftOut(object: object): string | undefined {
   if (object instanceof TimerState) return "id";
   if (object instanceof EffectState) return "key";
   if (object instanceof SuspendedCall) return "args";
+  if (object instanceof ReplyState || object instanceof DurablePromise) return "at";
   // A stack trace says where the error was thrown, not which error it is.
   return object instanceof Error ? "stack" : undefined;
 }

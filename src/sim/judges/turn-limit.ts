@@ -10,6 +10,7 @@ import { childrenOfObject } from "../../heap/heap.ts";
 import { moduleWrites } from "../../heap/module-writes.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { handlerOf, taskOf, type TurnInput } from "../../turn/contract/turn-input.ts";
+import { DurablePromise } from "../../async/durable-promise.ts";
 import { type NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { everyService, wholeTables } from "../world/whole-state.ts";
 import { SuspendedCall } from "../../turn/state/suspended-call.ts";
@@ -169,6 +170,7 @@ function fingerprintOf(root: object): { readonly hash: string; readonly values: 
 function isSerialNumber(object: object, label: string): boolean {
   if (object instanceof TimerState) return label === ".id" || label === ".dueAt";
   if (object instanceof SuspendedCall) return label === ".since";
+  if (label === ".at") return object instanceof ReplyState || object instanceof DurablePromise;
   if (label !== ".call") return false;
   const { kind } = object as { readonly kind?: unknown };
   const isOrigin = kind === "node" || kind === "local";

@@ -4,7 +4,8 @@
  * in the same heap as the user's objects and persist like them. This file is not compiled, so every write to them
  * outside the helpers of `turn/` goes through `touch`.
  */
-import { awaited, type DurablePromise, pending } from "../../async/durable-promise.ts";
+import { runningFrame } from "../../async/call-frame.ts";
+import { awaited, type DurablePromise, isOutcomeNeeded, pending } from "../../async/durable-promise.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { splitHandler } from "../../base/service-key.ts";
@@ -250,11 +251,14 @@ export class ReplyState {
   declare reader?: BatchReader;
   /** The trace of the turn that made the call (TurnTracer). Absent unless the program is traced. */
   declare trace?: string;
+  /** The node time at which the call was made, or the event was first awaited. Releases before 0.8.0 do not set it. */
+  declare at?: number;
 
-  constructor(call: number, node: string, what: string) {
+  constructor(call: number, node: string, what: string, at?: number) {
     this.call = call;
     this.node = node;
     this.what = what;
+    if (at !== undefined) this.at = at;
   }
 
   get claimed(): boolean {
@@ -267,7 +271,10 @@ export class ReplyState {
   }
 
   [awaited](): DurablePromise {
-    return this.promise ?? turnOf("awaiting a reply").awaitReply(this);
+    if (this.promise === undefined) return turnOf("awaiting a reply").awaitReply(this);
+    const joiner = isOutcomeNeeded(this.promise) ? runningFrame() : undefined;
+    if (joiner !== undefined) touch(joiner.$result).at = turnOf("awaiting a reply").now;
+    return this.promise;
   }
 
   [Symbol.asyncIterator](): never {
@@ -569,6 +576,7 @@ export function declareTables(heap: Heap, state: NodeState): void {
 /** What the objects of the state ask of the turn in which they are used (running/active-turn.ts). */
 export interface StateTurn {
   readonly state: NodeState;
+  readonly now: number;
   readonly work: { ended(call: SuspendedCall, ok: boolean, value: unknown): void };
   readonly outputs: { dropEffect(effect: EffectState): void };
   readonly sends: { addEffect(effect: PendingEffect): void; removeEffect(effect: EffectState): void };

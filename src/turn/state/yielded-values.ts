@@ -81,6 +81,7 @@ export class YieldedValues {
     const written = touch(reply);
     written.promise = undefined;
     written.outcome = null;
+    written.at = turn.now;
     turn.sends.addEffect({ state: effect, reply });
     return turn.awaitReply(reply);
   }

@@ -120,7 +120,7 @@ function resumeByMessage(turn: ActiveTurn, { waiter, ok, value, promise }: Job):
   const frame = waiter as CallFrame;
   // The frame no longer waits for this promise if it was cancelled after the job was queued.
   if (frame.$awaits !== promise) return;
-  const reply = new ReplyState(turn.nextId(), "", "an operator");
+  const reply = new ReplyState(turn.nextId(), "", "an operator", turn.now);
   const again = new DurablePromise(reply);
   claim(reply, { promise: again });
   turn.state.calls.set(reply.call, reply);
