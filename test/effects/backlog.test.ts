@@ -5,8 +5,8 @@ import { test } from "node:test";
 import { app, effect, type EffectContext, type Messages, Service } from "maceken";
 import { nodeInternals } from "#maceken/node/node.js";
 import { Folder } from "../lib/harness.ts";
+import { started, type StartedNode } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
-import { started } from "./started-node.ts";
 
 /** The tries, as `id` or `id?` if they may have run before. */
 let tries: string[] = [];
@@ -50,7 +50,7 @@ class Org extends Service<typeof effects> {
 }
 
 const orgs = app({ version: 1 }).keyed("orgs/:org", Org).outside(effects);
-type Run = Awaited<ReturnType<typeof started<any>>>;
+type Run = StartedNode<any>;
 const orgOf = (run: Run, org: string): any => (run.node as any).client("orgs")(org);
 
 /** Asks for five effects, of which two begin and hang. Returns the tries of all five after the restart. */
@@ -65,15 +65,15 @@ async function triesAfterRestart(run: Run, name: string, meanwhile?: () => unkno
   return tries.sort().join(" ");
 }
 
-test("after a restart, only the effects that had a slot may have run, if their starts are marked", async (t) => {
-  const run = await started(t, orgs);
+test("after a restart, only the effects that had a slot may have run, if their starts are marked", async () => {
+  const run = await started(orgs);
   assert.equal(await triesAfterRestart(run, "marked"), "a? b? c d e");
   assert.equal(await triesAfterRestart(run, "marked"), "a? b? c d e");
   assert.equal(await triesAfterRestart(run, "unmarked"), "a? b? c? d? e?");
 });
 
-test("after a restore, all pending effects may have run, and later ones are exact again", async (t) => {
-  const run = await started(t, orgs);
+test("after a restore, all pending effects may have run, and later ones are exact again", async () => {
+  const run = await started(orgs);
   const restore = async (): Promise<void> => {
     renameSync(run.data, `${run.data}-copy`);
     const { stderr, code } = await new Folder().run("restore", `${run.data}-copy`, run.data);
@@ -83,16 +83,16 @@ test("after a restore, all pending effects may have run, and later ones are exac
   assert.equal(await triesAfterRestart(run, "marked"), "a? b? c d e");
 });
 
-test("the mark of an effect shares the sync of the turn that asks for it", async (t) => {
-  const run = await started(t, orgs);
+test("the mark of an effect shares the sync of the turn that asks for it", async () => {
+  const run = await started(orgs);
   [tries, hangs] = [[], true];
   await orgOf(run, "acme").send("marked", "a");
   const { executed, durable } = nodeInternals(run.node).kernel.view;
   assert.deepEqual([tries, durable], [["a"], executed]);
 });
 
-test("an operator pauses the effects of one owner, also across a restart", async (t) => {
-  const run = await started(t, orgs);
+test("an operator pauses the effects of one owner, also across a restart", async () => {
+  const run = await started(orgs);
   [tries, hangs] = [[], false];
   const command = (action: string, names: string[], owner: string) =>
     run.command({ command: `effects ${action}`, names, owner });
@@ -113,7 +113,7 @@ test("an operator pauses the effects of one owner, also across a restart", async
 });
 
 for (const isDirect of [true, false])
-  test(`more loops than there are slots use their own effect ${isDirect ? "in their bodies" : "through a message"}`, async (t) => {
-    const run = await started(t, orgs);
+  test(`more loops than there are slots use their own effect ${isDirect ? "in their bodies" : "through a message"}`, async () => {
+    const run = await started(orgs);
     assert.deepEqual(await orgOf(run, "acme").importAll(20, isDirect), Array(20).fill(2));
   });

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, type EffectContext, type Messages, Service } from "maceken";
 import { nodeInternals } from "#maceken/node/node.js";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
-import { started } from "./started-node.ts";
 import { generators, Reader, readers, upTo } from "./reader.ts";
 
-test("a held loop gets its batch again when an operator retries it, and each value once", async (t) => {
-  const run = await started(t, readers);
+test("a held loop gets its batch again when an operator retries it, and each value once", async () => {
+  const run = await started(readers);
   const reader = run.node.client("readers")("ann");
   Reader.bugAt = 300;
   reader.held(1_000).catch(() => {});
@@ -106,9 +106,9 @@ const jobs = app({ version: 1, failure: "hold" })
   .service("job", () => new Job())
   .outside(effects);
 
-test("an effect keeps its number and key, shows `last`, and goes on behind it after a restart and a retry", async (t) => {
+test("an effect keeps its number and key, shows `last`, and goes on behind it after a restart and a retry", async () => {
   tries.length = 0;
-  const run = await started(t, jobs);
+  const run = await started(jobs);
   const seen = async () => (await run.node.client("job").seen()).join();
   const step = async (next: string) => {
     script.push(next);
@@ -131,7 +131,7 @@ test("an effect keeps its number and key, shows `last`, and goes on behind it af
   await until(
     "the loop has ended",
     async () => (await seen()) === "a,b,c,d,e,cancelled",
-    () => run.notes.join("\n"),
+    () => JSON.stringify(run.notes),
   );
   assert.deepEqual(tries, [
     [undefined, false, first!.key],
@@ -141,9 +141,9 @@ test("an effect keeps its number and key, shows `last`, and goes on behind it af
   assert.deepEqual(await run.effects(), []);
 });
 
-test("an effect that is found at a start may have run, and one that is cancelled while it runs leaves a note", async (t) => {
+test("an effect that is found at a start may have run, and one that is cancelled while it runs leaves a note", async () => {
   tries.length = 0;
-  const run = await started(t, jobs);
+  const run = await started(jobs);
   await run.node.client("job").echo("hello");
   await run.node.client("job").buy();
   await until("the first try", () => tries.length === 1);
@@ -151,7 +151,10 @@ test("an effect that is found at a start may have run, and one that is cancelled
   await until("the second try", () => tries.length === 2);
   assert.deepEqual(tries, [[false], [true]]);
   await run.node.client("job").stop();
-  const notes = () => run.notes.filter((note) => note.includes(" with the idempotency key "));
+  const notes = () =>
+    run.notes
+      .map(({ level, message }) => `${level} ${message}`)
+      .filter((note) => note.includes(" with the idempotency key "));
   await until("the note", () => notes().length > 0);
   assert.match(
     notes().join("\n"),
@@ -161,7 +164,7 @@ test("an effect that is found at a start may have run, and one that is cancelled
 });
 
 test("a value costs no more log in a long answer than in a short one, and the arguments are written once", async (t) => {
-  const run = await started(t, jobs);
+  const run = await started(jobs);
   const { counters } = nodeInternals(run.node).log!;
   const prompt = "a long conversation ".repeat(1_000);
   const bytesOf = async (count: number): Promise<number> => {

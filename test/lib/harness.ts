@@ -2,15 +2,16 @@
  * A folder with an app in it and the command line run on it as its own process, as users do. The folder finds the package
  * through a link in its node_modules.
  */
-import { fork, spawn, type ChildProcess } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { fileURLToPath } from "node:url";
-import { type Ended, Started } from "../lib/started.ts";
-import { until } from "../lib/until.ts";
+import { postAndRead, type HttpAnswer } from "./post.ts";
+import { Processes } from "./processes.ts";
+import { type Ended, Started } from "./started.ts";
+import { until } from "./until.ts";
 
 export { type Ended, Started };
 
@@ -38,7 +39,7 @@ const asking = [
 ];
 
 /** test/lib/services.ts as a module of a program, which imports it as "./services.ts". */
-export const servicesModule = readFileSync(new URL("../lib/services.ts", import.meta.url), "utf8").replace(
+export const servicesModule = readFileSync(new URL("./services.ts", import.meta.url), "utf8").replace(
   "#maceken/index.js",
   "maceken",
 );
@@ -69,7 +70,7 @@ export default app({ version: 1 }).service("bank", () => new Bank());
 
 export class Folder {
   readonly path = mkdtempSync(join(tmpdir(), "maceken-cli-"));
-  readonly #children = new Set<ChildProcess>();
+  readonly #processes = new Processes();
   #asks: Started | undefined;
   #asked: Promise<unknown> = Promise.resolve();
 
@@ -78,11 +79,8 @@ export class Folder {
     symlinkSync(root, join(this.path, "node_modules/maceken"));
     this.write("package.json", '{ "name": "shop", "type": "module" }');
     this.write("bank.ts", bankApp);
-    after(async () => {
-      for (const child of this.#children) child.kill("SIGKILL");
-      // The parts of a killed parent may write for a moment longer. Unlike `rmSync`, `rm` lists the folder again when it retries.
-      await rm(this.path, { recursive: true, force: true, maxRetries: 10 });
-    });
+    // The parts of a killed parent may write for a moment longer. Unlike `rmSync`, `rm` lists the folder again when it retries.
+    after(() => rm(this.path, { recursive: true, force: true, maxRetries: 10 }));
   }
 
   write(name: string, text: string): void {
@@ -99,20 +97,8 @@ export class Folder {
 
   /** `prefix`: a command that runs the rest of its arguments. */
   start(args: readonly string[], env: Record<string, string> = {}, prefix: readonly string[] = []): Started {
-    const { DEBUG: _, ...inherited } = process.env;
-    const [command, ...rest] = [...prefix, process.execPath, main, ...args];
-    const child = spawn(command!, rest, {
-      cwd: this.path,
-      stdio: ["ignore", "pipe", "pipe"],
-      env: { ...inherited, ...env },
-    });
-    return new Started(this.#killedAfter(child));
-  }
-
-  #killedAfter(child: ChildProcess): ChildProcess {
-    this.#children.add(child);
-    child.on("exit", () => this.#children.delete(child));
-    return child;
+    const options = { cwd: this.path, env: { DEBUG: undefined, ...env } };
+    return this.#processes.start([...prefix, process.execPath, main, ...args], options);
   }
 
   /** Runs a command that ends by itself. */
@@ -135,9 +121,11 @@ export class Folder {
   }
 
   #startAsks(): Started {
-    const { DEBUG: _, ...env } = process.env;
-    const child = fork(oneProcess, { cwd: this.path, stdio: ["ignore", "pipe", "pipe", "ipc"], execArgv: [], env });
-    return new Started(this.#killedAfter(child));
+    const options = { cwd: this.path, env: { DEBUG: undefined } };
+    return this.#processes.start([process.execPath, oneProcess], {
+      ...options,
+      stdio: ["ignore", "pipe", "pipe", "ipc"],
+    });
   }
 }
 
@@ -164,11 +152,6 @@ export async function callOnceStarted(url: string, path: string, ...args: unknow
   return answer;
 }
 
-export async function call(url: string, path: string, ...args: unknown[]): Promise<{ status: number; body: any }> {
-  const response = await fetch(url + path, {
-    method: "POST",
-    headers: { "content-type": "application/json" },
-    body: JSON.stringify(args),
-  });
-  return { status: response.status, body: await response.json() };
+export function call(url: string, path: string, ...args: unknown[]): Promise<HttpAnswer> {
+  return postAndRead(url + path, args);
 }

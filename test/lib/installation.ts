@@ -2,24 +2,23 @@
  * The programs that were written for a release (test/fixtures/programs), with a release or the newest build installed as a stranger has it; only what
  * the package depends on comes out of this tree's node_modules. Nodes run as processes of their own and are ended with the test.
  */
-import { execFileSync, spawn, type ChildProcess } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
 import { fileURLToPath } from "node:url";
-import { Started } from "./harness.ts";
+import { postAndRead, type HttpAnswer } from "./post.ts";
+import { Processes } from "./processes.ts";
+import type { Started } from "./started.ts";
 import type { Release } from "../fixtures/releases.ts";
-import { linkedProject, packInto, removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { linkedProject, packInto, removeDirectory, temporaryDirectory } from "./consumer-project.ts";
+
+export type { HttpAnswer };
 
 const fixtures = fileURLToPath(new URL("../fixtures/", import.meta.url));
 
 /** Far above what anything here takes on a busy machine. */
 const patienceMs = 60_000;
-
-export interface HttpAnswer {
-  readonly status: number;
-  readonly body: any;
-}
 
 export interface RunningNode {
   readonly process: Started;
@@ -32,7 +31,7 @@ export class Installation {
   readonly directory: string;
   /** What its processes find in their environment, beside that of this process. */
   readonly env: Record<string, string> = {};
-  readonly #children = new Set<ChildProcess>();
+  readonly #processes = new Processes();
 
   /** `version`: of the release whose programs it has. */
   constructor(build: Release | "newest", version: string) {
@@ -42,10 +41,7 @@ export class Installation {
     const { dependencies } = JSON.parse(manifest) as { dependencies: Record<string, string> };
     linkedProject(this.directory, { file }, [...Object.keys(dependencies), "pg", "zod"]);
     cpSync(join(fixtures, "programs", version), this.directory, { recursive: true });
-    after(() => {
-      for (const child of this.#children) child.kill("SIGKILL");
-      removeDirectory(this.directory);
-    });
+    after(() => removeDirectory(this.directory));
   }
 
   /** `maceken …`, or a program of Node's. */
@@ -53,15 +49,8 @@ export class Installation {
     const isProgram = args[0]!.startsWith("-");
     const command = isProgram ? args : [join(this.directory, "node_modules/maceken/dist/bundle/main.js"), ...args];
     // A test runner within this one is to be none of its kind.
-    const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-    const child = spawn(process.execPath, command, {
-      cwd: this.directory,
-      stdio: ["ignore", "pipe", "pipe"],
-      env: { ...env, ...this.env },
-    });
-    this.#children.add(child);
-    child.on("exit", () => this.#children.delete(child));
-    return new Started(child);
+    const env = { NODE_TEST_CONTEXT: undefined, ...this.env };
+    return this.#processes.start([process.execPath, ...command], { cwd: this.directory, env });
   }
 
   /** `maceken run`. Without `data`, the log is where the options say. */
@@ -82,15 +71,8 @@ export async function whenReady(started: Started): Promise<RunningNode> {
   return {
     process: started,
     ready,
-    async post(path, args, headers = {}) {
-      const response = await fetch(`http://127.0.0.1:${ready.http.port}/${path}`, {
-        method: "POST",
-        headers: { "content-type": "application/json", ...headers },
-        body: JSON.stringify(args),
-        signal: AbortSignal.timeout(patienceMs),
-      });
-      return { status: response.status, body: await response.json() };
-    },
+    post: (path, args, headers) =>
+      postAndRead(`http://127.0.0.1:${ready.http.port}/${path}`, args, headers, patienceMs),
     kill: () => started.kill("SIGKILL"),
   };
 }

@@ -11,10 +11,10 @@ import { type KernelOptions, type MemoryVerdict, noPeers } from "#maceken/kernel
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { PlainSortedFiles } from "../lib/kernel-world/plain-sorted-files.ts";
-import type { SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
-import { sortedFileNumbers, sortedPath } from "../lib/kernel-world/sorted-storage.ts";
-import { KernelWorld } from "../lib/kernel-world/world.ts";
+import { PlainSortedFiles } from "./kernel-world/plain-sorted-files.ts";
+import type { SimulatedNode } from "./kernel-world/simulated-node.ts";
+import { sortedFileNumbers, sortedPath } from "./kernel-world/sorted-storage.ts";
+import { KernelWorld } from "./kernel-world/world.ts";
 
 export type KernelSetting = Partial<
   Pick<KernelOptions, "limits" | "sleepsNow" | "audit" | "random" | "memory" | "programHash" | "helpersHash">

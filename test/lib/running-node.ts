@@ -1,9 +1,9 @@
 /** A process of `maceken run` for campaigns and benchmarks, whose programs lie in this repository, and the operators' commands for it. */
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { promisify } from "node:util";
 import { repository } from "./consumer-project.ts";
-import { Started } from "./started.ts";
+import { Started, spawnPiped } from "./started.ts";
 
 // The shared services must use the same build as the command.
 const maceken = ["--conditions=maceken-bundle", "dist/bundle/main.js"];
@@ -25,10 +25,7 @@ export class RunningNode extends Started {
   constructor(args: readonly string[], { engine = [], env = process.env, detached = false, tree }: RunOptions) {
     // Under a test runner, the default audit would remember every field.
     const command = [...engine, ...maceken, "run", ...args, "--audit", "rolling"];
-    super(
-      spawn(process.execPath, command, { cwd: tree ?? repository, env, detached, stdio: ["ignore", "pipe", "pipe"] }),
-      20_000,
-    );
+    super(spawnPiped([process.execPath, ...command], { cwd: tree ?? repository, env, detached }), 20_000);
     this.#env = env;
   }
 

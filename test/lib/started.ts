@@ -1,5 +1,5 @@
 /** A process that a test has started: its output, waiting for a text in it, and its end. */
-import type { ChildProcess } from "node:child_process";
+import { type ChildProcess, spawn, type SpawnOptions } from "node:child_process";
 import { performance } from "node:perf_hooks";
 import { clearTimeout, setTimeout } from "node:timers";
 import { patienceMs } from "./until.ts";
@@ -8,6 +8,12 @@ export interface Ended {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
+}
+
+/** Spawns a process for `Started`. `env` is added to this process's environment, and undefined removes a variable. */
+export function spawnPiped([program, ...args]: readonly string[], options: SpawnOptions = {}): ChildProcess {
+  const env = { ...process.env, ...options.env };
+  return spawn(program!, args, { stdio: ["ignore", "pipe", "pipe"], ...options, env });
 }
 
 export class Started {

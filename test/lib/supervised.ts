@@ -3,6 +3,7 @@ import { after } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { Folder, servicesModule, type Started } from "./harness.ts";
 import { freePorts } from "./free-ports.ts";
+import { post } from "./post.ts";
 
 /** Nobody waits longer than this for ten runs, on a machine that does much else. */
 const withinMs = 400_000;
@@ -61,8 +62,7 @@ export class Supervised {
 
   /** With a key, but for what only reads: an answer may be lost with the process. Not yet answered is undefined. */
   async ask(key: string, method: string, ...args: unknown[]): Promise<{ status: number; body: any } | undefined> {
-    const headers = { "content-type": "application/json", ...(key === "" ? {} : { "idempotency-key": key }) };
-    const response = await fetch(`${this.url}/shop/${method}`, { method: "POST", headers, body: JSON.stringify(args) });
+    const response = await post(`${this.url}/shop/${method}`, args, key === "" ? {} : { "idempotency-key": key });
     return response.status === 503 ? undefined : { status: response.status, body: await response.json() };
   }
 
