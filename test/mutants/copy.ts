@@ -25,7 +25,7 @@ export function copyWith(mutant: Mutant | undefined): string {
     join(directory, "dist"),
     (path) => /\.js$|\/compiler-version$/.test(path) && path !== skipped,
   );
-  for (const tests of ["check", "kernel-checking", "lib", "log", "mutants", "sim", "sleep"])
+  for (const tests of ["check", "kernel-checking", "keys", "lib", "log", "mutants", "sim"])
     copyInto(join(root, "test", tests), join(directory, "test", tests), (path) => path.endsWith(".ts"));
   copyFileSync(join(root, "package.json"), join(directory, "package.json"));
   symlinkSync(join(root, "node_modules"), join(directory, "node_modules"), "dir");
