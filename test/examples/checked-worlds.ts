@@ -115,7 +115,7 @@ export const checkedWorlds: readonly CheckedWorld[] = [
   {
     name: "marketplace, two lots and two bidders",
     what: "marketplace/small-world.ts",
-    expected: { states: 45_506, depth: 32 },
+    expected: { states: 95_682, depth: 44 },
     takes: "long",
   },
   {

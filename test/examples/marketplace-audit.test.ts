@@ -192,7 +192,7 @@ test("every claim of the audit can be broken by one of the damages above", () =>
 test("what is pending is said, and nothing is when all is done", () => {
   const evidence = soundEvidence();
   assert.deepEqual(pending((evidence as Evidence).books), []);
-  evidence.books.auction.lots[0]!.state = "paid";
+  evidence.books.auction.lots[0]!.state = "sold";
   evidence.books.bank.holds.push({ account: "ada", cents: 1 });
   evidence.books.traders[0]!.waiting = true;
   assert.deepEqual(pending((evidence as Evidence).books), ["unshipped lots 1", "holds 1", "waiting traders 1"]);

@@ -41,8 +41,8 @@ export interface BidAnswer {
   readonly price: number;
 }
 
-/** A lot's way: open, then unsold, or sold, paid, shipped. */
-export type LotState = "open" | "unsold" | "sold" | "paid" | "shipped";
+/** A lot's way: open, then unsold, or sold and then shipped. */
+export type LotState = "open" | "unsold" | "sold" | "shipped";
 
 export interface AuctionAudit {
   readonly lots: readonly (LotView & {

@@ -1,14 +1,14 @@
 /**
- * An auction house. Shows a conversation with other owners' nodes: a bid is answered after the bank was asked, a lot closes by a durable timer, and
- * what must happen once (payment, shipment) is simply written once. The handlers wait with `await`, over any crash. There is no retry, no time-out
- * and no check for duplicates here, because messages are handled exactly once.
+ * An auction house. Shows a conversation with other owners' nodes: a bid is answered after the bank was asked, and a
+ * lot closes by a durable timer. The handlers wait with `await`, over any crash. There is no retry, no time-out and no
+ * check for duplicates here, because messages are handled exactly once.
  */
 import { app, ref, Rejection, Service, type Messages, type Ref, type Serves } from "maceken";
 import { account, cents, type BankApi } from "../bank/api.ts";
-import type { ShipperApi } from "../shipper/api.ts";
 import { lotId, openForMs, title } from "./api.ts";
 import type { AuctionApi, AuctionAudit, AuctionRefusal, BidAnswer, BidResult, LotFollower, LotView } from "./api.ts";
 import { Lot } from "./lot.ts";
+import { Sale } from "./sale.ts";
 
 export class AuctionHouse extends Service implements Serves<AuctionApi> {
   static readonly messages: Messages<AuctionHouse, AuctionApi> = {
@@ -20,16 +20,14 @@ export class AuctionHouse extends Service implements Serves<AuctionApi> {
   };
 
   readonly #bank: Ref<BankApi>;
-  readonly #shipper: Ref<ShipperApi>;
   readonly #lots = new Map<string, Lot>();
   readonly #followers = new Set<Ref<LotFollower>>();
   readonly #answers: Record<BidResult, number> = { accepted: 0, outbid: 0, rejected: 0, closed: 0 };
   #waiting = 0;
 
-  constructor(bank: Ref<BankApi>, shipper: Ref<ShipperApi>) {
+  constructor(bank: Ref<BankApi>) {
     super();
     this.#bank = bank;
-    this.#shipper = shipper;
   }
 
   openLot(title: string, seller: string, openForMs: number): string {
@@ -68,10 +66,7 @@ export class AuctionHouse extends Service implements Serves<AuctionApi> {
     lot.state = lot.best === null ? "unsold" : "sold";
     this.#announce(lot);
     if (lot.best === null) return;
-    const { hold, bidder } = lot.best;
-    await this.#bank.capture(hold, lot.seller, lot.id);
-    lot.state = "paid";
-    lot.label = await this.#shipper.ship({ lot: lot.id, title: lot.title, recipient: bidder });
+    lot.label = await ref(Sale, lot.id).settle(lot.title, lot.seller, lot.best);
     lot.state = "shipped";
   }
 
@@ -113,7 +108,6 @@ export class AuctionHouse extends Service implements Serves<AuctionApi> {
 
 const refusal = (message: string, details: AuctionRefusal) => new Rejection(message, details);
 
-export default app({ version: 1, defaults: "0.8" }).service(
-  "house",
-  () => new AuctionHouse(ref<BankApi>("bank/bank"), ref<ShipperApi>("shipper/shipper")),
-);
+export default app({ version: 1, defaults: "0.8" })
+  .service("house", () => new AuctionHouse(ref<BankApi>("bank/bank")))
+  .keyed("sales/:lot", Sale);

@@ -1,6 +1,7 @@
 /**
  * What the shipper publishes.
  */
+import type { ServiceKind } from "maceken";
 import { z } from "zod";
 
 export const parcel = z.object({ lot: z.string().min(1).max(64), title: z.string(), recipient: z.string() });
@@ -11,9 +12,17 @@ export interface Parcel {
   readonly recipient: string;
 }
 
-export interface ShipperApi {
+export interface ShipmentApi {
   /** Answers, when the parcel has its label, the label's file name. */
   ship(parcel: Parcel): string;
+}
+
+/** Each lot has its own shipment: `shipments/lot-7`. */
+export interface ShipperKinds {
+  shipments: ServiceKind<ShipmentApi, [lot: string]>;
+}
+
+export interface ShipperApi {
   audit(): ShipperAudit;
 }
 

@@ -66,8 +66,7 @@ export function readLabels(folder: string): Label[] {
 export function pending(books: Books): string[] {
   const counts = {
     "open lots": books.auction.lots.filter((lot) => lot.state === "open").length,
-    "unpaid lots": books.auction.lots.filter((lot) => lot.state === "sold").length,
-    "unshipped lots": books.auction.lots.filter((lot) => lot.state === "paid").length,
+    "unshipped lots": books.auction.lots.filter((lot) => lot.state === "sold").length,
     "bids at the bank": books.auction.waiting,
     holds: books.bank.holds.length,
     labels: books.shipper.parcels.filter((parcel) => parcel.label === null).length,
