@@ -1,9 +1,7 @@
 /** A real node in this process, and a writer of its archive that a test drives step by step. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after } from "node:test";
 import { ArchiveWriter } from "#maceken/archive/archive-writer.js";
 import { checkArchive } from "#maceken/archive/check-archive.js";
 import { fetchFiles, fetchMoment } from "#maceken/archive/fetch-moment.js";
@@ -22,12 +20,12 @@ import { writeSortedFile } from "#maceken/log/sorted/whole-file.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { identityName } from "#maceken/transport/identity-node.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { entriesOf } from "../log/sorted-harness.ts";
 import { MemoryStore } from "./memory-store.ts";
 import { appOf, Counter, Echo, Talker } from "../lib/services.ts";
 
-export const root = mkdtempSync(join(tmpdir(), "maceken-archive-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+export const root = scratchDirectory("archive");
 export const disk = new NodeDisk();
 export const day = 86_400_000;
 

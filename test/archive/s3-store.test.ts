@@ -3,16 +3,15 @@
  * made-up credentials, and a server on loopback that is told to misbehave.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import type { ServerResponse } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, afterEach, beforeEach, describe, test } from "node:test";
+import { afterEach, beforeEach, describe, test } from "node:test";
 import { S3Store } from "#maceken/archive/s3-store.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { S3Server, useS3 } from "./s3-server.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-s3-"));
-after(() => rmSync(root, { recursive: true }));
+const root = scratchDirectory("s3");
 let server: S3Server;
 
 const bytes = new Uint8Array([1, 2, 3]);

@@ -3,21 +3,18 @@
  * Amazon's client. With MACEKEN_S3, the URL of another one such as s3rver, which has the bucket `bucket`, that is tried too.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { openStore } from "#maceken/archive/archive-location.js";
 import type { ObjectStore } from "#maceken/archive/object-store.js";
 import { MaceKenError } from "#maceken/base/error.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { S3Server, useS3 } from "./s3-server.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-stores-"));
+const root = scratchDirectory("stores");
 const server = await S3Server.start();
-after(() => {
-  server.stop();
-  rmSync(root, { recursive: true, force: true });
-});
+after(() => server.stop());
 
 const isCode = (code: string) => (error: unknown) => error instanceof MaceKenError && error.code === code;
 

@@ -4,15 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { app, Rejection, Service, type MaceKenError, type Messages } from "maceken";
 import { always, call, check, world, type ClientCall, type Property } from "maceken/check";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const folder = temporaryDirectory("async-guide");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("async-guide");
 const blocks = modules(readDocument("docs/guide/await.md"));
 writeFiles(folder, {
   "package.json": '{ "type": "module" }',

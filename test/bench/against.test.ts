@@ -6,18 +6,18 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, posix } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { counterClientCase } from "../../bench/cases/counter.ts";
 import { bounceCase } from "../../bench/cases/bounce.ts";
 import { buildCommit } from "../../bench/lib/build-commit.ts";
 import { judge, versus, type Round } from "../../bench/lib/versus.ts";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
 import { sample } from "../lib/sample.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { importsOf } from "../lib/source-rules.ts";
 
-const folder = temporaryDirectory("against");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("against");
 
 /** Rounds of one slice each, in which a turn takes the new version so many times the processor time of the old one. */
 const rounds = (...factors: number[]): Round[] =>

@@ -1,9 +1,6 @@
 /** The suite runs and says what it promises to say. One case for a second: its figures are not judged here. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { bounceCase } from "../../bench/cases/bounce.ts";
 import { heapCase } from "../../bench/cases/heap.ts";
 import { compare } from "../../bench/lib/compare.ts";
@@ -13,9 +10,9 @@ import { runSuite } from "../../bench/lib/harness.ts";
 import { windowOf, type NodeSample } from "../../bench/lib/node-sample.ts";
 import { tableOf, type Results } from "../../bench/lib/report.ts";
 import { quantile } from "../../bench/lib/statistics.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const directory = mkdtempSync(join(tmpdir(), "maceken-bench-"));
-after(() => rmSync(directory, { recursive: true, force: true }));
+const directory = scratchDirectory("bench");
 let results: Results;
 
 test("a case gives figures with unit, spread, floor and sync policy", async () => {

@@ -1,24 +1,22 @@
 /** Goal: a publication continues after an interruption, and counts no run of a busy machine. Method: the runs and the load are made up. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { Publication, type PublicationPorts } from "../../bench/lib/publication.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const runs = { a: { args: "a" }, b: { args: "b" }, c: { args: "c" } };
 const all = Object.keys(runs);
 
-function opener(t: TestContext) {
-  const folder = mkdtempSync(join(tmpdir(), "maceken-publication-"));
-  t.after(() => rmSync(folder, { recursive: true }));
+function opener() {
+  const folder = scratchDirectory("publication");
   const recordFile = join(folder, "finished.json");
   return (ports: Partial<PublicationPorts> = {}) =>
     new Publication({ runs, version: "1", recordFile, busyCores: async () => 0, measure: () => true, ...ports });
 }
 
-test("runs stay due if they were interrupted or have failed, and become due with a new version or new arguments", async (t) => {
-  const open = opener(t);
+test("runs stay due if they were interrupted or have failed, and become due with a new version or new arguments", async () => {
+  const open = opener();
   await open().repeat(all);
   await assert.rejects(open({ measure: (name) => name === "a" || assert.fail("interrupted") }).repeat(all));
   assert.deepEqual(open().due, ["b", "c"]);
@@ -28,8 +26,8 @@ test("runs stay due if they were interrupted or have failed, and become due with
   assert.deepEqual(open({ version: "2" }).due, all);
 });
 
-test("a busy machine is refused, and so is a run at whose end it is busy", async (t) => {
-  const open = opener(t);
+test("a busy machine is refused, and so is a run at whose end it is busy", async () => {
+  const open = opener();
   const measured: string[] = [];
   const measure = (name: string) => measured.push(name) > 0;
   assert.ok((await open({ measure, busyCores: async () => 1 }).repeat(all)).wasBusy);

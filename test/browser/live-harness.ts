@@ -1,12 +1,12 @@
 /** Nodes in this process, and clients that listen to them. Everything ends with its test. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, type TestContext } from "node:test";
+import type { TestContext } from "node:test";
 import type { Live } from "#maceken/browser/browser.js";
 import { startNode, type App, type MaceNode } from "#maceken/index.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 export interface Running<S> {
@@ -17,8 +17,7 @@ export interface Running<S> {
   metric(name: string): Promise<number>;
 }
 
-const folder = mkdtempSync(join(tmpdir(), "maceken-live-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchDirectory("live");
 
 export const dataFolder = (): string => mkdtempSync(join(folder, "data-"));
 

@@ -20,20 +20,15 @@ import {
   standInModel,
 } from "../../create-maceken/with/agent/stand-in-model.ts";
 import { Browser, findBrowser } from "../lib/browser.ts";
-import {
-  installedProject,
-  packInto,
-  removeDirectory,
-  repository,
-  temporaryDirectory,
-} from "../lib/consumer-project.ts";
+import { installedProject, packInto, repository } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 const chromium = findBrowser();
 assert.ok(chromium !== undefined || process.env["CI"] === undefined, "Chromium is not installed");
 
-const root = temporaryDirectory("agent");
+const root = scratchDirectory("agent");
 const folder = join(root, "chat");
 const maceken = "node_modules/maceken/dist/bundle/maceken.js";
 const { NODE_TEST_CONTEXT: _, NODE_OPTIONS: __, MODEL_URL: ___, HOST: ____, CHAT_DATA: _____, ...env } = process.env;
@@ -44,7 +39,6 @@ before(async () => {
   await runNode([maceken, "new", "chat", "--with", "agent"], root);
   renameSync(join(root, "node_modules"), join(folder, "node_modules"));
 });
-after(() => removeDirectory(root));
 
 /** Returns what it has printed, and fails unless it ends with 0. */
 async function runNode(args: readonly string[], cwd = folder): Promise<string> {

@@ -9,8 +9,9 @@ import { get } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Browser, findBrowser } from "../lib/browser.ts";
-import { removeDirectory, repository, temporaryDirectory } from "../lib/consumer-project.ts";
+import { repository } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { lacksNext, NextProject } from "./next-project.ts";
 
 const chromium = findBrowser();
@@ -21,8 +22,7 @@ for (const framework of [undefined, "express", "hono", "next"]) {
   test(`a new project with ${framework ?? "no framework"}: orders wait while a node is killed, and are placed once`, {
     skip,
   }, async (t) => {
-    const made = temporaryDirectory("new");
-    t.after(() => removeDirectory(made));
+    const made = scratchDirectory("new");
     const options = framework === undefined ? [] : ["--with", framework];
     execFileSync(process.execPath, [join(repository, "dist/bundle/maceken.js"), "new", made, ...options]);
     await using project = new NextProject("new", made);

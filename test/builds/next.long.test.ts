@@ -7,8 +7,9 @@ import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { withoutSlowTurns } from "../lib/harness.ts";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { lacksNext as skip, NextProject } from "./next-project.ts";
 
 const files = {
@@ -146,7 +147,7 @@ export const node = await ((globalThis as any).node ??= startNode({ app, name: "
     await project.until("the new code runs", async () => /^sold 1\d{6} \d+ \d+ true v1$/.test(await get("/sell")));
   });
 
-  test(`next build ${bundler}: start, then standalone in another place, on the same data`, { skip }, async (t) => {
+  test(`next build ${bundler}: start, then standalone in another place, on the same data`, { skip }, async () => {
     const { project, port, get, post, sell } = await shop("build");
     await using _ = project;
     project.edit("next.config.mjs", "typescript:", 'output: "standalone", typescript:');
@@ -164,8 +165,7 @@ export const node = await ((globalThis as any).node ??= startNode({ app, name: "
     await later;
     await project.kill();
 
-    const elsewhere = temporaryDirectory("standalone");
-    t.after(() => removeDirectory(elsewhere));
+    const elsewhere = scratchDirectory("standalone");
     const output = join(project.folder, ".next/standalone");
     cpSync(output, elsewhere, { recursive: true, verbatimSymlinks: true });
     await project.serve(port, [join(elsewhere, "server.js")], { DATA: join(project.folder, "data") });

@@ -3,10 +3,9 @@
  * Method: a table with a row for each construct of TypeScript, Zod, Valibot and ArkType, and one app whose report is read.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { type } from "arktype";
 import * as v from "valibot";
@@ -17,9 +16,9 @@ import { unsupportedIn } from "#maceken/check/generate/shapes.js";
 import { firstParameterName, Sources } from "#maceken/check/generate/sources.js";
 import { noHints, valuesOfShape } from "#maceken/check/generate/values.js";
 import { app, Service } from "#maceken/index.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "generated-values-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = scratchDirectory("generated-values");
 let files = 0;
 
 function fileWith(text: string): string {

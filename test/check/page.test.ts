@@ -9,7 +9,7 @@ import { after, before, describe, test } from "node:test";
 import { messagePaths, type Counterexample } from "#maceken/check/trace/counterexample.js";
 import { traceAsHtml } from "#maceken/check/trace/trace-html.js";
 import { Browser, findBrowser } from "../lib/browser.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { circle, gossip, hasty, lost, thrown } from "./counterexamples.ts";
 
 const hostile = `</script><script>document.title="taken"</script><img src=x onerror="document.title='taken'">'"&\u2028`;
@@ -33,16 +33,13 @@ describe("in a browser", {
     process.env["CI"] === undefined &&
     "there is no Chromium: install one, or name it in $CHROMIUM",
 }, () => {
-  const directory = temporaryDirectory("page");
+  const directory = scratchDirectory("page");
   let browser: Browser;
   before(async () => {
     assert.ok(program !== undefined, "there is no Chromium, and CI demands one");
     browser = await Browser.start(program, { width: 1440, height: 900 });
   });
-  after(async () => {
-    await (browser as Browser | undefined)?.close();
-    removeDirectory(directory);
-  });
+  after(() => (browser as Browser | undefined)?.close());
 
   async function open(counterexample: Counterexample): Promise<void> {
     const file = join(directory, "trace.html");

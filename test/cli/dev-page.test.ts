@@ -4,12 +4,12 @@ import { request, type IncomingMessage } from "node:http";
 import { test } from "node:test";
 import { servePage } from "#maceken/cli/run/dev-page.js";
 import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 test("another site can neither kill a node, nor show the page in a frame to have its button pressed", async (t) => {
-  const folder = temporaryDirectory("dev-page");
-  t.after(() => removeDirectory(folder));
+  const folder = scratchDirectory("dev-page");
   writeFiles(folder, { "index.html": "<button>" });
   const [port, nodePort] = await freePorts(2);
   let kills = 0;

@@ -3,8 +3,6 @@
  * would make it, in this process; the message is what the caller or the node's notes show.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import {
@@ -20,8 +18,9 @@ import {
 import { nodeInternals } from "#maceken/node/node.js";
 import { describeError } from "#maceken/base/error.js";
 import { notePrinter } from "#maceken/observe/format/notes.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-first-mistakes-"));
+const root = scratchDirectory("first-mistakes");
 
 class Shop extends Service {
   static readonly messages = { add: true, keep: true, order: true, later: true } as unknown as Messages<Shop>;
@@ -77,10 +76,7 @@ const options = (name: string, service: () => Service = () => new Shop()): NodeO
 
 let node: MaceNode<{ shop: Shop }>;
 before(async () => void (node = await startNode({ ...options("shop"), http: "127.0.0.1:0" })));
-after(async () => {
-  await node.stop();
-  rmSync(root, { recursive: true, force: true });
-});
+after(() => node.stop());
 
 /** The error that a start ends with. */
 const start =

@@ -6,12 +6,12 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, mock, test } from "node:test";
+import { mock, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("new");
-after(() => removeDirectory(root));
+const root = scratchDirectory("new");
 
 const template = JSON.parse(readFileSync(join(repository, "create-maceken/template/package.json"), "utf8")) as Manifest;
 

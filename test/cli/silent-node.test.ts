@@ -4,9 +4,8 @@
  * with SIGSTOP, in a long turn, killed between a command's request and its answer.
  */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -15,6 +14,7 @@ import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { lockDirectory, lockOwner } from "#maceken/log/disk/directory-lock-node.js";
 import { startControlSocket } from "#maceken/node/operators/control-socket.js";
 import { bankApp, call, Folder, type Ended } from "../lib/harness.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"];
 
@@ -56,7 +56,7 @@ test("F13: a suspended process is told as one, with its number, and the director
 async function ownerThatEnds(folder: Folder): Promise<void> {
   const lock = await lockDirectory(join(folder.path, "data"));
   lock.announce();
-  const place = mkdtempSync(join(tmpdir(), "silent-"));
+  const place = scratchDirectory("silent");
   const server = createServer((socket) =>
     socket.once("data", () => {
       server.close();
@@ -68,7 +68,6 @@ async function ownerThatEnds(folder: Folder): Promise<void> {
   after(() => {
     server.close();
     void lock.release();
-    rmSync(place, { recursive: true, force: true });
   });
 }
 

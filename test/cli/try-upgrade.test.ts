@@ -3,16 +3,14 @@
  * real directory in this process, and each is tried on the data of the other.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, test } from "node:test";
+import { rmSync } from "node:fs";
+import { test } from "node:test";
 import { tryUpgrade } from "#maceken/cli/upgrade/try-upgrade.js";
 import { startNode } from "#maceken/index.js";
 import { programVersion } from "../lib/program-version.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const data = mkdtempSync(join(tmpdir(), "maceken-way-back-"));
-after(() => rmSync(data, { recursive: true, force: true }));
+const data = scratchDirectory("way-back");
 
 const accounts = `accounts = new Map([["ann", { sum: 5 }], ["bob", { sum: 8 }]]); limit = 1; static messages = { read: true };
   read() { return [...this.accounts.values()].map(({ sum }) => sum); }`;
@@ -74,8 +72,7 @@ test("an upgrade and the way back are told beforehand, with the values that the 
 });
 
 test("of many changed objects all count, and a few are shown", async () => {
-  const many = mkdtempSync(join(tmpdir(), "maceken-many-"));
-  after(() => rmSync(many, { recursive: true, force: true }));
+  const many = scratchDirectory("many");
   const program = (version: number, upgraded: string): string => `class Seat { price = 1; }
     class Hall extends Service { static messages = {}; seats = new Map(Array.from({ length: 3_000 }, (_, i) => [i, new Seat()]));
       ${upgraded} }

@@ -2,17 +2,16 @@
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { command as check } from "#maceken/cli/check/check.js";
 import { command as simulate } from "#maceken/cli/check/simulate.js";
 import { readDashboards } from "#maceken/cli/command/dashboards-file.js";
 import { cleanArguments, parseCommand } from "#maceken/cli/command/parse.js";
 import { evaluate } from "#maceken/cli/operate/query-expression.js";
 import { command as run, runCommandOf } from "#maceken/cli/run/run.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const folder = temporaryDirectory("typed-values");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("typed-values");
 const file = join(folder, "file");
 writeFileSync(file, "");
 

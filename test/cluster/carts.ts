@@ -1,9 +1,7 @@
 /** A keyed app with a named service, and an ordinary node to talk with, for the tests of parts. */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { app, type Deferred, type Messages, partOf, ref, Rejection, Service } from "maceken";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 export class Cart extends Service {
   static readonly messages: Messages<Cart> = {
@@ -69,11 +67,10 @@ export function keyIn(index: number, count: number, prefix = "k"): string {
 
 /** Ends what was started, the last first, and then removes the directory. */
 export function scratch(t: TestContext): { data: string; keep<T extends { stop(): unknown }>(node: T): T } {
-  const data = mkdtempSync(join(tmpdir(), "maceken-parts-"));
+  const data = scratchDirectory("parts");
   const nodes: { stop(): unknown }[] = [];
   t.after(async () => {
     for (const node of nodes.reverse()) await node.stop();
-    rmSync(data, { recursive: true });
   });
   return { data, keep: (node) => (nodes.push(node), node) };
 }

@@ -6,15 +6,14 @@
 import assert from "node:assert/strict";
 import { readdirSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test, type TestContext } from "node:test";
+import { test, type TestContext } from "node:test";
 import { partOf } from "#maceken/index.js";
 import { releasesSince } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { eventually, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("erased-names");
-after(() => removeDirectory(root));
+const root = scratchDirectory("erased-names");
 
 const program = `
 import { app, Service } from "maceken";

@@ -5,14 +5,13 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { releasesToRun } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("erasing");
-after(() => removeDirectory(root));
+const root = scratchDirectory("erasing");
 
 const program = (options: string): string => `
 import { app, effect, Service } from "maceken";

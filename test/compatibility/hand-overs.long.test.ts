@@ -12,15 +12,15 @@ import { after, before, describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { servicesModule } from "../lib/harness.ts";
 import { releases, releasesToRun } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { eventually, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const version = "0.2.0";
 const newest = new Installation("newest", version);
 const older = releasesToRun(version).map((release) => ({ release, installed: new Installation(release, version) }));
-const data = temporaryDirectory("hand-overs");
-after(() => removeDirectory(data));
+const data = scratchDirectory("hand-overs");
 
 const counter = (number: number) => ({
   "services.ts": servicesModule,

@@ -5,15 +5,14 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { releasesSince } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("held");
-after(() => removeDirectory(root));
+const root = scratchDirectory("held");
 
 const program = `
 import { app, Service } from "maceken";

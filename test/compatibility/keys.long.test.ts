@@ -5,14 +5,13 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { releasesToRun } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("keys");
-after(() => removeDirectory(root));
+const root = scratchDirectory("keys");
 
 /** Version 1 is written for the releases. Version 2 names the kind, and adds a list and a field. The key `desk` calls the others. */
 const program = (version: 1 | 2): string => `

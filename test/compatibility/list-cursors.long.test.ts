@@ -5,13 +5,12 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { releasesSince } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("cursors");
-after(() => removeDirectory(root));
+const root = scratchDirectory("cursors");
 
 const program = (reversedTags: string): string => `
 import { app, list, Service } from "maceken";

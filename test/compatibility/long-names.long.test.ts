@@ -5,14 +5,13 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { releasesBefore } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const data = temporaryDirectory("long-names");
-after(() => removeDirectory(data));
+const data = scratchDirectory("long-names");
 const longKey = "Война и мир. ".repeat(39);
 
 /** The keyed services of a release must not take the fallback of a request for a key. */

@@ -5,25 +5,24 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { trace } from "@opentelemetry/api";
 import { BasicTracerProvider } from "@opentelemetry/sdk-trace-base";
 import { app, MaceKenError, ref, Service, startNode, type Messages } from "#maceken/index.js";
 import { errorCodes, type ErrorCode } from "#maceken/base/error-codes.js";
 import { plantAddition } from "../lib/addition.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { type Release, releases } from "../fixtures/releases.ts";
 import { generator } from "../lib/random.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { seed } from "../lib/seed.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 
 const [first] = releases();
 const newest = new Installation("newest", first.version);
 const older = releases().map((release) => ({ release, installed: new Installation(release, first.version) }));
-const data = temporaryDirectory("nodes");
-after(() => removeDirectory(data));
+const data = scratchDirectory("nodes");
 
 /** Before 0.3.0, an error's code alone decides `certainlyDidNotRun`, even if the handler has failed after an await. */
 const judgesByCode = ({ version }: Release): boolean => version === "0.1.0" || version === "0.2.0";

@@ -4,16 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { about, Adders, countersApp, keysOf } from "../cli/run-parts.ts";
 import { releases } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const newest = new Installation("newest", "0.1.0");
-const data = temporaryDirectory("parts-deployments");
-after(() => removeDirectory(data));
+const data = scratchDirectory("parts-deployments");
 const keys = keysOf(4);
 /** A part of 0.3.0 refuses the requests that it has not forwarded yet when it ends. The newest build has another remedy. */
 const refusalOfUnsent = /503 .*the node is stopping.*such as a full disk/;

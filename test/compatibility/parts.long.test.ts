@@ -4,13 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { partOf } from "maceken";
 import { releases, unpackData } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const newest = new Installation("newest", "0.1.0");
 writeFiles(newest.directory, {
@@ -19,8 +20,7 @@ import { Line } from "./line.ts";
 export default app({ version: 1 }).keyed(() => new Line());
 `,
 });
-const data = temporaryDirectory("parts");
-after(() => removeDirectory(data));
+const data = scratchDirectory("parts");
 
 for (const release of releases()) {
   const older = new Installation(release, "0.1.0");

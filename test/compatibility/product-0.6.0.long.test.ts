@@ -10,11 +10,12 @@ import { after, test } from "node:test";
 import { brotliDecompressSync } from "node:zlib";
 import { followSection, productPackages } from "../docs/product-project.ts";
 import { releasesSince } from "../fixtures/releases.ts";
-import { installedProject, packInto, removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { installedProject, packInto } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { password, Site, Visitor } from "../template/site.ts";
 
-const root = temporaryDirectory("old-product");
+const root = scratchDirectory("old-product");
 const [port] = await freePorts(1);
 const release = releasesSince("0.6.0")[0]!;
 const sources = brotliDecompressSync(readFileSync(release.path("sources.tar.br")));
@@ -33,10 +34,7 @@ function keptProject(name: string, tarball: { readonly file: string }): Site {
 const old = keptProject("released", release.packageInto(root));
 const site = keptProject("newest", packInto(root));
 site.env["DATA"] = join(old.project, "data");
-after(async () => {
-  await Promise.all([old.stop(), site.stop()]);
-  removeDirectory(root);
-});
+after(() => Promise.all([old.stop(), site.stop()]));
 
 const ann = new Visitor(site, "ann");
 const ben = new Visitor(site, "ben");

@@ -6,8 +6,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { firstScript } from "../lib/services.ts";
 import { servicesModule, withoutSlowTurns } from "../lib/harness.ts";
 import { releases, releasesToRun } from "../fixtures/releases.ts";
@@ -66,8 +67,7 @@ async function customer(shop: RunningNode, bank: RunningNode, who: string): Prom
 
 for (const { release, installed } of older)
   test(`two nodes of ${release.version} go on as nodes of the newest build, and answer as before`, async (t) => {
-    const data = temporaryDirectory("program");
-    t.after(() => removeDirectory(data));
+    const data = scratchDirectory("program");
     const [shopPort, bankPort] = (await freePorts(2)) as [number, number];
     const others = "--accept listed --audit rolling --outbox-quota 64 --max-message 8 --max-turn-ms 20000";
     const start = (build: Installation, name: string, own: number, peer: string): Promise<RunningNode> =>
@@ -155,9 +155,8 @@ test("a program that runs a node of its own says the same", async () => {
   for (const each of said) assert.deepEqual(each, said[0]);
 });
 
-test("releases start on data that name constants of the program, and read at least their content", async (t) => {
-  const data = temporaryDirectory("constants");
-  t.after(() => removeDirectory(data));
+test("releases start on data that name constants of the program, and read at least their content", async () => {
+  const data = scratchDirectory("constants");
   const look = async (build: Installation, { fill = false } = {}): Promise<unknown> => {
     writeFiles(build.directory, { "services.ts": servicesModule, "desk.ts": desk });
     const node = await build.node("desk.ts", "desk", data);

@@ -7,9 +7,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { withoutSlowTurns } from "../lib/harness.ts";
 import { releasesToRun } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { eventually, type HttpAnswer, Installation, type RunningNode } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const version = "0.2.0";
 const newest = new Installation("newest", version);
@@ -57,8 +57,7 @@ async function customer(node: RunningNode, who: string): Promise<unknown[]> {
 
 for (const { release, installed } of older)
   test(`two nodes of ${release.version} go on as nodes of the newest build, and answer as before`, async (t) => {
-    const data = temporaryDirectory("program");
-    t.after(() => removeDirectory(data));
+    const data = scratchDirectory("program");
     const [rentalPort, cartsPort] = (await freePorts(2)) as [number, number];
     const start = (build: Installation, name: string, own: number, peer: string): Promise<RunningNode> =>
       build.node(`${name}.ts`, name, join(data, name), "--listen", `127.0.0.1:${own}`, "--peer", peer);

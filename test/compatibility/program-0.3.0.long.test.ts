@@ -12,15 +12,15 @@ import { browserClient } from "#maceken/browser/browser.js";
 import { listened, shows } from "../browser/live-harness.ts";
 import { withoutSlowTurns } from "../lib/harness.ts";
 import { releasesToRun } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { eventually, type HttpAnswer, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const version = "0.3.0";
 const newest = new Installation("newest", version);
 const older = releasesToRun(version).map((release) => ({ release, installed: new Installation(release, version) }));
-const data = temporaryDirectory("program");
-after(() => removeDirectory(data));
+const data = scratchDirectory("program");
 const token = "a-token-that-nobody-guesses";
 for (const build of [newest, ...older.map(({ installed }) => installed)]) build.env["MACEKEN_ADMIN_TOKEN"] = token;
 

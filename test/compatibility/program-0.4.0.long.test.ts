@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import {
   ask,
   eventuallyAnswers,
@@ -18,13 +18,12 @@ import {
   waitingCalls,
 } from "../fixtures/library-at-work.ts";
 import { releasesSince, unpackData } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { Installation } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const version = "0.4.0";
 const newest = new Installation("newest", version);
-const root = temporaryDirectory("program");
-after(() => removeDirectory(root));
+const root = scratchDirectory("program");
 
 /** Starts a library that `leaveLibraryAtWork` has left, and checks that all its data are there and all its work ends. */
 async function finishWork(build: Installation, data: string, parts: number): Promise<void> {

@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import {
   bufferedCalls,
   clubs,
@@ -19,13 +19,12 @@ import {
 } from "../fixtures/clubs-at-work.ts";
 import { ask, eventuallyAnswers } from "../fixtures/library-at-work.ts";
 import { releasesSince, unpackData } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { Installation, type RunningNode } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const version = "0.5.0";
 const newest = new Installation("newest", version);
-const root = temporaryDirectory("program");
-after(() => removeDirectory(root));
+const root = scratchDirectory("program");
 
 type Member = { id: string; email: string; credit: number; history: string[] };
 

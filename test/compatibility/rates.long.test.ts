@@ -4,14 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { assertRate } from "../effects/rate-judge.ts";
 import { releasesSince } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { Installation } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("rates");
-after(() => removeDirectory(root));
+const root = scratchDirectory("rates");
 
 const office = `
 import { app, effect, Service } from "maceken";

@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { releases, releasesToRun } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { Installation, type RunningNode } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const program = `
 import { app, Service } from "maceken";
@@ -59,8 +59,7 @@ export default app({ version: 1 })
 
 const [first] = releases();
 const newest = new Installation("newest", first.version);
-const data = temporaryDirectory("sagas");
-after(() => removeDirectory(data));
+const data = scratchDirectory("sagas");
 
 /** The saga's outcome, and the number of refunds that it has caused. */
 async function buy(shop: RunningNode, bank: RunningNode, bankName: string, method: string): Promise<unknown[]> {

@@ -5,15 +5,14 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { releasesBefore } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { needsTemporal } from "../temporal/samples.ts";
 import { Installation, type RunningNode } from "../lib/installation.ts";
 
-const data = temporaryDirectory("temporal");
-after(() => removeDirectory(data));
+const data = scratchDirectory("temporal");
 
 const program = `
 import * as maceken from "maceken";

@@ -3,17 +3,16 @@
  * and give classes the same names. Method: a module that notes all that its decorators see, compiled in both ways.
  */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import typescript from "typescript-javascript";
 import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { decoratorsOf, type Decorators } from "#maceken/compile/text/decorators.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { mockRuntime } from "./barrier-harness.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "maceken-decorators-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchDirectory("decorators");
 
 const source = `
 const seen: unknown[] = [];

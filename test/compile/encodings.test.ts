@@ -5,14 +5,13 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { CompileCache } from "#maceken/compile/loader/cache.js";
 import { classPathOf } from "#maceken/compile/text/class-path.js";
 import { SourceCompiler } from "#maceken/compile/loader/source-compiler.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("encodings");
-after(() => removeDirectory(root));
+const root = scratchDirectory("encodings");
 
 const text = `// Grüße\nexport class Shop { name: string = "Zoë"; }\n`;
 const compiler = new SourceCompiler(new CompileCache(undefined), {

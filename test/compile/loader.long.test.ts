@@ -5,28 +5,18 @@
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import {
-  chmodSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { CompileCache } from "#maceken/compile/loader/cache.js";
 import { contentHash } from "#maceken/base/hash.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const bootstrap = new URL("./fixtures/bootstrap.mjs", import.meta.url).href;
 const installed = join(dirname(createRequire(import.meta.url).resolve("zod/package.json")), "..");
-const root = mkdtempSync(join(tmpdir(), "maceken-loader-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("loader");
 let programs = 0;
 
 interface Result {

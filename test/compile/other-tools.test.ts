@@ -4,19 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { transformSync } from "esbuild";
 import typescript from "typescript-javascript";
 import { servicesModule } from "../lib/harness.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const register = new URL("../../dist/bundle/register.js", import.meta.url).href;
 const repository = fileURLToPath(new URL("../..", import.meta.url));
-const root = mkdtempSync(join(tmpdir(), "maceken-tools-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("tools");
 let programs = 0;
 
 function program(files: Readonly<Record<string, string>>): string {

@@ -3,13 +3,12 @@
  * rebuilds the lists of another, while the killer of the campaign is at work. Then its state is searched and its lists are read.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../lib/free-ports.ts";
 import { postUntilAnswered } from "../lib/keyed-requests.ts";
 import { Random } from "../lib/random.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { seed } from "../lib/seed.ts";
 import { until } from "../lib/until.ts";
 import { erasedOrg, type KeysState, titleOf } from "./keys-services.ts";
@@ -25,15 +24,12 @@ const maxRunMs = 80;
 test("SIGKILL at random instants of an erasure and a rebuild only delays them", async (context) => {
   context.diagnostic(`seed ${seed}`);
   const random = new Random(seed);
-  const directory = mkdtempSync(join(tmpdir(), "maceken-crash-keys-"));
+  const directory = scratchDirectory("crash-keys");
   const [listen, http] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`) as [string, string];
   const keys = { edition: 0 };
   const data = join(directory, "desk");
   const node = new CampaignNode({ name: "desk", data, listen, http, peers: {}, effectsFile: "", durable: true, keys });
-  context.after(async () => {
-    await node.kill(false);
-    rmSync(directory, { recursive: true, force: true });
-  });
+  context.after(() => node.kill(false));
 
   let requests = 0;
   const ask = async (path: string, ...args: unknown[]): Promise<string> => {

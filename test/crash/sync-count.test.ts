@@ -5,15 +5,14 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { before, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { scratchDirectory } from "../lib/scratch.ts";
 import type { SyncReport } from "./sync-node.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-sync-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("sync");
 const program = fileURLToPath(new URL("sync-node.ts", import.meta.url));
 const command = [process.execPath, "--import", "#maceken/node/register.js", program];
 

@@ -4,13 +4,13 @@
  * reader. Where there is none, the page's text is looked at and the rest is left out; CI demands one.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { startNode, type MaceNode } from "#maceken/index.js";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { repository } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Relay, script, Scripted, Store } from "../lib/services.ts";
 import { until as untilSo } from "../lib/until.ts";
 
@@ -46,7 +46,7 @@ describe("in a browser", {
     process.env["CI"] === undefined &&
     "there is no Chromium: install one, or name it in $CHROMIUM",
 }, () => {
-  const data = mkdtempSync(join(tmpdir(), "maceken-dashboard-page-"));
+  const data = scratchDirectory("dashboard-page");
   let node: MaceNode<{ bank: Store; relay: Relay; faulty: Scripted }>;
   let browser: Browser;
   let url = "";
@@ -75,7 +75,6 @@ describe("in a browser", {
   after(async () => {
     await (browser as Browser | undefined)?.close();
     await (node as MaceNode<object> | undefined)?.stop();
-    rmSync(data, { recursive: true });
   });
 
   const text = (): Promise<string> => browser.evaluate<string>("document.querySelector('main')?.innerText ?? ''");

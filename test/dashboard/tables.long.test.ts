@@ -3,26 +3,22 @@
  * keys sleep or not, and whatever they are called. Method: a real browser opens the page of a node whose keys sleep when it is idle.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { app, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { Browser, findBrowser } from "../lib/browser.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 import { deskApp, Note } from "./desk-app.ts";
 
 process.env["NODE_ENV"] = "development";
 const program = findBrowser();
 const skip = program === undefined && process.env["CI"] === undefined && "there is no Chromium";
-const data = mkdtempSync(join(tmpdir(), "maceken-tables-"));
+const data = scratchDirectory("tables");
 const settings = { name: "desk", admin: "127.0.0.1:0", audit: "off", onNote() {} } as const;
 const node = await startNode({ ...settings, app: deskApp, data: join(data, "desk") });
-after(async () => {
-  await node.stop();
-  rmSync(data, { recursive: true });
-});
+after(() => node.stop());
 
 const markup = `<img src=x onerror="document.title='taken'">\u202e`;
 const oddOrgs = [markup, "a/b", "..", " ", "a.--b", "#?&=%", "__proto__", "tickets", "$&"];

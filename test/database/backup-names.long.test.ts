@@ -14,8 +14,8 @@ import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { copyDirectory } from "#maceken/log/reading/copy-directory.js";
 import { callControl } from "#maceken/node/operators/control-socket.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 class Shelf extends Service {
@@ -31,14 +31,13 @@ test("a name that returns after the search stays, and a copy that the search doe
   skip: findPostgres() === undefined && !process.env["CI"],
 }, async (t) => {
   const server = await PostgresServer.create({ fsync: "off" });
-  const folder = temporaryDirectory("backup-names");
+  const folder = scratchDirectory("backup-names");
   const log = `${server.url}?copies=1`;
   const shop = app({ version: 1 }).service("shelf", () => new Shelf());
   const node = await startNode({ app: shop, name: "shop", log, onNote() {} });
   t.after(async () => {
     await node.stop();
     await server.remove();
-    removeDirectory(folder);
   });
   const disk = new NodeDisk();
   const { directory: from } = await readCopy(log, "shop");

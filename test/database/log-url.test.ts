@@ -1,7 +1,6 @@
 /** What --log refuses before it connects to anything, and how changes of files become a commit. Needs no server. */
 import assert from "node:assert/strict";
-import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { copyFileSync, cpSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -16,6 +15,7 @@ import { partsTable } from "#maceken/node/discovery/parts-table.js";
 import { startNode } from "maceken";
 import { repository } from "../lib/consumer-project.ts";
 import { readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Idle } from "../lib/services.ts";
 
 test("a URL names one server or several, and messages show neither user nor password", () => {
@@ -65,7 +65,7 @@ test("a node has either a directory or a log in a database", async () => {
 });
 
 test("without the package pg, the error has the line to type", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "maceken-without-pg-"));
+  const folder = scratchDirectory("without-pg");
   mkdirSync(join(folder, "database"));
   for (const room of ["database", "base"]) {
     mkdirSync(join(folder, room), { recursive: true });
@@ -82,7 +82,6 @@ test("without the package pg, the error has the line to type", async () => {
   writeFileSync(join(folder, "old/node_modules/pg/package.json"), '{"name":"pg","version":"8.0.2","main":"lib"}');
   const old = await import(pathToFileURL(join(folder, "old/database/path-of-pg.js")).href);
   assert.throws(old.pathOfPg, { code: "MK_PACKAGE_MISSING", message: /8\.0\.3 or later/ });
-  rmSync(folder, { recursive: true });
 });
 
 test("the page about missing tables has the statements", () => {

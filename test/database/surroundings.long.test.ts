@@ -4,9 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { chmodSync, chownSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, existsSync, mkdtempSync, writeFileSync } from "node:fs";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -20,6 +19,7 @@ import { layOut } from "#maceken/database/working-copy.js";
 import { call, Folder, type Started } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { createPair, findPostgres, type PostgresPair, PostgresServer, replicate, serverUser } from "../lib/postgres.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 import { ledger } from "./nodes.ts";
 
@@ -30,15 +30,12 @@ describe("the surroundings of a log in PostgreSQL", { skip: !isHere && "PostgreS
   let pair: PostgresPair;
   const folder = new Folder();
   folder.write("ledger.ts", ledger);
-  const shared = mkdtempSync(join(tmpdir(), "maceken-surroundings-"));
+  const shared = scratchDirectory("surroundings");
   chmodSync(shared, 0o777);
   before(async () => {
     pair = await createPair({ fsync: "off" });
   });
-  after(async () => {
-    await Promise.all([pair?.primary.remove(), pair?.replica.remove()]);
-    rmSync(shared, { recursive: true });
-  });
+  after(() => Promise.all([pair?.primary.remove(), pair?.replica.remove()]));
 
   const start = (url: string, env: Record<string, string> = {}): Started =>
     folder.start(["run", "ledger.ts", "--name", "bank", "--log", url, "--http", "0"], { TMPDIR: folder.path, ...env });

@@ -1,15 +1,15 @@
 /** Goal: the programs on the guide's pages about agents and long jobs do what they say. Method: their code, as it stands there, in a real node whose `fetch` is a mock. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test, type TestContext } from "node:test";
+import { test, type TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
 import { startNode } from "maceken";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
-const folder = temporaryDirectory("agents");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("agents");
 writeFiles(folder, { "package.json": '{ "type": "module" }' });
 for (const page of ["agents", "effects"])
   for (const [name, { text }] of modules(readDocument(`docs/guide/${page}.md`))) writeFiles(folder, { [name]: text });

@@ -3,16 +3,16 @@
 import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { app, startNode, type App, type Client, type Service } from "maceken";
 import { startSystem } from "maceken/testing";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const folder = temporaryDirectory("building-services");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("building-services");
 const pages = ["services", "await", "timers"];
 const blocks = modules(pages.map((page) => readDocument(`docs/guide/${page}.md`)).join("\n"));
 writeFiles(folder, {

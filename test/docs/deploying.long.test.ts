@@ -7,12 +7,13 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { parseAllDocuments } from "yaml";
 import { servicesModule } from "../lib/harness.ts";
-import { removeDirectory, repository, temporaryDirectory, typeCheck, writeFiles } from "../lib/consumer-project.ts";
+import { repository, typeCheck, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { firstScript } from "../lib/services.ts";
 import { createPair, findPostgres } from "../lib/postgres.ts";
 import { noSystemd, SystemdMachine } from "../lib/systemd-machine.ts";
@@ -26,8 +27,7 @@ function deployScript(name: string, from: number, to: number): string {
 }
 /** What the unit needs in addition when the log is in PostgreSQL. */
 const withLog = textOf("log.conf");
-const scratch = temporaryDirectory("deploying");
-after(() => removeDirectory(scratch));
+const scratch = scratchDirectory("deploying");
 
 const run = (command: string, ...args: string[]) => spawnSync(command, args, { encoding: "utf8", cwd: scratch });
 const missing = (command: string): string | false =>
@@ -229,15 +229,11 @@ test("the manifests are what Kubernetes' types ask for", () => {
     manifests.map(({ kind }) => kind),
     ["Service", "Service", "StatefulSet", "Deployment"],
   );
-  const folder = temporaryDirectory("manifests");
-  try {
-    mkdirSync(join(folder, "node_modules"));
-    symlinkSync(join(repository, "node_modules/kubernetes-types"), join(folder, "node_modules/kubernetes-types"));
-    const wrong = lines[2]!.replace('"replicas"', '"replica"');
-    writeFiles(folder, { "manifests.ts": lines.join(""), "wrong.ts": wrong, "package.json": '{ "type": "module" }' });
-    const { output } = typeCheck(folder, ["manifests.ts", "wrong.ts"], {});
-    assert.match(output, /^wrong\.ts\(2,\d+\): error TS2\d+: .*"replica".*\n$/);
-  } finally {
-    removeDirectory(folder);
-  }
+  const folder = scratchDirectory("manifests");
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync(join(repository, "node_modules/kubernetes-types"), join(folder, "node_modules/kubernetes-types"));
+  const wrong = lines[2]!.replace('"replicas"', '"replica"');
+  writeFiles(folder, { "manifests.ts": lines.join(""), "wrong.ts": wrong, "package.json": '{ "type": "module" }' });
+  const { output } = typeCheck(folder, ["manifests.ts", "wrong.ts"], {});
+  assert.match(output, /^wrong\.ts\(2,\d+\): error TS2\d+: .*"replica".*\n$/);
 });

@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { startSystem } from "maceken/testing";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const folder = temporaryDirectory("kinds-and-lists");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("kinds-and-lists");
 writeFiles(folder, { "package.json": '{ "type": "module" }' });
 mkdirSync(join(folder, "node_modules"));
 symlinkSync(join(repository, "node_modules/zod"), join(folder, "node_modules/zod"));

@@ -8,19 +8,14 @@ import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import {
-  installedProject,
-  packInto,
-  removeDirectory,
-  repository,
-  temporaryDirectory,
-} from "../lib/consumer-project.ts";
+import { installedProject, packInto, repository } from "../lib/consumer-project.ts";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const patienceMs = 60_000;
-const project = temporaryDirectory("learn");
+const project = scratchDirectory("learn");
 const { NODE_TEST_CONTEXT: _, ...env } = process.env;
 
 /** The ports that the pages name, and those that are free here. */
@@ -55,7 +50,6 @@ after(async () => {
     if (shell.exitCode === null) process.kill(-shell.pid!, "SIGKILL");
     await ended;
   }
-  removeDirectory(project);
 });
 
 /** Ctrl-C goes to all processes of a terminal, which are a group. */

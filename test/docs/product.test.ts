@@ -6,13 +6,13 @@ import assert from "node:assert/strict";
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { test } from "node:test";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { addPayments, edit, productProject, userEnvironment } from "./product-project.ts";
 
-const root = temporaryDirectory("product");
-after(() => removeDirectory(root));
+const root = scratchDirectory("product");
 const project = productProject(root);
 const page = readDocument("docs/product.md");
 const read = (name: string): string => readFileSync(join(project, name), "utf8");

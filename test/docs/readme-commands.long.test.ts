@@ -9,24 +9,18 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import {
-  installedProject,
-  packInto,
-  removeDirectory,
-  repository,
-  temporaryDirectory,
-} from "../lib/consumer-project.ts";
+import { installedProject, packInto, repository } from "../lib/consumer-project.ts";
 import { codeBlocks, modules, readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const run = promisify(execFile);
 /** A start may include an installation and a build. */
 const startTimeoutMs = 15 * 60_000;
 const readme = readDocument("README.md");
-const root = temporaryDirectory("readme");
+const root = scratchDirectory("readme");
 const terminals = new Set<ChildProcess>();
 after(() => {
   for (const { pid } of terminals) process.kill(-pid!, "SIGKILL");
-  removeDirectory(root);
 });
 
 /** The lines of the block that has this text. */

@@ -10,20 +10,20 @@ import { request as requestTls, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import { basename, join } from "node:path";
 import { text } from "node:stream/consumers";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { app, Rejection, Service, startNode, type App, type Messages } from "maceken";
 import { startSystem } from "maceken/testing";
 import { selfSignedCertificate } from "#maceken/transport/certificate-node.js";
 import sameOrder from "../../examples/same-order/maceken.ts";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
-const folder = temporaryDirectory("recipes");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("recipes");
 const pages = readdirSync(join(repository, "docs/recipes")).map((page) => `recipes/${page}`);
 writeFiles(folder, {
   "package.json": '{ "type": "module" }',

@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { nameOfPath } from "#maceken/base/service-key.js";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("references");
-after(() => removeDirectory(root));
+const root = scratchDirectory("references");
 const { text } = modules(readDocument("docs/recipes/references.md")).get("venue.ts")!;
 writeFiles(root, { "package.json": '{ "type": "module" }', "venue.ts": text });
 mkdirSync(join(root, "node_modules"));

@@ -6,21 +6,14 @@
  * Then each module is loaded here, and the app or the world that it exports is started in memory. Tests of single pages, such as recipes.test.ts, look at what their code does.
  */
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
+import { before, test } from "node:test";
 import { join } from "node:path";
-import {
-  errorsIn,
-  linkedProject,
-  packInto,
-  removeDirectory,
-  temporaryDirectory,
-  typeCheck,
-  writeFiles,
-} from "../lib/consumer-project.ts";
+import { errorsIn, linkedProject, packInto, typeCheck, writeFiles } from "../lib/consumer-project.ts";
 import { documents, modules, readDocument } from "../lib/markdown.ts";
 import { runModule } from "../lib/run-example.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const project = temporaryDirectory("snippets");
+const project = scratchDirectory("snippets");
 const ofOthers = /from "(?:@temporalio|@restatedev|@dbos-inc|cloudflare:)/;
 const written = documents()
   .filter((name) => !/^docs\/(?:errors\/|learn\/|guide\/nextjs|product\.md|recipes\/product-login)/.test(name))
@@ -64,7 +57,6 @@ before(() => {
   const names = files.map(([file]) => file);
   ({ output } = typeCheck(project, names, { types: ["node"], allowImportingTsExtensions: true, jsx: "react-jsx" }));
 });
-after(() => removeDirectory(project));
 
 test("there are blocks to check", () => {
   assert.ok(written.some(({ name }) => name === "README.md"));

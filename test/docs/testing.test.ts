@@ -1,13 +1,12 @@
 /** Goal: the tests on the guide's page on testing pass, and so do those of a new project. Method: they run here as they stand there. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after } from "node:test";
 import { pathToFileURL } from "node:url";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const folder = temporaryDirectory("testing-page");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("testing-page");
 const blocks = modules(readDocument("docs/guide/testing.md"));
 const template = join(repository, "create-maceken/template");
 writeFiles(folder, {

@@ -10,20 +10,17 @@ import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { newestSnapshot } from "#maceken/log/reading/snapshot-reader.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { script, Scripted } from "../lib/services.ts";
 
 const manyObjects = () => Array.from({ length: 100_000 }, (_, i) => ({ i }));
 const put = script(({ kept }, n) => void (kept.n = n));
 
 test("the snapshot for a backup does not join one that began before the last turn", async (t) => {
-  const data = temporaryDirectory("fresh-snapshot");
+  const data = scratchDirectory("fresh-snapshot");
   const shelf = app({ version: 1 }).service("shelf", () => new Scripted({ n: 0, bulk: manyObjects() }));
   const node = await startNode({ app: shelf, name: "shop", data, audit: "off", onNote() {} });
-  t.after(async () => {
-    await node.stop();
-    removeDirectory(data);
-  });
+  t.after(() => node.stop());
   const { driver, kernel } = nodeInternals(node);
   await node.client("shelf").run(put, 1);
   await new Promise<void>((done) => driver.snapshot(done));

@@ -3,10 +3,8 @@
  * memory than the node, and goes on as the node when that has ended. Method: the node and its follower in this process, on one directory.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { setImmediate as nextRound } from "node:timers/promises";
 import { KernelFollower } from "#maceken/driver/kernel-follower.js";
 import { findLog } from "#maceken/driver/node-log.js";
@@ -20,9 +18,9 @@ import { FollowerMemory } from "#maceken/driver/follower-memory.js";
 import { memoryLimits } from "#maceken/node/process/memory-limits.js";
 import { collectGarbage, engineHeap } from "#maceken/node/process/engine-heap.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-follower-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("follower");
 
 class Item {
   name: string;

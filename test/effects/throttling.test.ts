@@ -5,7 +5,7 @@ import { app, effect, type EffectContext, type Messages, Service, startNode, Thr
 import { startSystem } from "maceken/testing";
 import { nodeInternals } from "#maceken/node/node.js";
 import type { NodeStatus } from "#maceken/node/operators/node-status.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 // Only the fake of an effect that yields gets the context.
@@ -57,9 +57,8 @@ for (const only of [undefined, "key"] as const)
       assert.deepEqual([hosts.length, [...seen]], [9, [false]]);
     });
 
-test("the warning and the status of a node show how long an effect is throttled", async (t) => {
-  const data = temporaryDirectory("throttled");
-  t.after(() => removeDirectory(data));
+test("the warning and the status of a node show how long an effect is throttled", async () => {
+  const data = scratchDirectory("throttled");
   const send = effect(async function* (_, host: string) {
     if (host === "busy") throw new Throttled("2 d");
     yield 1;

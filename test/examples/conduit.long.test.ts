@@ -5,10 +5,11 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { NodeProcess } from "../../examples/lib/node-process.ts";
 import { freePorts } from "../../examples/lib/ports.ts";
-import { removeDirectory, repository, temporaryDirectory } from "../lib/consumer-project.ts";
+import { repository } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
-const folder = temporaryDirectory("conduit");
+const folder = scratchDirectory("conduit");
 const data = join(folder, "data");
 const [port] = await freePorts(1);
 const main = join(repository, "examples/conduit/main.ts");
@@ -21,10 +22,7 @@ const server = new NodeProcess({
   logFile: join(folder, "log"),
 });
 server.start();
-after(() => {
-  server.stop();
-  removeDirectory(folder);
-});
+after(() => server.stop());
 const log = () => (server.ownExits.length === 0 ? "" : readFileSync(server.logFile, "utf8"));
 const untilReady = () => until("the server", () => server.ready, log);
 before(untilReady);

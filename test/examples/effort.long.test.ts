@@ -6,16 +6,16 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { effortTable } from "../../examples/effort/count.ts";
 import { countLines } from "../../examples/effort/failure-lines.ts";
 import { founders, ownerOf } from "../../examples/effort/table/ring.ts";
 import { macekenTable, plainTable, trial as tableTrial } from "../../examples/effort/table/trial.ts";
 import { macekenPair, plainPair, trial, type Pair } from "../../examples/effort/bank/trial.ts";
-import { removeDirectory, repository, temporaryDirectory } from "../lib/consumer-project.ts";
+import { repository } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const folder = temporaryDirectory("effort");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("effort");
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const size = { transfers: 12 * effort, killEvery: 24 };
 

@@ -10,8 +10,9 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { orgOf } from "../../examples/helpdesk/login.ts";
 import { Browser, findBrowser } from "../lib/browser.ts";
-import { installedProject, packInto, removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { installedProject, packInto } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 const chromium = findBrowser();
@@ -20,7 +21,7 @@ const markup = '<img src=x onerror="document.title=1"> & <b>bold</b>';
 const formula = '=HYPERLINK("http://example.test","Принтер 印刷")';
 
 async function startHelpdesk(t: TestContext, options: readonly string[]) {
-  const project = temporaryDirectory("helpdesk");
+  const project = scratchDirectory("helpdesk");
   installedProject(project, packInto(project), ["zod"]);
   cpSync(join(project, "node_modules/maceken/examples/helpdesk"), project, { recursive: true });
   const [http, listen] = await freePorts(2);
@@ -32,7 +33,6 @@ async function startHelpdesk(t: TestContext, options: readonly string[]) {
   t.after(async () => {
     dev.kill("SIGINT");
     await exited;
-    removeDirectory(project);
   });
   let output = "";
   for (const stream of [dev.stdout, dev.stderr]) stream.setEncoding("utf8").on("data", (text) => (output += text));

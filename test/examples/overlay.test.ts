@@ -12,8 +12,9 @@ import { simulate } from "maceken/sim";
 import newsWorld from "../../examples/overlay/news-world.ts";
 import { Rendezvous } from "../../examples/overlay/rendezvous.ts";
 import { storeWorld } from "../../examples/overlay/world.ts";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const departure = { founders: ["ben", "eve"], departs: ["eve"] };
 
@@ -32,9 +33,8 @@ test("table and news hold with faults", async () => {
   }
 });
 
-test("the one in its README does, among nodes that stay", async (t) => {
-  const folder = temporaryDirectory("overlay-guide");
-  t.after(() => removeDirectory(folder));
+test("the one in its README does, among nodes that stay", async () => {
+  const folder = scratchDirectory("overlay-guide");
   const { text } = modules(readDocument("examples/overlay/README.md")).get("fixed-rendezvous.ts")!;
   writeFiles(folder, { "package.json": '{ "type": "module" }', "rendezvous.ts": text });
   const guide = (await import(pathToFileURL(join(folder, "rendezvous.ts")).href)) as {

@@ -3,19 +3,17 @@
  * node whose two clocks the test sets; for slow syncs a real node whose disk is made slow.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { app, startNode } from "#maceken/index.js";
 import type { NodeDisk as NodeDiskType } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { codeOf, TestWorld, type TestNode } from "../lib/test-world.ts";
 import { until } from "../lib/until.ts";
 import { Clock, script, Scripted } from "../lib/services.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-clock-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("clock");
 
 const clockApp = app({ version: 1 })
   .service("clock", () => new Clock())

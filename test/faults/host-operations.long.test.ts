@@ -5,12 +5,12 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { generator } from "../lib/random.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { seed } from "../lib/seed.ts";
 import { runPlans } from "./host-operations/campaign-run.ts";
 import { mayStop, unknownRows } from "./host-operations/outcomes.ts";
@@ -104,8 +104,7 @@ test("F07, F08: system calls themselves fail, from the second on", { skip: noStr
 });
 
 test("F14: a process whose syncs take 2 s: turns run and it can be asked meanwhile, answers wait, memory does not grow", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "maceken-slow-"));
-  after(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = scratchDirectory("slow");
   const slowWhile = join(directory, "slow");
   const node = start(join(directory, "data"), {
     directory: join(directory, "data"),

@@ -4,9 +4,7 @@
  * says must be forged, or time must pass.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
 import { connect, type Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -14,6 +12,7 @@ import { startNode, type MaceNode } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { frameType, type Hello } from "#maceken/protocol/frame.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { UnrulyProxy, type Weather } from "../lib/unruly-proxy.ts";
 import { Folder } from "../lib/harness.ts";
@@ -21,12 +20,11 @@ import { helloFrame, written } from "../lib/written.ts";
 import { until } from "../lib/until.ts";
 import { appOf, Talker, upTo } from "../lib/services.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-network-"));
+const root = scratchDirectory("network");
 const ends: (() => Promise<void>)[] = [];
 after(async () => {
   // What a failed test left running would keep the process alive.
   for (const end of ends) await end();
-  rmSync(root, { recursive: true, force: true });
 });
 
 const talkerApp = appOf({ talker: Talker });

@@ -3,19 +3,18 @@
  * answered again without anybody's doing. What waited is still there when the sender was started again meanwhile.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { startNode, type MaceNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Talker, upTo } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-away-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("away");
 
 const talkerApp = appOf({ talker: Talker });
 const heardBy = async (node: MaceNode<{ talker: Talker }>) => (await node.client("talker").look()).heard;

@@ -4,7 +4,6 @@
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -14,16 +13,16 @@ import { DiskError } from "#maceken/log/disk/disk.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { call, Folder } from "../lib/harness.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";
 import { appOf, Recorder, Relay } from "../lib/services.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-storage-"));
+const root = scratchDirectory("storage");
 const running = new Set<LedgerNode>();
 after(async () => {
   for (const node of running) await node.stop();
-  rmSync(root, { recursive: true, force: true });
 });
 
 type LedgerNode = MaceNode<{ ledger: Recorder; relay: Relay }>;

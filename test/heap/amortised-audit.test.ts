@@ -8,7 +8,7 @@ import { test, type TestContext } from "node:test";
 import { HeapAudit } from "#maceken/heap/images/heap-audit.js";
 import { app, type Messages, Service, startNode } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 const writeUnseen = new Function("item", "item.count++") as (item: object) => void;
@@ -126,9 +126,8 @@ test("an untracked write to an object that the same turn changes normally is acc
   assert.equal(shop.system.read("shop/shelf").added.get(1)!.count, 2);
 });
 
-test("a real node under a test runner finds the write at its stop, and with the audit full at once", async (t) => {
-  const root = temporaryDirectory("amortised-audit");
-  t.after(() => removeDirectory(root));
+test("a real node under a test runner finds the write at its stop, and with the audit full at once", async () => {
+  const root = scratchDirectory("amortised-audit");
   for (const audit of [undefined, "full"] as const) {
     const codes: unknown[] = [];
     const node = await startNode({

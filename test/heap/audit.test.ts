@@ -8,7 +8,7 @@ import { app, startNode, volatile } from "#maceken/index.js";
 import { checksumOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
-import { temporaryDirectory, removeDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { script, Scripted } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 
@@ -206,9 +206,8 @@ const poke = script(({ kept }, n) => unseen("root.n = value")(kept, n));
 const count = script(({ kept }) => kept.n);
 
 describe("a node's audit", () => {
-  it("full: ends the node in the turn that wrote unseen; rolling: notes it, counts it, and logs it", async (context) => {
-    const directory = temporaryDirectory("audit");
-    context.after(() => removeDirectory(directory));
+  it("full: ends the node in the turn that wrote unseen; rolling: notes it, counts it, and logs it", async () => {
+    const directory = scratchDirectory("audit");
     const shelf = app({ version: 1 }).service("shelf", () => new Scripted({ n: 1 }));
     let fatal: unknown;
     const full = await startNode({

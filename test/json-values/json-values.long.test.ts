@@ -3,10 +3,8 @@
  * to MaceKen. Each use gives a result, or an error with a code. Method: tables of uses, each tried with every value of values.ts.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test } from "node:test";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { settingUses, startUses, systemUses } from "./option-uses.ts";
 import { clientUses, hookUses, turnUses } from "./program-uses.ts";
 import { controlUses, dashboardUses, httpUses, remoteUses } from "./request-uses.ts";
@@ -27,9 +25,8 @@ for (const [name, uses] of Object.entries(ofNode)) {
   });
 }
 
-test("a node starts and starts again with any option, or refuses it with a code", async (t) => {
-  const root = mkdtempSync(join(tmpdir(), "maceken-values-"));
-  t.after(() => rmSync(root, { recursive: true, force: true }));
+test("a node starts and starts again with any option, or refuses it with a code", async () => {
+  const root = scratchDirectory("values");
   assert.deepEqual(await problemsOf(startUses, root), []);
 });
 

@@ -1,14 +1,12 @@
 /** Goal: a key that is not a string fails only its own call. Method: the clients of real nodes. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { app, sharedNode, startNode } from "#maceken/index.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { Counter } from "../lib/services.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-keys-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("keys");
 
 const keyed = app({ version: 1 }).keyed(() => new Counter());
 const named = app({ version: 1 }).service("ann", () => new Counter());

@@ -3,15 +3,13 @@
  * node with and without the mark of its birth, and a kept directory.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { touch } from "#maceken/heap/changes/barrier.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { unpackData } from "../fixtures/releases.ts";
 import { programExports } from "../lib/program-version.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
 const program = `
@@ -37,9 +35,8 @@ for (const isBornEarlier of [false, true])
     }
   });
 
-test("kept records of format 4 are read", async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), "maceken-records-4-"));
-  t.after(() => rmSync(directory, { recursive: true }));
+test("kept records of format 4 are read", async () => {
+  const directory = scratchDirectory("records-4");
   unpackData(fileURLToPath(new URL("../fixtures/formats/records-4", import.meta.url)), directory);
   const { kernel } = await readDirectory(directory);
   const { text, byKey, lines } = kernel.view.state.services.get("chat") as any;

@@ -3,10 +3,9 @@
  * (test/fixtures/formats/make-records-5.ts), read without its program and started with it.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { refAddress } from "#maceken/codec/ref-value.js";
@@ -17,9 +16,9 @@ import type { Outbox } from "#maceken/protocol/outbox.js";
 import { readPayload } from "#maceken/turn/state/payload.js";
 import { longKey, records5App } from "../fixtures/formats/records-5-app.ts";
 import { unpackData } from "../fixtures/releases.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-records-5-"));
-after(() => rmSync(root, { recursive: true }));
+const root = scratchDirectory("records-5");
 const kept = fileURLToPath(new URL("../fixtures/formats/records-5", import.meta.url));
 const copy = (): string => unpackData(kept, mkdtempSync(join(root, "data-")));
 

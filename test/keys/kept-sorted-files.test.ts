@@ -3,10 +3,9 @@
  * (test/fixtures/formats/make-sorted-1.ts) are started with their program, and every key is read.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { DirectoryStore } from "#maceken/archive/directory-store.js";
 import { fetchFiles, fetchMoment } from "#maceken/archive/fetch-moment.js";
 import { surveyArchive } from "#maceken/archive/stretches.js";
@@ -20,9 +19,9 @@ import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { keptArchive, keptData, longText, nodeOptions, sorted1App } from "../fixtures/formats/sorted-1-app.ts";
 import { unpackData } from "../fixtures/releases.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-sorted-1-"));
-after(() => rmSync(root, { recursive: true }));
+const root = scratchDirectory("sorted-1");
 const disk = new NodeDisk();
 
 async function fetchLastTurn(directory: string): Promise<void> {

@@ -1,26 +1,16 @@
 /** The rules of a data directory (fault 11), on the real disk and, for crashes, on the memory disk. */
 import assert from "node:assert/strict";
-import {
-  chmodSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { openDataDirectory, readManifest, writeManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { openTurnLog } from "../lib/open-log.ts";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { codeOf } from "./harness.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken directory ü "));
-after(() => rmSync(root, { recursive: true }));
+const root = scratchDirectory("maceken directory ü ");
 const disk = new NodeDisk();
 const salt = 12345;
 const open = (path: string, name = "bank") =>

@@ -3,14 +3,13 @@ import assert from "node:assert/strict";
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { lockDirectory } from "#maceken/log/disk/directory-lock-node.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-lock-"));
-after(() => rmSync(root, { recursive: true }));
+const root = scratchDirectory("lock");
 const moduleUrl = import.meta.resolve("#maceken/log/disk/directory-lock-node.js");
 
 async function refusal(directory: string): Promise<MaceKenError | null> {

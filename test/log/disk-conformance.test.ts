@@ -1,14 +1,14 @@
 /** One suite for every Disk: what the log relies on. */
 import assert from "node:assert/strict";
-import fs, { mkdtempSync, rmSync } from "node:fs";
+import fs, { mkdtempSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { crc32 } from "node:zlib";
 import { DiskError, type Disk, type DiskCallback } from "#maceken/log/disk/disk.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 interface Subject {
   readonly disk: Disk;
@@ -16,8 +16,7 @@ interface Subject {
   settle(): void;
 }
 
-const temporary = mkdtempSync(join(tmpdir(), "maceken disk ü "));
-after(() => rmSync(temporary, { recursive: true }));
+const temporary = scratchDirectory("maceken disk ü ");
 
 const subjects: Record<string, () => Subject> = {
   "real disk": () => ({ disk: new NodeDisk(), root: mkdtempSync(join(temporary, "d")), settle: () => {} }),

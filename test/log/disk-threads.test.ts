@@ -4,11 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const program = fileURLToPath(new URL("./busy-pool.ts", import.meta.url));
 const scenarios = {
@@ -21,9 +20,8 @@ const scenarios = {
 };
 
 for (const [scenario, title] of Object.entries(scenarios))
-  test(`${title}, and the process then ends by itself`, { skip: process.platform === "win32" }, (t) => {
-    const folder = mkdtempSync(join(tmpdir(), "maceken-pool-"));
-    t.after(() => rmSync(folder, { recursive: true }));
+  test(`${title}, and the process then ends by itself`, { skip: process.platform === "win32" }, () => {
+    const folder = scratchDirectory("pool");
     execFileSync("mkfifo", [join(folder, "pipe")]);
     const output = execFileSync(process.execPath, [...process.execArgv, program, scenario, folder], {
       env: { ...process.env, UV_THREADPOOL_SIZE: "1", UV_USE_IO_URING: "0" },

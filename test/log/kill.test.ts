@@ -5,17 +5,16 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { openTurnLog } from "../lib/open-log.ts";
 import { verifyLog } from "#maceken/log/reading/verify.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { effort, generator, testSeed } from "./harness.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-kill-"));
-after(() => rmSync(root, { recursive: true }));
+const root = scratchDirectory("kill");
 const disk = new NodeDisk();
 const options = { segmentBytes: 65536, firstSegmentBytes: 16384, sliceBytes: 8192, salt: 3 };
 

@@ -3,16 +3,14 @@
  * one directory, with small segments.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { it } from "node:test";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { LogFollower } from "#maceken/log/reading/log-follower.js";
 import { openTurnLog } from "../lib/open-log.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 it("reads what has been appended since the last call, whatever its size", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "maceken-follower-"));
+  const directory = scratchDirectory("follower");
   const disk = new NodeDisk();
   let durable = 0;
   const options = {
@@ -51,5 +49,4 @@ it("reads what has been appended since the last call, whatever its size", async 
     seen,
     Array.from({ length: 300 }, (_, i) => i + 1),
   );
-  rmSync(directory, { recursive: true });
 });

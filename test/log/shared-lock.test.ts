@@ -26,9 +26,9 @@ import { openDataDirectory } from "#maceken/log/disk/data-directory.js";
 import { lockDirectory, lockOwner, nameOfOwner, ownerByFiles } from "#maceken/log/disk/directory-lock-node.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { takeSharedLock, type SharedLock } from "#maceken/log/disk/shared-lock-node.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-shared-"));
-after(() => rmSync(root, { recursive: true }));
+const root = scratchDirectory("shared");
 const directoryOf = (...below: string[]): string => {
   const directory = join(mkdtempSync(join(root, "d")), ...below);
   mkdirSync(directory, { recursive: true });

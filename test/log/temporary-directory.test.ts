@@ -1,17 +1,16 @@
 /** Goal: the copy that a killed command has left is removed by the next one, and no other directory is. Method: real directories. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test } from "node:test";
 import { makeTemporaryDirectory } from "#maceken/log/disk/temporary-directory-node.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 /** Higher than any process ID. */
 const endedPid = 2 ** 30;
 
-test("a new temporary directory removes those of ended processes on this machine", (context) => {
-  const parent = mkdtempSync(join(tmpdir(), "maceken-test-"));
-  context.after(() => rmSync(parent, { recursive: true }));
+test("a new temporary directory removes those of ended processes on this machine", () => {
+  const parent = scratchDirectory("test");
   const inUse = basename(makeTemporaryDirectory(parent, "restore"));
   const abandoned = inUse.replace(`-${process.pid}-`, `-${endedPid}-`);
   const foreign = [`maceken-restore-elsewhere-${endedPid}-abcdef`, "maceken-restore-abcdef", `${abandoned}.kept`];

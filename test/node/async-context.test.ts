@@ -5,15 +5,14 @@
  */
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { app, effect, Rejection, ref, Service, startNode, watch, type Messages } from "#maceken/index.js";
 import type { EffectContext, MaceNode, Reply } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 const user = new AsyncLocalStorage<string>();
@@ -250,8 +249,7 @@ class Shop extends Service<typeof effects> {
   }
 }
 
-const directory = mkdtempSync(join(tmpdir(), "maceken-context-"));
-after(() => rmSync(directory, { recursive: true, force: true }));
+const directory = scratchDirectory("context");
 
 const shop = app({ version: 1 })
   .service("shop", () => new Shop())

@@ -5,20 +5,19 @@
 import assert from "node:assert/strict";
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { createServer } from "node:http";
-import { mkdtempSync, rmSync } from "node:fs";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { after, before, test } from "node:test";
 import { client, startNode, type MaceNode } from "#maceken/index.js";
 import { isInstalled, startNginx, type ReverseProxy } from "../lib/reverse-proxies.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, declaring, Echo, Gate, Recorder } from "../lib/services.ts";
 
 const Orders = declaring(Recorder, { messages: { put: true, all: { readOnly: true } } });
 const hasNginx = isInstalled("nginx");
-const folder = mkdtempSync(join(tmpdir(), "maceken-nginx-"));
+const folder = scratchDirectory("nginx");
 const secret = "known to both";
 let node: MaceNode<{ orders: Recorder; payments: Gate; echo: Echo }>;
 let proxy: ReverseProxy | undefined;
@@ -54,7 +53,6 @@ after(async () => {
   program.closeAllConnections();
   program.close();
   await node.stop();
-  rmSync(folder, { recursive: true });
 });
 
 test("events that are sent twice and out of order count once, and wrong signatures not at all", async () => {

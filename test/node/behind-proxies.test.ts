@@ -5,16 +5,16 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { startNode, type App } from "#maceken/index.js";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { isInstalled, startHaproxy, startNginx } from "../lib/reverse-proxies.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { Raw } from "./http-harness.ts";
 
-const folder = temporaryDirectory("proxies");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("proxies");
 const recipe = modules(readDocument("docs/recipes/gateway.md")).get("shop.ts")!.text;
 writeFiles(folder, {
   "package.json": '{ "type": "module" }',

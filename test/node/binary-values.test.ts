@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { client, startNode } from "#maceken/index.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 import { appOf, Recorder, Relay } from "../lib/services.ts";
 
@@ -19,8 +19,7 @@ const values = [
 ];
 
 test("typed arrays arrive as they were sent, at a peer, with its answer, and over HTTP", async () => {
-  const directory = temporaryDirectory("binary");
-  after(() => removeDirectory(directory));
+  const directory = scratchDirectory("binary");
   const b = await startNode({
     app: appOf({ store: Recorder, relay: Relay }),
     name: "b",

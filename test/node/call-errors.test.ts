@@ -4,10 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { inspect } from "node:util";
@@ -26,6 +24,7 @@ import {
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 class Orders extends Service {
   static readonly messages: Messages<Orders> = {
@@ -47,16 +46,13 @@ class Orders extends Service {
 const shop = app({ version: 1 })
   .service("orders", () => new Orders())
   .http({ status: ({ message }) => (message === "later" ? 503 : 409) });
-const data = mkdtempSync(join(tmpdir(), "maceken-call-errors-"));
+const data = scratchDirectory("call-errors");
 let node: MaceNode<{ orders: Orders }>;
 
 before(async () => {
   node = await startNode({ app: shop, name: "shop", data, http: "127.0.0.1:0", onNote: () => {} });
 });
-after(async () => {
-  await node.stop();
-  rmSync(data, { recursive: true });
-});
+after(() => node.stop());
 
 async function route(call: () => Promise<unknown>): Promise<any> {
   try {

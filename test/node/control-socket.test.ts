@@ -4,29 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { MaceKenError } from "#maceken/base/error.js";
 import { controlFileName } from "#maceken/log/disk/data-directory.js";
 import { callControl, startControlSocket } from "#maceken/node/operators/control-socket.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 function newDirectory(...deeper: string[]): string {
-  const root = mkdtempSync(join(tmpdir(), "control-"));
-  after(() => rmSync(root, { recursive: true, force: true }));
+  const root = scratchDirectory("control");
   const directory = join(root, ...deeper);
   mkdirSync(directory, { recursive: true });
   return directory;

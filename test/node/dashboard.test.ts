@@ -3,9 +3,6 @@
  * node is asked over HTTP as the page asks it; headers that only browsers can send are made up.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { app, ref, Rejection, Service, startNode, type MaceNode, type Messages, type Ref } from "#maceken/index.js";
 import { accessOn, refusalOf } from "#maceken/node/http/admin-access.js";
@@ -13,6 +10,7 @@ import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { attentionOf, lateArchive, shortDisk } from "#maceken/node/operators/attention.js";
 import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { until } from "../lib/until.ts";
 
@@ -71,7 +69,7 @@ class Shop extends Service {
 }
 
 const token = "a token that nobody guesses".replaceAll(" ", "-");
-const data = mkdtempSync(join(tmpdir(), "maceken-dashboard-"));
+const data = scratchDirectory("dashboard");
 let node: MaceNode<{ shop: Shop }>;
 let url = "";
 
@@ -87,10 +85,7 @@ before(async () => {
   });
   url = `http://127.0.0.1:${node.address.admin!.port}/ask`;
 });
-after(async () => {
-  await node.stop();
-  rmSync(data, { recursive: true });
-});
+after(() => node.stop());
 
 async function ask(question: unknown, headers: Record<string, string> = {}): Promise<{ status: number; body: any }> {
   const body = typeof question === "string" ? question : JSON.stringify(question);
@@ -306,7 +301,7 @@ test("the overview counts the calls that `calls ls` lists, also those that no co
       await this.turn.sleep("1 d");
     }
   }
-  const data = mkdtempSync(join(tmpdir(), "maceken-dashboard-"));
+  const data = scratchDirectory("dashboard");
   const jobs = await startNode({
     app: app({ version: 1 }).service("jobs", () => new Jobs()),
     name: "jobs",
@@ -314,10 +309,7 @@ test("the overview counts the calls that `calls ls` lists, also those that no co
     admin: "127.0.0.1:0",
     onNote() {},
   });
-  t.after(async () => {
-    await jobs.stop();
-    rmSync(data, { recursive: true });
-  });
+  t.after(() => jobs.stop());
   const askJobs = async (command: string): Promise<any> => {
     const request = { method: "POST", headers: { "content-type": "application/json" } };
     const url = `http://127.0.0.1:${jobs.address.admin!.port}/ask`;

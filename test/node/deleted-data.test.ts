@@ -4,19 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { app, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { Past } from "#maceken/node/operators/past.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Echo, Store } from "../lib/services.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "maceken-deleted-"));
-after(() => rmSync(folder, { recursive: true }));
+const folder = scratchDirectory("deleted");
 
 const customers = appOf({ customers: Store, echo: Echo });
 

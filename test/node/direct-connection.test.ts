@@ -4,24 +4,23 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";
-import { hostname, tmpdir } from "node:os";
+import { hostname } from "node:os";
 import { join } from "node:path";
-import { after, before, describe, test } from "node:test";
+import { before, describe, test } from "node:test";
 import { startNode } from "#maceken/index.js";
 import { connectDirectly, type MeetingPoint } from "#maceken/node/handover/direct-connection.js";
 import { handOverElsewhere } from "#maceken/node/handover/old-database.js";
 import { OwnerLine } from "#maceken/node/handover/new-database-line.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Idle } from "../lib/services.ts";
 
 const empty = appOf({ empty: Idle });
 
-const root = mkdtempSync(join(tmpdir(), "maceken-direct-"));
+const root = scratchDirectory("direct");
 const ours = join(root, "ours");
 const theirs = join(root, "theirs");
 const by = `1@${hostname().slice(0, 30)} word`;
-after(() => rmSync(root, { recursive: true, force: true }));
 
 describe("A direct connection between two processes of a node", () => {
   before(async () => {

@@ -5,12 +5,12 @@
 import { execFile } from "node:child_process";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { after, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { promisify } from "node:util";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("edited");
-after(() => removeDirectory(root));
+const root = scratchDirectory("edited");
 let programs = 0;
 
 const shop = `import { app, persistent, Service } from "maceken";

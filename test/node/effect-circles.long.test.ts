@@ -3,8 +3,6 @@
  * than there are places. Method: pages that render their parts in every way in which an effect can call its node.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -20,6 +18,7 @@ import {
   type Messages,
 } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 type Way = "client" | "node.client" | "fetch" | "two effects" | "another node";
@@ -102,7 +101,7 @@ async function withNodes(
   options: EffectOptions | undefined,
   run: (pages: Asked, notes: Note[]) => Promise<void>,
 ): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "circles-"));
+  const folder = scratchDirectory("circles");
   const notes: Note[] = [];
   try {
     for (const name of ["a", "b"])
@@ -122,7 +121,6 @@ async function withNodes(
     await run(nodes.get("a")!.client("pages" as never) as unknown as Asked, notes);
   } finally {
     for (const node of nodes.values()) await node.stop();
-    rmSync(folder, { recursive: true });
   }
 }
 

@@ -4,20 +4,19 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { app, effect, list, type Messages, ref, Service, startNode } from "#maceken/index.js";
 import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { newestSnapshot } from "#maceken/log/reading/snapshot-reader.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 process.env["NODE_ENV"] = "development";
 
-const folder = temporaryDirectory("erased-names");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("erased-names");
 
 class Badge {
   level = 1;

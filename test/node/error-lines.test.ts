@@ -3,8 +3,7 @@
  * effects that fail in every way, with a mark at the line that counts.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -13,6 +12,7 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { notePrinter } from "#maceken/observe/format/notes.js";
 import type { EffectReports } from "#maceken/observe/state/effects.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 const self = fileURLToPath(import.meta.url);
@@ -70,7 +70,7 @@ const printing = app({ version: 1 })
   .metrics({ pages: () => Number(bug({})) });
 
 test("each failed try has its line in the notes, the lists and the dead letter", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "lines-"));
+  const folder = scratchDirectory("lines");
   const notes: Note[] = [];
   const start = () =>
     startNode({
@@ -132,6 +132,5 @@ test("each failed try has its line in the notes, the lists and the dead letter",
         assert.ok(stack?.join("\n").includes(at(mark)), `${effect} after a restart: ${stack?.join("\n")}`);
   } finally {
     await node.stop();
-    rmSync(folder, { recursive: true });
   }
 });

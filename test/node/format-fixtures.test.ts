@@ -3,10 +3,9 @@
  * without running them and by starting the program that wrote them; every value and all pending work must be there, and what waited goes on.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { inspect, isDeepStrictEqual } from "node:util";
 import { app, startNode } from "#maceken/index.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
@@ -17,11 +16,11 @@ import everythingApp, { answer, everything, Item } from "../fixtures/everything-
 import partsApp from "../fixtures/parts-app.ts";
 import { type Release, releases, releasesSince, unpackData } from "../fixtures/releases.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { Recorder } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-fixtures-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("fixtures");
 
 /** The idempotency keys of a fixture are as old as the fixture, and a node forgets keys after a day by default. */
 const keepAnswers = "36500 d";

@@ -2,11 +2,9 @@
  * Goal: whichever process dies at whatever step of a hand-over, all answered requests are there afterwards, each once, and whoever is left goes on.
  * Method: deaths.ts.
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { type Death, dieAt } from "./deaths.ts";
 
 /** The new process has the node when its first record is durable: the old one does not go on then. */
@@ -23,8 +21,7 @@ const deaths: readonly Death[] = [
   ["new", "says received", undefined],
 ];
 
-const data = mkdtempSync(join(tmpdir(), "maceken-deaths-"));
-after(() => rmSync(data, { recursive: true, force: true }));
+const data = scratchDirectory("deaths");
 
 test(
   "a process that dies in a hand-over loses and repeats nothing",

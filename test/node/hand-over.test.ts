@@ -3,22 +3,21 @@
  * Method: the old process's side, against a new one that is slow, gone, or busy with many connections.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { Agent, get } from "node:http";
 import { connect } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, describe, it } from "node:test";
+import { describe, it } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { type MaceNode, type NodeOptions, startNode } from "#maceken/index.js";
 import { controlLine, controlPaths } from "#maceken/node/operators/control-socket.js";
 import { HandOver, reserve } from "#maceken/node/handover/old-process.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import type { RunningNode } from "#maceken/node/running/running-node.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Recorder } from "../lib/services.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-hand-over-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("hand-over");
 
 const start = (
   data: string,

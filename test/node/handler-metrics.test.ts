@@ -3,15 +3,13 @@
  * messages that do not exist, have hundreds of handlers, and services for hundreds of keys.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { app, startNode, type App } from "#maceken/index.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, FaultyCounter } from "../lib/services.ts";
 
-const data = mkdtempSync(join(tmpdir(), "maceken-metrics-"));
-after(() => rmSync(data, { recursive: true }));
+const data = scratchDirectory("metrics");
 const many = 250;
 const numbers = Array.from({ length: many }, (_, n) => n);
 

@@ -5,15 +5,15 @@
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { servicesModule } from "../lib/harness.ts";
 import { Installation } from "../lib/installation.ts";
 import { releases } from "../fixtures/releases.ts";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("history");
-after(() => removeDirectory(root));
+const root = scratchDirectory("history");
 
 function withShop(installation: Installation, version = 1): Installation {
   const shop = `import { app } from "maceken";

@@ -3,9 +3,8 @@
  * beforehand, never changed in silence, strangers and plain text turned away. Method: real nodes on loopback, on real TLS.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { connect as connectPlain } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { connect as connectTls } from "node:tls";
@@ -14,14 +13,14 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { nodeKey } from "#maceken/cli/run/key.js";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 import { appOf, Recorder, Relay } from "../lib/services.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-node-identity-"));
+const root = scratchDirectory("node-identity");
 const running = new Set<MaceNode<unknown>>();
 after(async () => {
   for (const node of running) await node.stop();
-  rmSync(root, { recursive: true, force: true });
 });
 
 const echoApp = appOf({ recorder: Recorder, relay: Relay });

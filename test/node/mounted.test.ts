@@ -4,13 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { createServer, type IncomingMessage } from "node:http";
-import { mkdtempSync, rmSync } from "node:fs";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { app, client, Rejection, Service, startNode, type MaceNode, type Messages } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 interface User {
   readonly id: string;
@@ -81,7 +80,7 @@ const shop = app({ version: 1 })
     status: ({ message }) => (message === "FORBIDDEN" ? 403 : message === "WRONG" ? 7 : 409),
   });
 
-const data = mkdtempSync(join(tmpdir(), "maceken-mounted-"));
+const data = scratchDirectory("mounted");
 let node: MaceNode<{ orders: Orders }>;
 const framework = createServer((request, response) => {
   // As Express does for `use("/api", …)`.
@@ -99,7 +98,6 @@ after(async () => {
   framework.close();
   framework.closeAllConnections();
   await node.stop();
-  rmSync(data, { recursive: true });
 });
 
 type Way = (path: string, init?: RequestInit) => Promise<Response>;

@@ -4,17 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
-import { mkdtempSync, rmSync, writeFileSync, mkdirSync, readdirSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { after, describe, it } from "node:test";
+import { describe, it } from "node:test";
 import { app, startNode, type MaceNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Counter, Recorder, Relay } from "../lib/services.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-node-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("node");
 
 const bankApp = appOf({ bank: Recorder });
 const shopApp = appOf({ relay: Relay, sales: Counter });

@@ -9,19 +9,18 @@ import { request } from "node:http";
 import { text } from "node:stream/consumers";
 import { describe, it, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 const program = fileURLToPath(new URL("./old-program.ts", import.meta.url));
 
 async function deployment(t: TestContext, graceMs = 100_000) {
-  const data = temporaryDirectory("old-process");
+  const data = scratchDirectory("old-process");
   const [port] = await freePorts(1);
   const ends: (() => Promise<unknown>)[] = [];
   t.after(async () => {
     for (const end of ends) await end();
-    removeDirectory(data);
   });
   const start = async () => {
     const child = spawn(process.execPath, [...process.execArgv, program, data, `${port}`, `${graceMs}`]);

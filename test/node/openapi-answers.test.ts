@@ -3,9 +3,6 @@
  * gives each answer over HTTP, and a validator of JSON Schema checks the response against the document that the node serves.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { after, test } from "node:test";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { Ajv2020 } from "ajv/dist/2020.js";
@@ -14,6 +11,7 @@ import * as v from "valibot";
 import { z } from "zod";
 import * as mini from "zod/mini";
 import { app, Service, startNode } from "#maceken/index.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 /** `wrong` is JSON that the document must refuse. An answer that JSON cannot carry gets 406, which the document describes too. */
 type Case = readonly [schema: StandardSchemaV1, answers: readonly unknown[], wrong: unknown];
@@ -191,15 +189,12 @@ class Answers extends Service {
 for (const [row, [, [, answers]]] of rows.entries())
   Object.assign(Answers.prototype, { [`get${row}`]: (index: number) => answers[index] });
 
-const data = mkdtempSync(join(tmpdir(), "maceken-answers-"));
+const data = scratchDirectory("answers");
 const served = app({ version: 1 })
   .service("answers", () => new Answers())
   .http({ openapi: true });
 const node = await startNode({ app: served, name: "shop", data, http: "127.0.0.1:0", onNote() {} });
-after(async () => {
-  await node.stop();
-  rmSync(data, { recursive: true });
-});
+after(() => node.stop());
 
 const origin = `http://127.0.0.1:${node.address.http!.port}`;
 const text = await (await fetch(`${origin}/openapi.json`)).text();

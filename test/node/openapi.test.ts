@@ -4,12 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test, type TestContext } from "node:test";
+import { test, type TestContext } from "node:test";
 import { type } from "arktype";
 import { z } from "zod";
 import * as mini from "zod/mini";
@@ -18,6 +16,7 @@ import { describe } from "#maceken/node/openapi/document.js";
 import { Schemas } from "#maceken/node/openapi/json-schemas.js";
 import { classesOfApp } from "#maceken/node/openapi/service-classes.js";
 import type { AppDefinition } from "#maceken/service/app.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { Counter } from "../lib/services.ts";
 
 const item = z.object({ name: z.string() }).meta({ id: "Item" });
@@ -160,8 +159,7 @@ test("names of operations differ, whatever the services are called", () => {
   assert.deepEqual(ids, ["a_b_add", "a_b_addLater", "a_b_add_2", "a_b_addLater_2"]);
 });
 
-const directory = mkdtempSync(join(tmpdir(), "maceken-openapi-"));
-after(() => rmSync(directory, { recursive: true }));
+const directory = scratchDirectory("openapi");
 
 async function started(
   t: TestContext,

@@ -7,10 +7,9 @@ import { idOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { waitingCalls } from "#maceken/turn/state/waiting-calls.js";
 import { type EffectOptions, hookEffect, policyOf } from "#maceken/service/effect.js";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runnerOf } from "../effects/runner.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 test("effects that hang hold up no other effect", async () => {
   const { runner: outside, outcomes, advance } = runnerOf({ hang: () => new Promise(() => {}), quick: () => "done" });
@@ -109,7 +108,7 @@ class Greeter extends Service<typeof effects> {
 }
 
 test("both forms of effects stand in one object, with the types of their own parameters", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "effects-"));
+  const folder = scratchDirectory("effects");
   const node = await startNode({
     app: app({ version: 1 })
       .service("greeter", () => new Greeter())
@@ -121,7 +120,6 @@ test("both forms of effects stand in one object, with the types of their own par
     assert.deepEqual(await node.client("greeter").greet("ann"), ["Hello, ann", "Bye, ann", "plain ann"]);
   } finally {
     await node.stop();
-    rmSync(folder, { recursive: true });
   }
 });
 
@@ -156,7 +154,7 @@ test("an effect ends when its call is cancelled or has waited long enough; a pla
       return this.turn.outside("hang", "returned");
     }
   }
-  const folder = mkdtempSync(join(tmpdir(), "effects-"));
+  const folder = scratchDirectory("effects");
   const node = await startNode({
     app: app({ version: 1 })
       .service("waiter", () => new Waiter())
@@ -190,7 +188,6 @@ test("an effect ends when its call is cancelled or has waited long enough; a pla
     assert.equal(kernel.view.state.effects.size, 1, "the plain one");
   } finally {
     await node.stop();
-    rmSync(folder, { recursive: true });
   }
 });
 

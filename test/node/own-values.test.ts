@@ -3,8 +3,6 @@
  * Method: programs that change everything they are given, and everything that they gave.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import {
@@ -20,6 +18,7 @@ import {
 } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 interface Order {
@@ -165,7 +164,7 @@ const paid = (id: string): Order => {
 };
 
 async function withNode(run: (node: MaceNode<unknown>, notes: Note[]) => Promise<void>): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), "own-"));
+  const folder = scratchDirectory("own");
   const notes: Note[] = [];
   const node = await startNode({
     app: shopApp,
@@ -182,7 +181,6 @@ async function withNode(run: (node: MaceNode<unknown>, notes: Note[]) => Promise
     await run(node as never, notes);
   } finally {
     await node.stop();
-    rmSync(folder, { recursive: true });
   }
 }
 

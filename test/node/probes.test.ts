@@ -6,16 +6,15 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { type AddressInfo, createServer as createNetServer, type Server } from "node:net";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { Service, startNode, type Messages } from "#maceken/index.js";
 import { handleOf } from "#maceken/node/server/socket-internals.js";
 import { refusingServer } from "#maceken/node/server/refusing-server.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf } from "../lib/services.ts";
 import { Raw, startEdge } from "./http-harness.ts";
 
-const root = temporaryDirectory("probes");
-after(() => removeDirectory(root));
+const root = scratchDirectory("probes");
 
 const oddHeads = ["", "Host:\r\n", "Host: /run/shop.sock\r\n", "Host: ::1:8080\r\n", "Host: a\r\nHost: b\r\n"];
 

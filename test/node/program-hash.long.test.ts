@@ -6,12 +6,12 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { promisify } from "node:util";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("program-hash");
-after(() => removeDirectory(root));
+const root = scratchDirectory("program-hash");
 
 const main = `import { createRequire } from "node:module";
 import { app, direct, list, Service, startNode } from "maceken";

@@ -5,7 +5,7 @@ import { app, client, direct, type Messages, ref, Service, startNode } from "mac
 import { always, call, check, world } from "maceken/check";
 import { simulate } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 class Safe extends Service {
   static readonly messages: Messages<Safe> = {
@@ -42,9 +42,8 @@ class Safe extends Service {
 const vault = app({ version: 1, defaults: "0.7" }).keyed("safes/:id", Safe).http({ openapi: true });
 
 for (const parts of [undefined, 2])
-  test(`no request over HTTP reaches it or its kept answer, in ${parts ?? "no"} parts`, async (t) => {
-    const data = temporaryDirectory("program-messages");
-    t.after(() => removeDirectory(data));
+  test(`no request over HTTP reaches it or its kept answer, in ${parts ?? "no"} parts`, async () => {
+    const data = scratchDirectory("program-messages");
     await using node = await startNode({ app: vault, name: "vault", data, parts, http: "127.0.0.1:0" });
     const base = `http://127.0.0.1:${node.address.http!.port}`;
     for (const id of ["a", "b", "c", "d"]) {

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import {
   Agent,
   type ClientRequest,
@@ -16,7 +16,6 @@ import {
 } from "node:http";
 import * as https from "node:https";
 import { type AddressInfo, connect, type Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, before, describe, it, type TestContext } from "node:test";
@@ -36,12 +35,12 @@ import { quietPeriod } from "#maceken/node/handover/program-work.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { openIdentity } from "#maceken/transport/identity-node.js";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Counter } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 import { UpgradedCounter, upgrade } from "./upgraded-counter.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-server-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("server");
 
 // old-process.long.test.ts has the real period.
 const usualQuietMs = quietPeriod.ms;

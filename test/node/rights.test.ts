@@ -3,15 +3,14 @@
  * the handler answers with it. Heads with odd hosts, targets and headers go to a port of the node, to its middleware below a path, and to its `fetch`.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { app, Service, startNode, type AskedMessage, type MaceNode, type Messages } from "#maceken/index.js";
 import { missingArgumentNote } from "#maceken/node/http/authenticate-arguments.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { Raw } from "./http-harness.ts";
 
 interface Seen {
@@ -54,7 +53,7 @@ const carts = app({ version: 1 })
   .keyed((customer) => new Cart(customer))
   .http({ authenticate });
 
-const data = mkdtempSync(join(tmpdir(), "maceken-rights-"));
+const data = scratchDirectory("rights");
 let node: MaceNode<{ orders: Orders }>;
 let cartNode: MaceNode<{ [key: string]: Cart }>;
 /** Removes its path as Express does: also in capital letters, and behind the host of an absolute target. */
@@ -75,7 +74,6 @@ after(async () => {
   framework.close();
   await node.stop();
   await cartNode.stop();
-  rmSync(data, { recursive: true });
 });
 
 /** `headers`: each with its end of line. `isOdd`: so that Node's parser reads it. */

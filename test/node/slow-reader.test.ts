@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { app, type Messages, Service, startNode } from "#maceken/index.js";
 import { readBesideNode } from "#maceken/cli/command/beside-node.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
@@ -13,11 +13,10 @@ import { FreezingDisk } from "#maceken/log/disk/freezing-disk-node.js";
 import { verifyLog } from "#maceken/log/reading/verify.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { callControl } from "#maceken/node/operators/control-socket.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
-const folder = temporaryDirectory("slow-reader");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("slow-reader");
 
 class Feed extends Service {
   static readonly messages: Messages<Feed> = { refresh: true };

@@ -4,8 +4,8 @@ import { EventEmitter } from "node:events";
 import { test } from "node:test";
 import { app, direct, durable, ref, Rejection, Service, startNode, type Messages } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { scratch } from "../cluster/carts.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 let timesBusy = 0;
 const busy = (): void => {
@@ -57,7 +57,7 @@ class Shop extends Service {
 }
 
 test("a slow turn is named by its handler, also that of a call that nobody awaits", async () => {
-  const data = temporaryDirectory("slow-turns");
+  const data = scratchDirectory("slow-turns");
   const notes = new EventEmitter();
   const node = await startNode({
     app: app({ version: 1 }).service("shop", () => new Shop()),
@@ -80,12 +80,11 @@ test("a slow turn is named by its handler, also that of a call that nobody await
     }
   } finally {
     await node.stop();
-    removeDirectory(data);
   }
 });
 
 test("requests are answered while hundreds of other turns are ready that each take long", async () => {
-  const data = temporaryDirectory("many-turns");
+  const data = scratchDirectory("many-turns");
   const node = await startNode({ app: app({ version: 1 }).service("shop", () => new Shop()), name: "n", data });
   try {
     const shop = node.client("shop") as unknown as Shop;
@@ -99,7 +98,6 @@ test("requests are answered while hundreds of other turns are ready that each ta
     assert.ok(waited.length > 1 && Math.max(...waited) < 50, `after ${waited.join(", ")} of 200 parts`);
   } finally {
     await node.stop();
-    removeDirectory(data);
   }
 });
 

@@ -4,10 +4,8 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test, type TestContext } from "node:test";
 import {
@@ -29,6 +27,7 @@ import {
   startReading,
   stopReading,
 } from "#maceken/node/server/socket-internals.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 /** An interface that Node ignores shows as an event that never comes. */
 const options = { timeout: 30_000 };
@@ -169,8 +168,7 @@ describe("Node still has", () => {
   });
 
   test("a Pipe constructor for IPC, with fd, open, writeUtf8String and pendingHandle", posixOptions, async (t) => {
-    const directory = mkdtempSync(join(tmpdir(), "maceken-"));
-    t.after(() => rmSync(directory, { recursive: true }));
+    const directory = scratchDirectory("");
     const path = join(directory, "socket");
     const meeting = createServer().listen(path);
     t.after(() => void meeting.close());

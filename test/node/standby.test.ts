@@ -3,10 +3,7 @@
  * the database says about the owner is made up; the log is that of a node with a directory.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { before, test } from "node:test";
 import type { OwnerSeen } from "#maceken/database/claim.js";
 import { HistoryChanged } from "#maceken/database/followed-log.js";
 import { nodePorts } from "#maceken/database/node-ports.js";
@@ -18,13 +15,13 @@ import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { StartAgain } from "#maceken/node/handover/new-process.js";
 import { Standby } from "#maceken/node/handover/new-database-standby.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Counter } from "../lib/services.ts";
 
 const version = (number: number) => appOf({ counter: Counter }, number);
 
-const directory = mkdtempSync(join(tmpdir(), "maceken-standby-"));
+const directory = scratchDirectory("standby");
 const found = { directory, node: "counter", url: { ports: nodePorts } };
-after(() => rmSync(directory, { recursive: true, force: true }));
 
 before(async () => {
   const node = await startNode({ app: version(2), name: "counter", data: directory });

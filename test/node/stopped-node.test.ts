@@ -3,10 +3,9 @@
  * they were. Method: a directory of an earlier release on a disk in memory that ends at each operation; the log read again.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { installRuntime } from "#maceken/async/install.js";
 import { findLog } from "#maceken/driver/node-log.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
@@ -17,10 +16,10 @@ import { kernelWithoutApp } from "#maceken/observe/log/read-directory.js";
 import { MemoryDisk, SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
 import { releases, unpackData } from "../fixtures/releases.ts";
 import { sample } from "../lib/sample.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 installRuntime();
-const folder = mkdtempSync(join(tmpdir(), "maceken-stopped-"));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchDirectory("stopped");
 const released = unpackData(releases()[0].path("data"), join(folder, "data"));
 const directory = "/data";
 

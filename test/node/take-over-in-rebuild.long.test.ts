@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { startNode } from "#maceken/index.js";
 import { ListPass } from "#maceken/keys/pass/list-pass.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { programVersion } from "../lib/program-version.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 const program = (group: string): string => `const { app, list, Service } = require("maceken");
@@ -24,12 +24,9 @@ const program = (group: string): string => `const { app, list, Service } = requi
   exports.default = app({ version: 1 }).keyed("orders/:id", Order).service("desk", () => new Desk());`;
 
 test("waiting readers and writers are asked to retry, and stored work goes on in the new process", async (t) => {
-  const data = temporaryDirectory("take-over");
+  const data = scratchDirectory("take-over");
   const nodes: any[] = [];
-  t.after(async () => {
-    await Promise.all(nodes.map((node) => node.stop()));
-    removeDirectory(data);
-  });
+  t.after(() => Promise.all(nodes.map((node) => node.stop())));
   const start = async (app: unknown): Promise<any> => {
     nodes.push(await startNode({ app, name: "shop", data, takeOver: true, onTakenOver() {}, onNote() {} } as never));
     return nodes.at(-1);

@@ -5,20 +5,18 @@
 import assert from "node:assert/strict";
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { Agent, request } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, describe, it, type TestContext } from "node:test";
+import { describe, it, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { app, startNode, type MaceNode, type NodeOptions } from "#maceken/index.js";
 import { beginHandOver } from "#maceken/node/handover/old-same-machine.js";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { UpgradedCounter, upgrade } from "./upgraded-counter.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-take-over-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("take-over");
 
 const version = (number: number) => app({ version: number }).service("counter", () => new UpgradedCounter());
 type CounterNode = MaceNode<{ counter: UpgradedCounter }>;

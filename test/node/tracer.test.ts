@@ -5,10 +5,8 @@
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { context, createTraceState, type Span, SpanStatusCode, trace } from "@opentelemetry/api";
@@ -21,6 +19,7 @@ import {
 } from "@opentelemetry/sdk-trace-base";
 import { deskApp } from "../keys/desk.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Counter, script, Scripted } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 import { nodeInternals } from "#maceken/node/node.js";
@@ -30,9 +29,8 @@ const exporter = new InMemorySpanExporter();
 trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));
 context.setGlobalContextManager(new AsyncLocalStorageContextManager());
 
-const directory = mkdtempSync(join(tmpdir(), "maceken-tracer-"));
+const directory = scratchDirectory("tracer");
 after(() => {
-  rmSync(directory, { recursive: true });
   // Other tests run in the same process.
   trace.disable();
   context.disable();

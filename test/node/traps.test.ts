@@ -5,13 +5,13 @@
 import assert from "node:assert/strict";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { after, type TestContext, test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { browserClient } from "#maceken/browser/browser.js";
 import { app, type Deferred, list, type Messages, Service, startNode, watch } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { remainingJobsNote } from "#maceken/observe/state/remaining-jobs.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 process.env["NODE_ENV"] = "development";
@@ -90,8 +90,7 @@ const desk = (version = 1) =>
     .keyed("orgs/:org/tickets/:id", Ticket);
 type DeskApp = ReturnType<typeof desk>;
 
-const root = temporaryDirectory("traps");
-after(() => removeDirectory(root));
+const root = scratchDirectory("traps");
 const newDirectory = (): string => mkdtempSync(join(root, "data-"));
 
 async function start(t: TestContext, program: DeskApp, more: object = {}) {

@@ -3,10 +3,9 @@
  * pages of metrics are recorded after each step, which stands for a minute, and promtool evaluates the shipped rules on them.
  */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, mkdtempSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import pg from "pg";
 import { effect, Rejection, startNode, type NodeOptions } from "maceken";
@@ -14,12 +13,12 @@ import { transaction } from "maceken/postgres";
 import { call } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { createPair, findPostgres, PostgresServer } from "../lib/postgres.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, EffectUser, FaultyCounter } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 import { alertsFile, promtool, skip } from "./promtool.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-alerts-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("alerts");
 
 /** The pages of one minute, by instance. */
 type Minute = Readonly<Record<string, string>>;

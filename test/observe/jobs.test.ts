@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { app, effect, Service, startNode, type EffectContext, type Messages } from "maceken";
-import { removeDirectory, repository, temporaryDirectory } from "../lib/consumer-project.ts";
+import { repository } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
 const command = join(repository, "dist/bundle/maceken.js");
@@ -36,9 +37,8 @@ class Job extends Service<typeof effects> {
   }
 }
 
-test("the commands name the key of a job and its values, and no internal object", async (t) => {
-  const folder = temporaryDirectory("jobs");
-  t.after(() => removeDirectory(folder));
+test("the commands name the key of a job and its values, and no internal object", async () => {
+  const folder = scratchDirectory("jobs");
   const data = join(folder, "data");
   const jobs = app({ version: 1 }).keyed("jobs/:id", Job).outside(effects);
   const node = await startNode({ app: jobs, name: "a", data, onNote() {} });
@@ -66,7 +66,7 @@ test("`log --last` shows no more turns than were asked for, although a job keeps
       this.ticks++;
     }
   }
-  const folder = temporaryDirectory("jobs");
+  const folder = scratchDirectory("jobs");
   const data = join(folder, "data");
   const node = await startNode({
     app: app({ version: 1 }).service("clock", () => new Clock()),
@@ -74,10 +74,7 @@ test("`log --last` shows no more turns than were asked for, although a job keeps
     data,
     onNote() {},
   });
-  t.after(async () => {
-    await node.stop();
-    removeDirectory(folder);
-  });
+  t.after(() => node.stop());
   const { stdout } = await promisify(execFile)(process.execPath, [command, "log", data, "--last", "1", "--json"]);
   assert.equal(stdout.trim().split("\n").length, 1);
 });

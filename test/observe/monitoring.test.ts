@@ -3,18 +3,17 @@
  * fires when it should. Method: promtool, on a node's page of metrics and on histories that are made up. Recorded ones are in alerts.long.test.ts.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { metricsPage, partsPage, standbyPage } from "../../scripts/reference/metrics-page.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { promtool, skip } from "./promtool.ts";
 
 const folder = fileURLToPath(new URL("../../docs/monitoring/", import.meta.url));
-const scratch = mkdtempSync(join(tmpdir(), "maceken-monitoring-"));
-after(() => rmSync(scratch, { recursive: true, force: true }));
+const scratch = scratchDirectory("monitoring");
 
 interface Dashboard {
   readonly panels: readonly { readonly targets: readonly { readonly expr: string }[] }[];

@@ -6,12 +6,11 @@ import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { requireDirectory, readDirectory } from "#maceken/observe/log/read-directory.js";
 import { describeTurns } from "#maceken/observe/log/read-turns.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Recorder } from "../lib/services.ts";
 
-test("later turns are not read, because they use names that skipped ones introduce", async (t) => {
-  const data = temporaryDirectory("tried");
-  t.after(() => removeDirectory(data));
+test("later turns are not read, because they use names that skipped ones introduce", async () => {
+  const data = scratchDirectory("tried");
   const node = await startNode({ app: appOf({ recorder: Recorder }), name: "a", data, audit: "off" });
   const { driver } = nodeInternals(node);
   const gathered = (method: string): Promise<unknown> =>

@@ -5,20 +5,14 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { before, test } from "node:test";
 import { build } from "esbuild";
 import { servicesModule } from "../lib/harness.ts";
-import {
-  linkedProject,
-  packInto,
-  removeDirectory,
-  temporaryDirectory,
-  typeCheck,
-  writeFiles,
-} from "../lib/consumer-project.ts";
+import { linkedProject, packInto, typeCheck, writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { counterText } from "./counter-text.ts";
 
-const project = temporaryDirectory("esbuild");
+const project = scratchDirectory("esbuild");
 type Plugin = NonNullable<Parameters<typeof build>[0]["plugins"]>[number];
 
 before(() => {
@@ -60,7 +54,6 @@ before(() => {
     "src/wrong.ts": "const a = 1;\nexport class { b }",
   });
 });
-after(() => removeDirectory(project));
 
 async function plugin(): Promise<Plugin> {
   return (

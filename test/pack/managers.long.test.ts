@@ -8,13 +8,13 @@ import { existsSync, readFileSync } from "node:fs";
 import Module from "node:module";
 import { join, resolve } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { packInto, removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { packInto, writeFiles } from "../lib/consumer-project.ts";
 import { readDocument } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { type GitServer, serveThisTree } from "./git-server.ts";
 import { managers, type PackageManager, Project } from "./package-managers.ts";
 
-const root = temporaryDirectory("managers");
-after(() => removeDirectory(root));
+const root = scratchDirectory("managers");
 
 const program = `import { app, Service, startNode, type Messages } from "maceken";
 class Counter extends Service {

@@ -4,21 +4,14 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { before, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import {
-  installedProject,
-  packInto,
-  removeDirectory,
-  repository,
-  temporaryDirectory,
-  writeFiles,
-} from "../lib/consumer-project.ts";
+import { installedProject, packInto, repository, writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const project = temporaryDirectory("next");
+const project = scratchDirectory("next");
 const installed = join(project, "node_modules/maceken");
 before(() => installedProject(project, packInto(project)));
-after(() => removeDirectory(project));
 
 const load = (name: string, from = installed): Promise<any> =>
   import(pathToFileURL(join(from, `dist/bundle/${name}.js`)).href);

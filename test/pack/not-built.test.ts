@@ -6,11 +6,11 @@ import assert from "node:assert/strict";
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { test } from "node:test";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = temporaryDirectory("not-built");
-after(() => removeDirectory(root));
+const root = scratchDirectory("not-built");
 
 const command = ["package.json", "bin/maceken.js", "bin/not-built.js"];
 const withSources = [...command, "scripts/prepare.mjs"];

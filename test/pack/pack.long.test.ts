@@ -14,15 +14,15 @@ import {
   packInto,
   removeDirectory,
   repository,
-  temporaryDirectory,
   writeFiles,
   type Tarball,
 } from "../lib/consumer-project.ts";
 import { codeBlocks, links, modules } from "../lib/markdown.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 const startMs = 90_000;
 
-const project = temporaryDirectory("pack");
+const project = scratchDirectory("pack");
 const packageDirectory = join(project, "node_modules/maceken");
 let tarball: Tarball;
 
@@ -32,10 +32,7 @@ before(() => {
   for (const name of ["hall.ts", "cards.ts"])
     cpSync(join(packageDirectory, "examples/tutorial/2-a-second-node", name), join(project, name));
 });
-after(async () => {
-  await Promise.all([...running].map(kill));
-  removeDirectory(project);
-});
+after(() => Promise.all([...running].map(kill)));
 
 describe("the tarball", () => {
   test("holds what is needed and nothing else", (t) => {

@@ -6,11 +6,11 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
-import { pack, packInto, removeDirectory, repository, temporaryDirectory } from "../lib/consumer-project.ts";
+import { test } from "node:test";
+import { pack, packInto, repository } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const folder = temporaryDirectory("prepare");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("prepare");
 
 function copy(name: string, ...files: string[]): string {
   const directory = join(folder, name);

@@ -6,11 +6,11 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { test } from "node:test";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const clone = temporaryDirectory("rebuild");
-after(() => removeDirectory(clone));
+const clone = scratchDirectory("rebuild");
 for (const path of ["package.json", "package-lock.json", "tsconfig.json", "tsconfig.page.json", "scripts", "src"])
   fs.cpSync(join(repository, path), join(clone, path), { recursive: true });
 fs.symlinkSync(join(repository, "node_modules"), join(clone, "node_modules"), "dir");

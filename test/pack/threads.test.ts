@@ -7,7 +7,8 @@ import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { startedPrograms } from "./started-programs.ts";
 
 const sources = readdirSync(join(repository, "src"), { recursive: true, encoding: "utf8" })
@@ -38,12 +39,11 @@ test("the list of started programs is complete", () => {
   assert.deepEqual(orders.sort(), startedPrograms["src/cli/run/run.ts"]);
 });
 
-test("the build finds a path of its machine in each kind of packed file, and in no other", async (t) => {
+test("the build finds a path of its machine in each kind of packed file, and in no other", async () => {
   const { findMachinePaths } = (await import(pathToFileURL(join(repository, "scripts/machine-paths.mjs")).href)) as {
     findMachinePaths(root: string): string[];
   };
-  const parent = temporaryDirectory("paths");
-  t.after(() => removeDirectory(parent));
+  const parent = scratchDirectory("paths");
   const root = join(parent, "a clone (2)");
   mkdirSync(join(root, "node_modules"), { recursive: true });
   const planted = {

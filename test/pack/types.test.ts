@@ -5,19 +5,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
-import {
-  linkedProject,
-  packInto,
-  removeDirectory,
-  repository,
-  temporaryDirectory,
-  typeCheck,
-  writeFiles,
-} from "../lib/consumer-project.ts";
+import { before, test } from "node:test";
+import { linkedProject, packInto, repository, typeCheck, writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { counterText } from "./counter-text.ts";
 
-const project = temporaryDirectory("types");
+const project = scratchDirectory("types");
 
 before(() => {
   linkedProject(project, packInto(project), ["@standard-schema", "magic-string", "@jridgewell", "oxc-parser"]);
@@ -36,7 +29,6 @@ before(() => {
       }`,
   });
 });
-after(() => removeDirectory(project));
 
 const bare = { lib: ["es2022"], target: "es2022", skipLibCheck: false };
 

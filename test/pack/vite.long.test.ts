@@ -6,20 +6,14 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { before, test } from "node:test";
 import { promisify } from "node:util";
 import { maceken } from "#maceken/compile/vite-plugin.js";
-import {
-  linkedProject,
-  packInto,
-  removeDirectory,
-  temporaryDirectory,
-  typeCheck,
-  writeFiles,
-} from "../lib/consumer-project.ts";
+import { linkedProject, packInto, typeCheck, writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { counterText } from "./counter-text.ts";
 
-const project = temporaryDirectory("vite");
+const project = scratchDirectory("vite");
 
 before(() => {
   linkedProject(project, packInto(project), [
@@ -93,7 +87,6 @@ before(() => {
       export default defineConfig({ plugins: [maceken()], build: { ssr: "src/main.ts", outDir: "out" } });`,
   });
 });
-after(() => removeDirectory(project));
 
 async function run(...args: string[]): Promise<string> {
   const { NODE_TEST_CONTEXT: _, NODE_OPTIONS: __, ...environment } = process.env;
@@ -112,7 +105,7 @@ test("Vitest: state outlives the node, dependencies are compiled, stack traces n
 });
 
 test("Vitest 3 and 4 are told in their own words to compile dependencies", () => {
-  const versions = temporaryDirectory("vitest-versions");
+  const versions = scratchDirectory("vitest-versions");
   const settingsFor = (version: string) => {
     const root = join(versions, version);
     writeFiles(root, { "node_modules/vitest/package.json": JSON.stringify({ name: "vitest", version }) });
@@ -121,7 +114,6 @@ test("Vitest 3 and 4 are told in their own words to compile dependencies", () =>
   const compiled = { execArgv: ["--import", import.meta.resolve("maceken/register")] };
   assert.deepEqual(settingsFor("3.2.7").poolOptions, { forks: compiled, threads: compiled });
   assert.deepEqual(settingsFor("4.1.12"), compiled, "4 warns of options that it has given up");
-  removeDirectory(versions);
 });
 
 test("a server build and its sources take turns on one data directory", async () => {

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { requestsExperiment } from "../../bench/paper/requests.ts";
-import { removeDirectory, repository, temporaryDirectory } from "../lib/consumer-project.ts";
+import { repository } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const out = temporaryDirectory("paper");
-after(() => removeDirectory(out));
+const out = scratchDirectory("paper");
 
 const committed = join(repository, "docs/paper");
 

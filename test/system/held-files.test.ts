@@ -11,7 +11,7 @@ import { DiskError, mayPass } from "#maceken/log/disk/disk.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { logFailure } from "#maceken/log/disk/log-error.js";
 import { publishFile, retryWhileHeld, retryWhileHeldLater } from "#maceken/system/files.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 /** Throws errors with the code at its first three calls. */
 function held<Args extends unknown[], Result>(code: string, operation: (...args: Args) => Result) {
@@ -29,13 +29,12 @@ function pretend(t: TestContext, value: string): void {
 }
 
 test("the log opens, renames and deletes a file that is held for a moment", (t) => {
-  const folder = temporaryDirectory("held");
+  const folder = scratchDirectory("held");
   fs.writeFileSync(join(folder, "a"), "bytes");
   const { openSync, renameSync, unlinkSync } = fs;
   t.after(() => {
     Object.assign(fs, { openSync, renameSync, unlinkSync });
     syncBuiltinESMExports();
-    removeDirectory(folder);
   });
   pretend(t, "win32");
   Object.assign(fs, {
@@ -53,12 +52,11 @@ test("the log opens, renames and deletes a file that is held for a moment", (t) 
 });
 
 test("an address is published although a reader keeps its file from being replaced", (t) => {
-  const folder = temporaryDirectory("held");
+  const folder = scratchDirectory("held");
   const { renameSync } = fs;
   t.after(() => {
     Object.assign(fs, { renameSync });
     syncBuiltinESMExports();
-    removeDirectory(folder);
   });
   publishFile(join(folder, "a"), "the old address");
   pretend(t, "win32");

@@ -5,16 +5,15 @@ import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
 /** A folder in which the given functions of `node:fs` are replaced until the test ends. */
 function folderWith(t: TestContext, replaced: Partial<typeof fs>): string {
-  const folder = temporaryDirectory("new");
+  const folder = scratchDirectory("new");
   const { fsyncSync, openSync } = fs;
   t.after(() => {
     Object.assign(fs, { fsyncSync, openSync });
     syncBuiltinESMExports();
-    removeDirectory(folder);
   });
   Object.assign(fs, replaced);
   syncBuiltinESMExports();

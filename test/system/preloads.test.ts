@@ -1,11 +1,11 @@
 /** Goal: a thread runs no preloaded module but a resolver, and keeps the other options and variables. Method: real processes. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { after, test } from "node:test";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { test } from "node:test";
+import { writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const folder = temporaryDirectory("preloads");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("preloads");
 
 const announce = (name: string): string =>
   `if (!process.getBuiltinModule("node:worker_threads").isMainThread) process.getBuiltinModule("node:fs").writeSync(1, "${name}\\n");`;

@@ -7,11 +7,11 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { repository, writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-test("an app that finds the command's maceken under another path gets the command's copy", (t) => {
-  const project = temporaryDirectory("spellings");
-  t.after(() => removeDirectory(project));
+test("an app that finds the command's maceken under another path gets the command's copy", () => {
+  const project = scratchDirectory("spellings");
   mkdirSync(join(project, "node_modules"));
   symlinkSync(repository, join(project, "node_modules/maceken"), "junction");
   const app = 'app({ version: 1 }).service("a", () => new (class A extends Service { static messages = {} })())';

@@ -18,8 +18,8 @@ import { startSystem } from "#maceken/testing/testing.js";
 import { valueInCode } from "#maceken/testing/value-in-code.js";
 import { fallbackFor, outcomePayload } from "#maceken/turn/state/payload.js";
 import type { Temporal as Types } from "temporal-polyfill";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
 import { HeapHarness } from "../lib/heap-harness.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Relay, script, Scripted } from "../lib/services.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { watchKernels } from "../keys/sleep/watched-kernels.ts";
@@ -115,9 +115,8 @@ test("they pass peers, effects, awaits, timers and sleeping keys, over crashes",
   assert.match(system.inspect("a/diaries")("ann"), /PlainMonthDay.*02-29/);
 });
 
-test("the clients of a real node send and receive them", needsTemporal, async (t) => {
-  const data = temporaryDirectory("temporal");
-  t.after(() => removeDirectory(data));
+test("the clients of a real node send and receive them", needsTemporal, async () => {
+  const data = scratchDirectory("temporal");
   const minute = Temporal.Duration.from({ minutes: 1 });
   const options = { name: "b", data, http: "127.0.0.1:0", slowTurnMs: minute, keepAnswers: minute };
   await using node = await startNode({ app: appOf({ echo: Echo }), ...options });
@@ -185,10 +184,9 @@ test("the checker and the simulator tell states apart that differ only in such a
   assert.equal((await simulate(without("2026-03-03"), { seeds: 3 })).violation, undefined);
 });
 
-test("the checker makes arguments of their types", needsTemporal, async (t) => {
+test("the checker makes arguments of their types", needsTemporal, async () => {
   const calendars = appOf({ calendar: Calendar });
-  const folder = temporaryDirectory("temporal");
-  t.after(() => removeDirectory(folder));
+  const folder = scratchDirectory("temporal");
   const file = join(folder, "app.ts");
   const types = "Duration Instant ZonedDateTime PlainDate PlainTime PlainDateTime PlainYearMonth PlainMonthDay";
   const parameters = types.split(" ").map((type) => `a${type}: Temporal.${type}`);

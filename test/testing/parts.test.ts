@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { after, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { app, partOf, ref, Service, startNode, type Messages } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { Store } from "../lib/services.ts";
 
 const effects = { mail: async ([_to]: [string]): Promise<void> => {} };
@@ -89,8 +89,7 @@ const post = (path: string, ...args: unknown[]) =>
     body: JSON.stringify(args),
   });
 
-const folder = temporaryDirectory("testing-parts");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("testing-parts");
 
 for (const parts of [1, 2, 4])
   describe(`parts: ${parts}`, () => {

@@ -4,11 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { client, isRejection, MaceKenError, ref, Rejection, Service, startNode, type Messages } from "maceken";
 import { call, simulate, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf } from "../lib/services.ts";
 
 class Door extends Service {
@@ -36,8 +36,7 @@ class Door extends Service {
   }
 }
 const doors = appOf({ door: Door });
-const folder = temporaryDirectory("rejection-codes");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("rejection-codes");
 
 for (const code of ["SHUT", "MK_OVERLOADED", "MK_HELD_BACK", 404]) {
   const refusal = { name: "Rejection", code, details: { code } };

@@ -4,15 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { simulate, type WorldDefinition } from "maceken/sim";
 import { repeatingTest } from "#maceken/testing/repeating-test.js";
 import { valueInCode } from "#maceken/testing/value-in-code.js";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const folder = temporaryDirectory("repeating");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("repeating");
 
 const accounts = `
 import { app, ref, Rejection, Service, type Messages, type Outcome, type Ref } from "maceken";

@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, describe, test } from "node:test";
+import { describe, test } from "node:test";
 import { app, startNode } from "maceken";
 import { check } from "maceken/check";
 import { always, call, eventually, everyStep, leadsTo, simulate, sometimes, world, type WorldView } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Counter, Scripted } from "../lib/services.ts";
 
 describe("nodes that are not born yet, or are restarting", () => {
@@ -68,8 +68,7 @@ class Plan {
 const frozenSeats = Object.freeze([Object.freeze({ row: 1 })]);
 
 describe("one object for two nodes", () => {
-  const folder = temporaryDirectory("same-world");
-  after(() => removeDirectory(folder));
+  const folder = scratchDirectory("same-world");
   let directories = 0;
   const hallWith = (seats: () => unknown) => app({ version: 1 }).service("hall", () => new Scripted(seats()));
   type Halls = ReturnType<typeof hallWith>;

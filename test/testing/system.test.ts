@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, describe, mock, test } from "node:test";
+import { describe, mock, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, startNode, type MaceKenError } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { halls, hallWith } from "./hall.ts";
 import hallBefore, { halls as hallsBefore } from "./hall.v1.ts";
 import { ann as user, carts, orders, ordersOf, stock } from "./shop.ts";
@@ -25,8 +25,7 @@ const clocksThat = (failure: "answer" | "hold") =>
     .service("watch", () => new Scripted());
 const clocks = clocksThat("answer");
 
-const folder = temporaryDirectory("testing");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("testing");
 
 describe("a shop", () => {
   test("an order that nobody pays expires after 30 minutes", async () => {

@@ -5,13 +5,12 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { identityName, isFingerprint, openIdentity } from "#maceken/transport/identity-node.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 
-const root = mkdtempSync(join(tmpdir(), "maceken-identity-"));
-after(() => rmSync(root, { recursive: true, force: true }));
+const root = scratchDirectory("identity");
 const directory = (): string => mkdtempSync(join(root, "node-"));
 
 test("an identity is made once, readable by its owner alone, and found again", async () => {

@@ -3,16 +3,14 @@
  * servers on loopback: for peers, for HTTP, and for HTTP of a whole node.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
 import { connect, createServer, type Server } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { startNode } from "#maceken/index.js";
 import { BodyMemory } from "#maceken/node/http/http-body.js";
 import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
 import { startHttpServer, type HttpServer } from "#maceken/node/server/http-server.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Idle } from "../lib/services.ts";
 
 /** Two addresses of this machine, where there is no IPv6 as well. */
@@ -64,8 +62,7 @@ test("a node that listens on a name is reached at both of its addresses, by peer
   skip,
 }, async (t) => {
   serveName(t, two);
-  const data = mkdtempSync(join(tmpdir(), "listen-"));
-  after(() => rmSync(data, { recursive: true, force: true }));
+  const data = scratchDirectory("listen");
   const node = await startNode({
     app: appOf({ idle: Idle }),
     name: "here",

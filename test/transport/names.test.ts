@@ -5,10 +5,8 @@
  */
 import assert from "node:assert/strict";
 import type { LookupAddress } from "node:dns";
-import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { isIP } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
@@ -16,6 +14,7 @@ import { client, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { failureText, rememberingLookup } from "#maceken/transport/host-lookup.js";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Idle } from "../lib/services.ts";
 
 interface Names {
@@ -124,8 +123,7 @@ test("a client gives up a name that nobody knows after two seconds, whatever its
 });
 
 test("a node that dials a peer which is away asks for its name now and then, and says why it cannot be reached", async (t) => {
-  const data = mkdtempSync(join(tmpdir(), "names-"));
-  after(() => rmSync(data, { recursive: true, force: true }));
+  const data = scratchDirectory("names");
   const [unused] = await freePorts(1);
   for (const [addresses, reason] of [
     [[], /getaddrinfo ENOTFOUND stock\.test/],

@@ -7,7 +7,7 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
+import { scratchDirectory } from "../../lib/scratch.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const effort = Number(process.env["MACEKEN_EFFORT"] ?? 1);
@@ -35,18 +35,14 @@ function answerOf({ signal, status, stdout, stderr }: Ended): {
 }
 
 test("a handler of thirty awaits survives a SIGKILL after each", (t) => {
-  const directory = temporaryDirectory("killed");
-  try {
-    const expected = answerOf(runNode(join(directory, "undisturbed"), 0));
-    assert.deepEqual([expected.outcome.value.length, expected.asked], [31, 18]);
-    const next = () => runNode(join(directory, "killed"), Math.max(1, Math.round(5 / effort)));
-    let kills = 0;
-    let ended = next();
-    for (; ended.signal === "SIGKILL"; ended = next()) kills++;
-    assert.deepEqual(answerOf(ended), expected);
-    assert.ok(kills >= 5, `${kills} kills`);
-    t.diagnostic(`${kills} kills`);
-  } finally {
-    removeDirectory(directory);
-  }
+  const directory = scratchDirectory("killed");
+  const expected = answerOf(runNode(join(directory, "undisturbed"), 0));
+  assert.deepEqual([expected.outcome.value.length, expected.asked], [31, 18]);
+  const next = () => runNode(join(directory, "killed"), Math.max(1, Math.round(5 / effort)));
+  let kills = 0;
+  let ended = next();
+  for (; ended.signal === "SIGKILL"; ended = next()) kills++;
+  assert.deepEqual(answerOf(ended), expected);
+  assert.ok(kills >= 5, `${kills} kills`);
+  t.diagnostic(`${kills} kills`);
 });

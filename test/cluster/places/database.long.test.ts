@@ -4,7 +4,7 @@
  * they are suspended or of an older version.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { isIPv4 } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -21,6 +21,7 @@ import { Installation } from "../../lib/installation.ts";
 import { releasesSince } from "../../fixtures/releases.ts";
 import { freePorts } from "../../lib/free-ports.ts";
 import { createPair, findPostgres, PostgresServer } from "../../lib/postgres.ts";
+import { scratchDirectory } from "../../lib/scratch.ts";
 import { appOf, Talker, upTo } from "../../lib/services.ts";
 import { until } from "../../lib/until.ts";
 import { carts, keyIn, outside } from "../carts.ts";
@@ -49,14 +50,11 @@ describe("places in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed
   const folder = new Folder();
   folder.writeApp("talker.ts", { talker: Talker });
   const older = new Installation(releasesSince("0.2.0")[0]!, "0.2.0");
-  const temporary = mkdtempSync(join(tmpdir(), "maceken-places-"));
+  const temporary = scratchDirectory("places");
   before(async () => {
     server = await PostgresServer.create({ fsync: "off" });
   });
-  after(async () => {
-    await server?.remove();
-    rmSync(temporary, { recursive: true });
-  });
+  after(() => server?.remove());
 
   /** An empty schema. Its nodes end with the test. */
   async function site(t: TestContext, at = server, url = `${at.url}?copies=1`) {

@@ -4,13 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
-import { chmodSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { chmodSync } from "node:fs";
 import { after, before, describe, test, type TestContext } from "node:test";
 import { promisify } from "node:util";
 import { Folder, type Started } from "../../lib/harness.ts";
 import { findPostgres, PostgresServer } from "../../lib/postgres.ts";
+import { scratchDirectory } from "../../lib/scratch.ts";
 import { Talker } from "../../lib/services.ts";
 import { canSplit } from "../../lib/split-machine.ts";
 import { until } from "../../lib/until.ts";
@@ -24,15 +23,12 @@ describe("two machines with a local socket to the database", { skip }, () => {
   let sites = 0;
   const folder = new Folder();
   folder.writeApp("talker.ts", { talker: Talker });
-  const sockets = mkdtempSync(join(tmpdir(), "maceken-sockets-"));
+  const sockets = scratchDirectory("sockets");
   chmodSync(sockets, 0o777);
   before(async () => {
     server = await PostgresServer.create({ fsync: "off", unix_socket_directories: sockets });
   });
-  after(async () => {
-    await server?.remove();
-    rmSync(sockets, { recursive: true });
-  });
+  after(() => server?.remove());
 
   /** Starts a on the first machine and b on the second. `addresses`: for each interface of machine 1 or 2; "cable" joins them. */
   async function startBoth(

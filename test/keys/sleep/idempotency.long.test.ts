@@ -3,12 +3,12 @@
  * Method: a real process with a heap of 96 MiB, which has memory for 49,000 keys.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { freePorts } from "../../lib/free-ports.ts";
+import { scratchDirectory } from "../../lib/scratch.ts";
 import { NodeProcess } from "../../memory/node-process.ts";
 
 const program = fileURLToPath(new URL("./till-app.ts", import.meta.url));
@@ -16,15 +16,12 @@ const total = 120_000;
 const tills = ["secretive", "bob", "cy", "di", "ed", "flo", "gus", "hal", "ike", "jo"];
 
 test("a small heap takes more idempotency keys than it holds", async (t) => {
-  const root = mkdtempSync(join(tmpdir(), "maceken-idempotency-"));
+  const root = scratchDirectory("idempotency");
   const data = join(root, "data");
   const [port] = (await freePorts(1)) as [number];
   const start = (): NodeProcess => new NodeProcess({ program, name: "tills", data, port, heapMebibytes: 96 });
   let node = start();
-  t.after(async () => {
-    await node.close();
-    rmSync(root, { recursive: true });
-  });
+  t.after(() => node.close());
   await node.ready();
 
   const add = (number: number): ReturnType<NodeProcess["ask"]> => {

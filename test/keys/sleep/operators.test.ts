@@ -15,6 +15,7 @@ import { attentionOf, sleepTroubles } from "#maceken/node/operators/attention.js
 import { findAsleep } from "#maceken/node/operators/find-stored.js";
 import { Hits } from "#maceken/observe/state/hits.js";
 import { call } from "../../lib/harness.ts";
+import { scratchDirectory } from "../../lib/scratch.ts";
 import { until } from "../../lib/until.ts";
 import { Order, shopOfVersion } from "./operated-app.ts";
 import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
@@ -177,9 +178,8 @@ describe("a node whose keys sleep", () => {
     assert.match(found.find(({ what }) => what === "orders.--4.ask waits")!.why, /^for reply of shop\/gate\.hold/);
   });
 
-  test("the keys of a kind share one notice for a slow handler, and one for stuck calls", async (t) => {
-    const folder = mkdtempSync(join(tmpdir(), "maceken-sleep-"));
-    t.after(() => rmSync(folder, { recursive: true }));
+  test("the keys of a kind share one notice for a slow handler, and one for stuck calls", async () => {
+    const folder = scratchDirectory("sleep");
     await using other = await startNode({ app: shopOfVersion(1), name: "shop", data: folder, onNote() {} });
     const { view } = nodeInternals(other).kernel;
     for (let id = 1; id <= 25; id++) {

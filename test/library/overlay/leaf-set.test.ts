@@ -3,11 +3,11 @@
  * nodes; a node holds one across a restart, so its class is known to the heap.
  */
 import assert from "node:assert/strict";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { app, ref, startNode } from "maceken";
 import { clockwise, keyOf, LeafSet, nearestOf, type Place } from "maceken/services";
-import { removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
 import fc from "../../lib/fast-check.ts";
+import { scratchDirectory } from "../../lib/scratch.ts";
 import { script, Scripted } from "../../lib/services.ts";
 
 const place = (name: string): Place => ({ key: keyOf(name), ref: ref<object>(`${name}/overlay`) });
@@ -43,8 +43,7 @@ test("the nearest on either side, whatever came when and went", () => {
 const add = script(({ kept }, name) => kept.add(place(name)));
 const members = script(({ kept }) => kept.members.map(({ ref: { address } }: Place) => address).sort());
 
-const data = temporaryDirectory("leaf-set");
-after(() => removeDirectory(data));
+const data = scratchDirectory("leaf-set");
 
 test("the library's classes are known to the heap", async () => {
   const holder = app({ version: 1 }).service("holder", () => new Scripted(new LeafSet(place("own"), 2)));

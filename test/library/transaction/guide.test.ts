@@ -1,15 +1,15 @@
 /** Goal: the examples of the guide do what it says. Method: its code, as it stands there, in a world of four nodes with faults. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { app, Rejection, Service, type Messages } from "maceken";
 import { call, eventuallyAlways, simulate, world } from "maceken/sim";
-import { removeDirectory, temporaryDirectory, writeFiles } from "../../lib/consumer-project.ts";
+import { writeFiles } from "../../lib/consumer-project.ts";
 import { modules, readDocument } from "../../lib/markdown.ts";
+import { scratchDirectory } from "../../lib/scratch.ts";
 
-const folder = temporaryDirectory("transactions-guide");
-after(() => removeDirectory(folder));
+const folder = scratchDirectory("transactions-guide");
 const blocks = modules(readDocument("docs/guide/services/transactions.md"));
 writeFiles(folder, {
   "package.json": '{ "type": "module" }',

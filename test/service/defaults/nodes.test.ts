@@ -2,19 +2,18 @@
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { browserClient } from "#maceken/browser/browser.js";
 import { changedDefaultRows } from "#maceken/cli/upgrade/changed-defaults.js";
 import { mergeTrials } from "#maceken/cli/upgrade/merge-trials.js";
 import { tryUpgrade } from "#maceken/cli/upgrade/try-upgrade.js";
 import { client, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
+import { scratchDirectory } from "../../lib/scratch.ts";
 import { until } from "../../lib/until.ts";
 import { shopWith, signals, type Till } from "./shop.ts";
 
-const root = temporaryDirectory("defaults");
-after(() => removeDirectory(root));
+const root = scratchDirectory("defaults");
 
 type Shop = ReturnType<typeof shopWith>;
 const [old, now] = [shopWith(undefined), shopWith("0.6")];

@@ -2,18 +2,17 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { app, effect, Service, sharedNode, startNode } from "maceken";
 import { browserClient } from "maceken/browser";
 import { check } from "maceken/check";
 import { simulate, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { policyOf } from "#maceken/service/effect.js";
-import { removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
+import { scratchDirectory } from "../../lib/scratch.ts";
 import { shopWith } from "./shop.ts";
 
-const root = temporaryDirectory("options");
-after(() => removeDirectory(root));
+const root = scratchDirectory("options");
 
 const ignored: string[] = [];
 process.emitWarning = (warning: string | Error) => void ignored.push(/`(.*?)`/.exec(String(warning))![1]!);
