@@ -106,7 +106,6 @@ test("an idle node stores nothing", async () => {
   archived.newWriter();
   for (let i = 0; i < 20; i++) await archived.writer.step();
   assert.equal(archived.store.puts, puts);
-  await archived.node.stop();
 });
 
 test("turns that the node has given up are a gap, and what is before and behind it can be restored", async () => {
@@ -161,7 +160,6 @@ test("a restored node has a line of its own, and the turn of the newer incarnati
     [stretches[1]!.folder],
   );
   assert.equal((await archived.store.folders()).length, 1);
-  await archived.node.stop();
 });
 
 test("a store that refuses or hangs when it should delete still gets every turn, and loses none", async () => {
@@ -195,7 +193,6 @@ test("a store that refuses or hangs when it should delete still gets every turn,
   await archived.archive();
   assert.equal(archived.uncleaned, null);
   await assert.rejects(archived.valueAt({ turn: first }), isCode("MK_USAGE"));
-  await archived.node.stop();
 });
 
 test("an archive that is slower than its log is behind, although pieces arrive", async () => {
@@ -208,7 +205,6 @@ test("an archive that is slower than its log is behind, although pieces arrive",
   assert.ok(archived.waitingSinceMs !== null && archived.waitingSinceMs <= Date.now());
   await archived.archive();
   assert.equal(archived.waitingSinceMs, null);
-  await archived.node.stop();
 });
 
 test("what only older moments need is removed, and never the newest", async () => {
@@ -249,7 +245,6 @@ test("long answers and messages that wait for a peer are in the archive too", as
   assert.ok(names.some((name) => name.startsWith("outbox-")));
   assert.equal(await ask("a"), "a".repeat(1_000_000));
   assert.equal(nodeInternals(archived.node).kernel.view.state.dead.size, 150);
-  await archived.node.stop();
 });
 
 test("a sorted file is uploaded once, also while it is written and by writers that end, and before the log", async () => {

@@ -11,7 +11,7 @@ import type { ObjectStore } from "#maceken/archive/object-store.js";
 import { loadTurns, namedByState } from "#maceken/cli/data/named-files.js";
 import { MaceKenError } from "#maceken/base/error.js";
 import type { SortedFileId } from "#maceken/base/sorted-files.js";
-import { type MaceNode, startNode } from "#maceken/index.js";
+import type { MaceNode } from "#maceken/index.js";
 import type { Kernel } from "#maceken/kernel/kernel.js";
 import { readManifest, writeManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
@@ -21,6 +21,7 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { identityName } from "#maceken/transport/identity-node.js";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { entriesOf } from "../log/sorted-harness.ts";
 import { MemoryStore } from "./memory-store.ts";
 import { appOf, Counter, Echo, Talker } from "../lib/services.ts";
@@ -58,14 +59,7 @@ export class Archived {
   async start(directory = this.directory): Promise<this> {
     this.directory = directory;
     const peers = { away: null };
-    this.node = await startNode({
-      app: counterApp,
-      name: "counter",
-      data: directory,
-      audit: "off",
-      peers,
-      onNote() {},
-    });
+    this.node = (await started(counterApp, { name: "counter", data: directory, audit: "off", peers })).node;
     this.newWriter(directory);
     return this;
   }

@@ -3,7 +3,7 @@
  * bit of the former is refused by name or leaves the same key, one of the latter leaves no more than a note that names nobody.
  */
 import { createPrivateKey, createPublicKey, sign, verify } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MaceKenError } from "#maceken/base/error.js";
@@ -17,6 +17,7 @@ import { identityName, openIdentity } from "#maceken/transport/identity-node.js"
 import { exactText } from "../lib/exact.ts";
 import type { Draw } from "../lib/random.ts";
 import { appOf, Store } from "../lib/services.ts";
+import { until } from "../lib/until.ts";
 
 export interface OtherCounts {
   tried: number;
@@ -59,7 +60,8 @@ async function flipIn(
   const { key } = first;
   // Where the socket's note appears, a moment after the start.
   const notePath = join(directory, controlFileName);
-  const note = await contentsSoon(notePath);
+  await until("the control socket is open", () => existsSync(notePath));
+  const note = readFileSync(notePath);
   const owner = readFileSync(join(directory, ownerName));
   await first.stop();
   const identity = readFileSync(join(directory, identityName));
@@ -124,17 +126,6 @@ async function flipIn(
     writeFileSync(join(directory, identityName), identity);
   }
   return { counts, violations };
-}
-
-async function contentsSoon(path: string): Promise<Buffer> {
-  for (let i = 0; ; i++) {
-    try {
-      return readFileSync(path);
-    } catch (error) {
-      if (i === 500) throw error;
-      await new Promise((next) => setTimeout(next, 10));
-    }
-  }
 }
 
 /** The state, apart from what each start writes of the machine's clocks. */

@@ -5,17 +5,20 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { browserClient, CallError, loginChanged, type BrowserOptions } from "#maceken/browser/browser.js";
-import { client, startNode } from "#maceken/index.js";
+import { client } from "#maceken/index.js";
 import { PageIdempotency } from "#maceken/kernel/requests/page-idempotency.js";
 import { client as pageClient } from "#maceken/node/clients/page-client.js";
-import { keyIn, scratch } from "../cluster/carts.ts";
+import { keyIn } from "../cluster/carts.ts";
+import { post as postTo } from "../lib/post.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 import { desks, type Desk } from "./desk.ts";
 import { Front } from "./front.ts";
 import { dataFolder, listened, run, shows } from "./live-harness.ts";
 
 async function open(t: TestContext, options: BrowserOptions = {}) {
-  const { node, url } = await run(t, desks);
+  const { node, url } = await run(desks);
   const front = await Front.start(t, url);
   const user = { login: "ann1" };
   const api = browserClient<typeof desks>(`${front.url}/api`, {
@@ -32,11 +35,7 @@ const inWords = (call: Promise<unknown>): Promise<string> =>
   );
 
 const post = (url: string, login: string, key: string, headers = {}): Promise<Response> =>
-  fetch(url, {
-    method: "POST",
-    body: url.endsWith("/place") ? '["tea"]' : "[]",
-    headers: { "content-type": "application/json", "x-login": login, "idempotency-key": key, ...headers },
-  });
+  postTo(url, url.endsWith("/place") ? '["tea"]' : "[]", { "x-login": login, "idempotency-key": key, ...headers });
 
 const pageKey = "3141592653-589793238-462643383-2795028841";
 const unreachable = "MK_CLIENT_UNREACHABLE";
@@ -136,15 +135,15 @@ for (const [name, connect] of Object.entries({ "in Node": client, "in a page": p
     assert.deepEqual(await placed(), ["tea for ann"]);
   });
 
-test("the key of a page runs for one user, also after a restart; keys that programs choose run for each", async (t) => {
+test("the key of a page runs for one user, also after a restart; keys that programs choose run for each", async () => {
   const data = dataFolder();
-  const first = await run(t, desks, data);
+  const first = await run(desks, data);
   const chosen = ["order-1", "2026-12-24-1", "1700000000-1-2-3", "0b8c9a3e-52f1-4a7b-9d10-7c1e2f3a4b5c"];
   for (const key of [pageKey, ...chosen]) await post(`${first.url}/desk/place`, "ann1", key);
   const refused = await post(`${first.url}/desk/place`, "bob1", pageKey);
   assert.deepEqual([refused.status, refused.headers.get("maceken-certainly-did-not-run")], [422, "false"]);
   await first.node.stop();
-  const { url } = await run(t, desks, data);
+  const { url } = await run(desks, data);
   assert.equal((await post(`${url}/desk/place`, "bob1", pageKey)).status, 422);
   assert.equal(await (await post(`${url}/desk/place`, "ann2", pageKey)).json(), 1);
   for (const [at, key] of chosen.entries())
@@ -164,10 +163,10 @@ test("a page's key is free again when the node has forgotten it, however many th
   assert.ok(claim(pageKey, "bob"));
 });
 
-test("a repetition is judged by the part that has its key", async (t) => {
-  const { data, keep } = scratch(t);
+test("a repetition is judged by the part that has its key", async () => {
+  const data = scratchDirectory("parts");
   const start = async (index: number) =>
-    keep(await startNode({ app: desks, name: "desks", part: `${index}/2`, data, http: "127.0.0.1:0", onNote() {} }));
+    (await started(desks, { name: "desks", part: `${index}/2`, data, http: anyPort })).node;
   const [front, back] = [await start(0), await start(1)];
   const url = `http://127.0.0.1:${front.address.http!.port}/${keyIn(1, 2)}`;
   let tag: string | null = null;

@@ -43,7 +43,7 @@ class Chat extends Service {
 const chats = app({ version: 1 }).keyed(() => new Chat());
 
 test("changes of one key do not run the queries of others", async (t) => {
-  const { node, url } = await run(t, chats);
+  const { node, url } = await run(chats);
   const beginMs = performance.now();
   await node.client("idle").add("hello");
   await hears(await events(t, `${url}/idle/view`), "hello");
@@ -57,7 +57,7 @@ test("changes of one key do not run the queries of others", async (t) => {
 });
 
 test("a token costs a page at most 100 bytes, also after a new request; curl and older pages get whole answers", async (t) => {
-  const { node, url } = await run(t, chats);
+  const { node, url } = await run(chats);
   let sent = "";
   const counted = await serve(t, (request, response) => {
     const write = response.write.bind(response) as (text: string) => boolean;
@@ -91,7 +91,7 @@ test("a token costs a page at most 100 bytes, also after a new request; curl and
 });
 
 test("a page gets deltas from an answer that an older node has sent whole", async (t) => {
-  const { node } = await run(t, chats);
+  const { node } = await run(chats);
   let isOlder = true;
   const url = await serve(t, (request, response) => {
     if (isOlder) request.url = request.url!.replace("&deltas", "");
@@ -108,7 +108,7 @@ test("a page gets deltas from an answer that an older node has sent whole", asyn
 });
 
 test("answers that read the clock or a module's variable are refreshed although their key does not change", async (t) => {
-  const { node, url } = await run(t, chats);
+  const { node, url } = await run(chats);
   await node.client("cy").add("tea");
   const api = browserClient<typeof chats>(url)["cy"]!;
   const [banner, time] = [listened(t, api.banner.live()), listened(t, api.time.live())];

@@ -1,12 +1,11 @@
 /** Nodes in this process, and clients that listen to them. Everything ends with its test. */
-import { mkdtempSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
 import type { TestContext } from "node:test";
 import type { Live } from "#maceken/browser/browser.js";
-import { startNode, type App, type MaceNode } from "#maceken/index.js";
+import type { App, MaceNode } from "#maceken/index.js";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 export interface Running<S> {
@@ -17,16 +16,12 @@ export interface Running<S> {
   metric(name: string): Promise<number>;
 }
 
-const folder = scratchDirectory("live");
+export const dataFolder = (): string => scratchDirectory("live");
 
-export const dataFolder = (): string => mkdtempSync(join(folder, "data-"));
-
-export async function run<S>(t: TestContext, app: App<S, {}, any>, data = dataFolder(), port = 0): Promise<Running<S>> {
+export async function run<S>(app: App<S, {}, any>, data = dataFolder(), port = 0): Promise<Running<S>> {
   const notes: string[] = [];
   const onNote = ({ message }: { message: string }): void => void notes.push(message);
-  const node = await startNode({ app, name: "shop", data, http: `127.0.0.1:${port}`, onNote });
-  t.after(() => node.stop());
-  const url = `http://127.0.0.1:${node.address.http!.port}`;
+  const { node, url } = await started(app, { name: "shop", data, http: `127.0.0.1:${port}`, onNote });
   const metric = async (name: string): Promise<number> =>
     Number(new RegExp(`^maceken_${name} (.*)`, "m").exec(await (await fetch(`${url}/metrics`)).text())?.[1]);
   return { node, url, notes, metric };

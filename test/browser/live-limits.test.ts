@@ -17,7 +17,7 @@ import { events, hears, listened, run, shows } from "./live-harness.ts";
 import { shopOf, type Shop } from "./shop.ts";
 
 test("slow questions get a tenth of the time, however many there are, and are noted and counted", async (t) => {
-  const { node, url, notes, metric } = await run(t, shopOf());
+  const { node, url, notes, metric } = await run(shopOf());
   const api = browserClient<Shop>(url);
   const beginMs = performance.now();
   const slow = [30, 31, 32].map((ms) => listened(t, api.orders.slow.live(ms)));

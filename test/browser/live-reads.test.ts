@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { KernelFollower } from "#maceken/driver/kernel-follower.js";
-import { type MaceNode, partOf, startNode } from "#maceken/index.js";
+import { type MaceNode, partOf } from "#maceken/index.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
@@ -16,8 +16,9 @@ import { SortedFiles } from "#maceken/log/sorted/sorted-files.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { deskApp } from "../keys/desk.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
-import { scratch } from "../cluster/carts.ts";
 
 type Query = readonly [service: string, method: string, ...args: unknown[]];
 type Ask = (request: { service: string; method: string; args: unknown[]; via: "http"; mustRead: LiveRead }) => unknown;
@@ -40,11 +41,10 @@ const queries = {
 type Name = keyof typeof queries;
 
 async function startDesk(t: TestContext, { sleeps = false } = {}) {
-  const { data, keep } = scratch(t);
   const before = process.env["NODE_ENV"];
   process.env["NODE_ENV"] = sleeps ? "development" : "test";
   t.after(() => void Object.assign(process.env, { NODE_ENV: before ?? "" }));
-  const node = keep(await startNode({ app: deskApp(), name: "desk", data, onNote() {} }));
+  const { node, data } = await started(deskApp(), { name: "desk" });
   const [orgs, tickets] = [node.client("orgs"), node.client("tickets")];
   for (const name of ["acme", "other"]) await orgs(name).signUp();
   for (let rank = 1; rank <= 6; rank++) await orgs("acme").open(`ticket ${rank}`, rank);
@@ -159,11 +159,10 @@ for (const sleeps of [false, true])
     assert.deepEqual(await notifiedOnStandby(["ticket1"], ({ orgs }) => orgs("acme").leave()), ["ticket1"]);
   });
 
-test("a part hears of the changes that its queries have read in another part, and is forgotten when it stops listening", async (t) => {
-  const { data, keep } = scratch(t);
+test("a part hears of the changes that its queries have read in another part, and is forgotten when it stops listening", async () => {
+  const data = scratchDirectory("parts");
   const app = deskApp();
-  const start = async (index: number) =>
-    keep(await startNode({ app, name: "desk", part: `${index}/2`, data, onNote() {} }));
+  const start = async (index: number) => (await started(app, { name: "desk", part: `${index}/2`, data })).node;
   const [front, back] = [await start(0), await start(1)];
   const names = Array.from({ length: 20 }, (_, number) => `org${number}`);
   const [busy, quiet] = names.filter((name) => partOf(name, 2) === 1) as [string, string];

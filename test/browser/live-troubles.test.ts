@@ -31,7 +31,7 @@ const products = app({ version: 1 }).keyed(() => new Product());
 type Rule = (request: IncomingMessage, response: ServerResponse) => unknown;
 
 async function open(t: TestContext, options?: BrowserOptions) {
-  const running = await run(t, products);
+  const running = await run(products);
   const proxy = { rule: (() => false) as Rule, requests: [] as string[] };
   const url = await serve(t, (request, response) => {
     proxy.requests.push(`${request.method} ${request.url!.split("?")[0]}`);

@@ -8,6 +8,7 @@ import { test, type TestContext } from "node:test";
 import { browserClient, CallError, loginChanged } from "#maceken/browser/browser.js";
 import { app, Service, type AskedMessage, type MaceNode, type Messages } from "#maceken/index.js";
 import { freePorts } from "../lib/free-ports.ts";
+import { post } from "../lib/post.ts";
 import { until } from "../lib/until.ts";
 import { dataFolder, events, hears, listened, run, serve, shows } from "./live-harness.ts";
 import { Orders, shopOf, type Shop } from "./shop.ts";
@@ -33,7 +34,7 @@ const ways: Record<string, (t: TestContext, node: MaceNode<unknown>, url: string
 
 for (const [way, mount] of Object.entries(ways))
   test(`a page and curl hear each change through ${way}, and leave nothing behind`, async (t) => {
-    const { node, url, metric } = await run(t, shopOf().http({ basePath: "/api", authenticate: () => "ann" }));
+    const { node, url, metric } = await run(shopOf().http({ basePath: "/api", authenticate: () => "ann" }));
     const base = `${await mount(t, node, url)}/api`;
     await t.test("listening", async (t) => {
       const api = browserClient<Shop>(base);
@@ -51,7 +52,7 @@ for (const [way, mount] of Object.entries(ways))
   });
 
 test("when a call has resolved, all live answers show it, also those that it has not changed", async (t) => {
-  const { url } = await run(t, shopOf());
+  const { url } = await run(shopOf());
   const api = browserClient<Shop>(url);
   const [list, count] = [listened(t, api.orders.list.live(1)), listened(t, api.orders.count.live())];
   for (let i = 1; i <= 20; i++) {
@@ -65,21 +66,16 @@ test("when a call has resolved, all live answers show it, also those that it has
 });
 
 test("the answer to a request with a key names its turn, and is otherwise as it was", async (t) => {
-  const { node, url } = await run(t, shopOf());
-  const place = (headers: object) =>
-    fetch(`${url}/orders/place`, {
-      method: "POST",
-      body: '["tea"]',
-      headers: { "content-type": "application/json", ...headers },
-    });
+  const { node, url } = await run(shopOf());
+  const place = (headers: object) => post(`${url}/orders/place`, ["tea"], headers);
   assert.equal((await place({})).headers.get("maceken-turn"), null);
   const answer = await place({ "idempotency-key": "a" });
   assert.deepEqual([answer.headers.get("maceken-turn"), await answer.text()], [String(node.turn), "2"]);
   await hears(await events(t, `${url}/orders/count`), `id: ${node.turn} `);
 });
 
-test("`for await` gives the latest answers, and throws a refusal", async (t) => {
-  const { node, url } = await run(t, withUsers());
+test("`for await` gives the latest answers, and throws a refusal", async () => {
+  const { node, url } = await run(withUsers());
   const seen: string[][] = [];
   const orders = node.client("orders", { user: "ann" });
   await assert.rejects(
@@ -93,7 +89,7 @@ test("`for await` gives the latest answers, and throws a refusal", async (t) => 
 });
 
 test("one run serves all users until the handler looks at who asks", async (t) => {
-  const { node, url, metric } = await run(t, withUsers());
+  const { node, url, metric } = await run(withUsers());
   const pages = ["ann", "bo", "cy"].map((user) => listened(t, as(url, user).orders.mine.live()));
   for (const page of pages) await shows(page, []);
   const before = await metric("live_runs_total");
@@ -110,7 +106,7 @@ test("one run serves all users until the handler looks at who asks", async (t) =
 });
 
 test("each question that cannot be answered says why, and the others go on", async (t) => {
-  const { node, url } = await run(t, shopOf());
+  const { node, url } = await run(shopOf());
   const api: any = browserClient(url);
   const expected = [
     [api.orders.place.live("tea"), "MK_HTTP_METHOD"],
@@ -165,7 +161,7 @@ class Door extends Service {
 
 test("a live question is never stored to wait for a guard or for an exclusive call", async (t) => {
   const house = app({ version: 1 }).service("door", () => new Door());
-  const { node, url, metric } = await run(t, house);
+  const { node, url, metric } = await run(house);
   const { door } = browserClient<typeof house>(url);
   const guarded = [listened(t, door.deferred.live()), listened(t, door.dropped.live())];
   const state = listened(t, door.state.live());
@@ -181,7 +177,7 @@ test("a live question is never stored to wait for a guard or for an exclusive ca
 });
 
 test("a Rejection is final whatever its status, and the 500 of a proxy is not", async (t) => {
-  const { node } = await run(t, shopOf().http({ status: () => 503 }));
+  const { node } = await run(shopOf().http({ status: () => 503 }));
   const paths: string[] = [];
   const url = await serve(t, (request, response) =>
     paths.push(request.url!) === 1 ? response.writeHead(500).end("no node") : node.middleware(request, response),
@@ -196,11 +192,7 @@ const ticketOf = async (url: string, headers = {}): Promise<string> =>
     await fetch(url, { headers: { accept: "application/vnd.maceken.ticket+json", ...headers } })
   ).json()) as string;
 const poll = (url: string, body: unknown, headers = {}): Promise<Response> =>
-  fetch(`${url}/-/live?poll`, {
-    method: "POST",
-    body: typeof body === "string" ? body : JSON.stringify(body),
-    headers: { accept: "text/event-stream", "content-type": "application/json", ...headers },
-  });
+  post(`${url}/-/live?poll`, body, { accept: "text/event-stream", ...headers });
 
 test("keyed services are live, and `authenticate` gets each question as the GET that would ask it", async (t) => {
   const asked: [string, AskedMessage][] = [];
@@ -214,7 +206,7 @@ test("keyed services are live, and `authenticate` gets each question as the GET 
         return message.key === user ? user : new Response("<h1>not yours</h1>", { status: 403 });
       },
     });
-  const { url } = await run(t, carts);
+  const { url } = await run(carts);
   for (const user of ["a/b ?", "-"]) {
     const api = browserClient<typeof carts>(url, { headers: () => ({ "x-user": user }) });
     const [own, other] = [listened(t, api[user]!.list.live(5)), listened(t, api["bo"]!.list.live(5))];
@@ -233,7 +225,7 @@ test("keyed services are live, and `authenticate` gets each question as the GET 
 });
 
 test("a guard of a path in front of the node also guards the live question", async (t) => {
-  const { node } = await run(t, shopOf());
+  const { node } = await run(shopOf());
   const url = await serve(t, (request, response) =>
     request.url!.startsWith("/orders/list") ? response.writeHead(403).end() : node.middleware(request, response),
   );
@@ -260,14 +252,14 @@ test("a guard of a path in front of the node also guards the live question", asy
 });
 
 test("headers may be an object, as for `client`", async (t) => {
-  const { url } = await run(t, withUsers());
+  const { url } = await run(withUsers());
   const api = browserClient<Shop>(url, { headers: { "x-user": "ann" }, deadlineMs: 10_000 });
   await api.orders.place("tea");
   await shows(listened(t, api.orders.mine.live()), ["tea"]);
 });
 
 test("after a login has changed, nothing of the user before is shown", async (t) => {
-  const { node, url } = await run(t, withUsers());
+  const { node, url } = await run(withUsers());
   for (const user of ["ann", "bo"]) await node.client("orders", { user }).place(`for ${user}`);
   let user = "";
   const api = browserClient<Shop>(url, { headers: () => ({ "x-user": user }) });
@@ -282,7 +274,7 @@ test("after a login has changed, nothing of the user before is shown", async (t)
 
 test("over a restart, a page says that it is out of date, and its call runs once", async (t) => {
   const [data, [port]] = [dataFolder(), await freePorts(1)];
-  const first = await run(t, shopOf(), data, port);
+  const first = await run(shopOf(), data, port);
   const api = browserClient<Shop>(first.url);
   const list = listened(t, api.orders.list.live());
   await api.orders.place("tea");
@@ -297,13 +289,13 @@ test("over a restart, a page says that it is out of date, and its call runs once
   assert.equal((await ask()).response.status, 503);
   await hears(await ask({ "last-event-id": id }), "retry: 500\nevent: unavailable\n");
   const placed = api.orders.place("jam");
-  await run(t, shopOf(2), data, port);
+  await run(shopOf(2), data, port);
   assert.equal(await placed, 2);
   await shows(list, ["tea", "jam"]);
 });
 
 test("a call is repeated with its key until it is answered or its time is over", async (t) => {
-  const { node } = await run(t, shopOf());
+  const { node } = await run(shopOf());
   let losses = 2;
   const url = await serve(t, (request, response) => {
     if (losses-- > 0) response.end = (() => response.destroy()) as never;

@@ -24,7 +24,7 @@ describe("the calls of a page in Chromium", { skip: program === undefined }, () 
   writeFileSync(join(released.directory, "desk.ts"), source.replace("#maceken/index.js", "maceken"));
 
   test("a page of 0.3.0 calls and listens, and its call does not run for two users", async (t) => {
-    const site = await open(t, (await run(t, desks)).url);
+    const site = await open(t, (await run(desks)).url);
     site.front.script = releasedScript;
     await site.load();
     await site.run("(async () => { for await (const [item] of api.desk.echo.live('jam')) return place(item); })()");
@@ -38,7 +38,7 @@ describe("the calls of a page in Chromium", { skip: program === undefined }, () 
   });
 
   test("today's page sends the calls that a page of 0.3.0 has kept, once and before its own", async (t) => {
-    const site = await open(t, (await run(t, desks)).url);
+    const site = await open(t, (await run(desks)).url);
     const { script } = site.front;
     site.front.script = releasedScript;
     await site.load(keep);
@@ -85,7 +85,7 @@ describe("the calls of a page in Chromium", { skip: program === undefined }, () 
   });
 
   test("a kept call that waits at the node lets the call go that it waits for", async (t) => {
-    const site = await open(t, (await run(t, desks)).url);
+    const site = await open(t, (await run(desks)).url);
     await site.load(keep);
     await site.front.failing(502, () => site.run("void api.desk.wait()"));
     await site.load(keep);

@@ -17,7 +17,7 @@ const unreachable = "MK_CLIENT_UNREACHABLE";
 describe("the calls of a page in Chromium", { skip: program === undefined }, () => {
   const openSite = sitesIn(program!);
   const open = async (t: TestContext, options?: string): Promise<Site> => {
-    const site = await openSite(t, (await run(t, desks)).url);
+    const site = await openSite(t, (await run(desks)).url);
     await site.load(options);
     return site;
   };

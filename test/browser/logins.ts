@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, type TestContext } from "node:test";
 import { Browser } from "../lib/browser.ts";
+import { post } from "../lib/post.ts";
 import { until } from "../lib/until.ts";
 import { Front } from "./front.ts";
 
@@ -48,8 +49,7 @@ export function sitesIn(program: string): (t: TestContext, nodeUrl: string) => P
       },
       placeFailing: (fault, item) => front.failing(fault, () => run(`void place("${item}")`)),
       async hasPlaced(...items) {
-        const headers = { "content-type": "application/json", "x-login": "clerk1" };
-        const answer = await fetch(`http://127.0.0.1:${front.port}/desk/take`, { method: "POST", body: "[]", headers });
+        const answer = await post(`http://127.0.0.1:${front.port}/desk/take`, [], { "x-login": "clerk1" });
         assert.deepEqual(await answer.json(), items);
       },
     };

@@ -37,7 +37,7 @@ Object.assign(window, {
 });`;
 
 test("on a server, the hook shows nothing of what the client knows", async (t) => {
-  const { node, url } = await run(t, shopOf());
+  const { node, url } = await run(shopOf());
   await node.client("orders").place("another user's");
   const live = listened(t, browserClient<Shop>(url).orders.list.live());
   await shows(live, ["another user's"]);
@@ -57,7 +57,7 @@ describe("useLive in Chromium", { skip: program === undefined }, () => {
 
   /** Opens the page of a shop with the orders a, b and c. */
   async function open(t: TestContext, html = "") {
-    const { node, metric } = await run(t, shopOf());
+    const { node, metric } = await run(shopOf());
     const orders = node.client("orders");
     for (const item of "abc") await orders.place(item);
     let gate = Promise.resolve();

@@ -6,10 +6,10 @@ import assert from "node:assert/strict";
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { call, Folder, type Started } from "../lib/harness.ts";
+import { call, Folder, type Started, runArgs } from "../lib/harness.ts";
 import { Talker } from "../lib/services.ts";
+import { until } from "../lib/until.ts";
 
 async function figure(url: string, name: string): Promise<number> {
   const page = await (await fetch(`${url}/metrics`)).text();
@@ -20,25 +20,10 @@ test("any turn comes back after the data are lost, and what peers notice is said
   const folder = new Folder();
   folder.writeApp("shop.ts", { talker: Talker });
   const run = (data: string): Started =>
-    folder.start([
-      "run",
-      "shop.ts",
-      "--name",
-      "shop",
-      "--data",
-      data,
-      "--http",
-      "0",
-      "--peer",
-      "depot",
-      "--archive",
-      "kept",
-      "--keep-archive",
-      "30 d",
-    ]);
+    folder.start(runArgs("shop.ts", "shop", data, "--peer", "depot", "--archive", "kept", "--keep-archive", "30 d"));
   const node = run("data");
   const url = await node.url();
-  while (!((await figure(url, "maceken_archive_turn")) > 0)) await delay(20);
+  await until("a turn is archived", async () => (await figure(url, "maceken_archive_turn")) > 0);
   const turns: number[] = [];
   for (let i = 0; i < 6; i++) {
     await call(url, "/talker/tell", "depot");

@@ -14,6 +14,7 @@ import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { ReplayScreen } from "#maceken/cli/check/replay-screen.js";
 import type { TraceFile } from "#maceken/check/trace/counterexample.js";
 import { Folder, servicesModule } from "../lib/harness.ts";
+import { post } from "../lib/post.ts";
 
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));
 
@@ -225,11 +226,7 @@ test("a search can begin with a data directory, and so does its replay", async (
   const folder = folderOfWorlds();
   const node = folder.start(["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"]);
   const url = await node.url();
-  await fetch(`${url}/bank/open`, {
-    method: "POST",
-    headers: { "content-type": "application/json" },
-    body: '["carl"]',
-  });
+  await post(`${url}/bank/open`, ["carl"]);
   await node.kill("SIGTERM");
   folder.write(
     "carl.ts",

@@ -10,7 +10,7 @@ import { type DeadLetterReport, describeLetter } from "#maceken/node/operators/d
 import { firstScript } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 import { VersionedNode } from "../keys/sleep/versions.ts";
-import { call, Folder, servicesModule, type Started } from "../lib/harness.ts";
+import { call, Folder, servicesModule, type Started, runArgs } from "../lib/harness.ts";
 
 const shop = `import { appOf, Relay, script, Scripted } from "./services.ts";
 script((self, what) => {
@@ -21,20 +21,7 @@ script(({ kept }) => kept);
 export default appOf({ relay: Relay, shop: Scripted });
 `;
 const [swallow, swallowed] = [firstScript, firstScript + 1];
-const run = [
-  "run",
-  "shop.ts",
-  "--name",
-  "shop",
-  "--data",
-  "data",
-  "--http",
-  "0",
-  "--peer",
-  "auction",
-  "--peer",
-  "bank",
-];
+const run = runArgs("shop.ts", "shop", "data", "--peer", "auction", "--peer", "bank");
 
 interface Letter {
   readonly id: number;

@@ -1,6 +1,7 @@
 /** For the tests of commands on kinds and lists: a help desk whose tickets can have every kind of waiting work, and its node as processes. */
 import assert from "node:assert/strict";
 import { Folder, type Started } from "../lib/harness.ts";
+import { postAndRead, type HttpAnswer } from "../lib/post.ts";
 
 /** `row`: the expression for a row of the global list. */
 export function deskApp(version = 1, row = "t.title"): string {
@@ -94,10 +95,8 @@ export class Desk extends Folder {
     return stderr;
   }
 
-  async post(path: string, args: unknown[] = [], key?: string): Promise<{ status: number; body: any }> {
-    const headers = { "content-type": "application/json", ...(key === undefined ? {} : { "idempotency-key": key }) };
-    const response = await fetch(this.#url + encodeURI(path), { method: "POST", headers, body: JSON.stringify(args) });
-    return { status: response.status, body: await response.json() };
+  post(path: string, args: unknown[] = [], key?: string): Promise<HttpAnswer> {
+    return postAndRead(this.#url + encodeURI(path), args, key === undefined ? {} : { "idempotency-key": key });
   }
 
   /** Makes an organisation with the tickets 1 to `count`. */

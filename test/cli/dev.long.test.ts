@@ -12,8 +12,10 @@ import { setTimeout } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { repository } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { post } from "../lib/post.ts";
 import { isAlive } from "../lib/started.ts";
 import { bankApp, call, Folder, type Started } from "../lib/harness.ts";
+import { until } from "../lib/until.ts";
 
 const stock = readFileSync(join(repository, "create-maceken/template/stock.ts"), "utf8");
 
@@ -123,7 +125,7 @@ test("Ctrl-C ends a process that starts, and so does the end of the command", as
     const dev = folder.start(["dev", "stock.ts", "--http", String((await freePorts(1))[0])]);
     const [, pid] = await dev.until(/process (\d+)/);
     await dev.kill(signal);
-    while (isAlive(Number(pid))) await setTimeout(20);
+    await until("the node ends", () => !isAlive(Number(pid)));
   }
 });
 
@@ -138,10 +140,7 @@ test("maceken find needs no options, and only the nodes' own pages may search ea
   assert.equal(code, exitCode.ok);
   assert.equal((await fetch(`http://localhost:${port}/metrics`)).status, 200);
   const [north, south] = readFileSync(join(folder.path, "data/dashboards.txt"), "utf8").match(/http:\S+/g)!;
-  const statusFor = async (origin: string): Promise<number> => {
-    const headers = { "content-type": "application/json", origin };
-    return (await fetch(`${south}/find`, { method: "POST", headers, body: '{"word":"anna"}' })).status;
-  };
+  const statusFor = async (origin: string) => (await post(`${south}/find`, { word: "anna" }, { origin })).status;
   assert.deepEqual([await statusFor(north), await statusFor(`http://localhost:${port}`)], [200, 401]);
   await dev.kill("SIGINT");
 });

@@ -7,22 +7,9 @@ import { cpSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSyn
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { call, Folder, type Started } from "../lib/harness.ts";
+import { call, Folder, type Started, runArgs } from "../lib/harness.ts";
 
-const run = [
-  "run",
-  "bank.ts",
-  "--name",
-  "bank",
-  "--data",
-  "data",
-  "--http",
-  "0",
-  "--listen",
-  "127.0.0.1:0",
-  "--peer",
-  "shipper",
-];
+const run = runArgs("bank.ts", "bank", "data", "--listen", "127.0.0.1:0", "--peer", "shipper");
 
 async function bankWithLetter(folder: Folder): Promise<Started> {
   const node = folder.start(run);

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import type { EffectReport } from "#maceken/observe/state/effects.js";
+import { post } from "../lib/post.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder, servicesModule } from "../lib/harness.ts";
 
@@ -42,11 +43,7 @@ test("effects that fail", async (t) => {
   const states = async (): Promise<string> => (await list()).map(({ state }) => state).join();
   await until("the first effects are as far as they come", async () => (await states()) === "failed,waits,runs");
   const order = (): Promise<Response> =>
-    fetch(`${url}/shop/forward`, {
-      method: "POST",
-      body: JSON.stringify([{ effect: "mail", idempotencyKey: "order 17" }, "bob"]),
-      headers: { "idempotency-key": "17", "content-type": "application/json" },
-    });
+    post(`${url}/shop/forward`, [{ effect: "mail", idempotencyKey: "order 17" }, "bob"], { "idempotency-key": "17" });
   const held = await order();
   const before = await list();
   const [ann, patient, hang, bob] = before as [EffectReport, EffectReport, EffectReport, EffectReport];

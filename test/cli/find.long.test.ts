@@ -23,6 +23,7 @@ import type { NodeResult } from "#maceken/node/operators/find-client.js";
 import { matchingWord } from "#maceken/observe/format/word-match.js";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { post as postTo } from "../lib/post.ts";
 import { until } from "../lib/until.ts";
 import { Folder } from "../lib/harness.ts";
 
@@ -223,11 +224,7 @@ test("a wrong list or word is refused without quoting the list", async () => {
 
 test("the page of another node may search with the token, and do nothing else", async () => {
   const post = (path: string, body: unknown, token: string): Promise<Response> =>
-    fetch(`http://${at(stock)}${path}`, {
-      method: "POST",
-      headers: { "content-type": "application/json", origin: "http://localhost:1", authorization: `Bearer ${token}` },
-      body: JSON.stringify(body),
-    });
+    postTo(`http://${at(stock)}${path}`, body, { origin: "http://localhost:1", authorization: `Bearer ${token}` });
   const found = await post("/find", { word: "4005", command: "status" }, tokens.stock);
   assert.equal(found.headers.get("access-control-allow-origin"), "http://localhost:1");
   assert.match(await found.text(), /stock\.reserve\(4005\)/);

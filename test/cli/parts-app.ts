@@ -1,8 +1,8 @@
 /** A program with keyed and named services that has something for each of an operator's lists, and processes that run its parts. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { after } from "node:test";
 import { partOf } from "#maceken/index.js";
+import { post } from "../lib/post.ts";
+import { Processes } from "../lib/processes.ts";
 import { until } from "../lib/until.ts";
 import { callOnceStarted, Folder, servicesModule, Started } from "../lib/harness.ts";
 
@@ -52,21 +52,19 @@ export class Carts extends Folder {
   readonly admin: string[] = [];
   /** One key in each part. */
   readonly keys = [0, 1, 2, 3].map((part) => keyIn(part, 4));
-  readonly #processes: Started[] = [];
+  readonly #processes = new Processes();
 
   constructor() {
     super();
     this.write("services.ts", servicesModule);
     this.write("carts.ts", cartsApp);
     this.write("start.mjs", starter);
-    after(() => Promise.all(this.#processes.map((each) => each.kill("SIGKILL"))));
   }
 
   /** Runs these of four parts in one process. `where`: options of `startNode`. */
   async startParts(parts: readonly number[], where: object, env: Record<string, string> = {}): Promise<Started> {
     const args = ["--import", "maceken/register", "start.mjs", JSON.stringify(where), ...parts.map((i) => `${i}/4`)];
-    const started = new Started(spawn(process.execPath, args, { cwd: this.path, env: { ...process.env, ...env } }));
-    this.#processes.push(started);
+    const started = this.#processes.start([process.execPath, ...args], { cwd: this.path, env });
     const [, addresses] = await started.until(/^ready (.*)\n/m);
     for (const [i, { http, admin }] of JSON.parse(addresses!).entries()) {
       this.http[parts[i]!] = `http://127.0.0.1:${http.port}`;
@@ -103,8 +101,8 @@ export class Carts extends Folder {
   }
 
   async dashboard(part: number, question: object): Promise<any> {
-    const headers = { "content-type": "application/json", authorization: `Bearer ${token}` };
-    return (await fetch(`${this.admin[part]}/ask`, { method: "POST", headers, body: JSON.stringify(question) })).json();
+    const headers = { authorization: `Bearer ${token}` };
+    return (await post(`${this.admin[part]}/ask`, question, headers)).json();
   }
 }
 

@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { post } from "../lib/post.ts";
 import { Random } from "../lib/random.ts";
 import { until } from "../lib/until.ts";
 import { Folder, type Started } from "../lib/harness.ts";
@@ -284,13 +285,9 @@ export class PurgedClinic extends Folder {
   }
 
   async #post(path: string, args: readonly unknown[], key?: string): Promise<void> {
-    const headers = { "content-type": "application/json", ...(key !== undefined && { "idempotency-key": key }) };
+    const headers = key === undefined ? {} : { "idempotency-key": key };
     await until(`${path} is accepted`, async () => {
-      const response = await fetch(`${this.#url}/clinics/${path}`, {
-        method: "POST",
-        headers,
-        body: JSON.stringify(args),
-      });
+      const response = await post(`${this.#url}/clinics/${path}`, args, headers);
       const text = await response.text();
       if (response.status !== 503)
         assert.equal(response.status, path.endsWith("refuse") ? 409 : 200, `${path}: ${text}`);

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { firstScript } from "../lib/services.ts";
-import { call, Folder, servicesModule } from "../lib/harness.ts";
+import { call, Folder, servicesModule, runArgs } from "../lib/harness.ts";
 
 const program = `import { app, ref } from "maceken";
 import { script, Scripted } from "./services.ts";
@@ -22,20 +22,8 @@ test("refs are read by every command that looks at a stopped node, and by restor
   const folder = new Folder();
   folder.write("services.ts", servicesModule);
   folder.write("desk.ts", program);
-  const run = (data: string): string[] => [
-    "run",
-    "desk.ts",
-    "--name",
-    "near",
-    "--data",
-    data,
-    "--http",
-    "0",
-    "--listen",
-    "127.0.0.1:0",
-    "--peer",
-    "far=127.0.0.1:1",
-  ];
+  const run = (data: string): string[] =>
+    runArgs("desk.ts", "near", data, "--listen", "127.0.0.1:0", "--peer", "far=127.0.0.1:1");
   const node = folder.start(run("data"));
   assert.equal((await call(await node.url(), "/desk/run", firstScript)).body, 1);
   const made = await folder.run("backup", "data", "copy");

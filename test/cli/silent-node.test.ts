@@ -8,13 +8,13 @@ import { existsSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { ask, operate } from "#maceken/cli/operate/ask.js";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { lockDirectory, lockOwner } from "#maceken/log/disk/directory-lock-node.js";
 import { startControlSocket } from "#maceken/node/operators/control-socket.js";
 import { bankApp, call, Folder, type Ended } from "../lib/harness.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { until } from "../lib/until.ts";
 
 const run = ["run", "bank.ts", "--name", "bank", "--data", "data", "--http", "0"];
 
@@ -24,7 +24,7 @@ test("F13: a suspended process is told as one, with its number, and the director
   await call(await node.url(), "/bank/open", "a");
   const { pid } = node.child;
   // It answers requests before it can be asked.
-  while (!existsSync(join(folder.path, "data/maceken.control"))) await delay(10);
+  await until("the control socket is open", () => existsSync(join(folder.path, "data/maceken.control")));
   process.kill(pid!, "SIGSTOP");
   // Side by side: each waits ten seconds for its answer.
   const [status, json, retry] = (await Promise.all([

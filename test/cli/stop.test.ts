@@ -4,12 +4,12 @@
  * stands for npm's, with the variables that npm sets.
  */
 import assert from "node:assert/strict";
-import { spawn, type ChildProcess } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { isChildOfNpm } from "#maceken/cli/run/stop-request.js";
-import { isAlive } from "../lib/started.ts";
+import { isAlive, spawnPiped } from "../lib/started.ts";
 import { Folder, Started } from "../lib/harness.ts";
 
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));
@@ -34,11 +34,8 @@ test("a terminal that closes stops the node cleanly, also when it says so twice"
 /** A node below a shell, as npm starts it for this script. */
 async function below(folder: Folder, script: string): Promise<{ readonly shell: ChildProcess; readonly pid: number }> {
   // What follows keeps the shell from becoming the node.
-  const shell = spawn("sh", ["-c", '"$0" "$@"; exit $?', process.execPath, main, ...run, "--json"], {
-    cwd: folder.path,
-    stdio: ["ignore", "pipe", "pipe"],
-    env: { ...process.env, npm_lifecycle_script: script },
-  });
+  const command = ["sh", "-c", '"$0" "$@"; exit $?', process.execPath, main, ...run, "--json"];
+  const shell = spawnPiped(command, { cwd: folder.path, env: { npm_lifecycle_script: script } });
   const { pid } = JSON.parse((await new Started(shell).until(/^(.*)\n/))[1]!) as { pid: number };
   after(() => isAlive(pid) && process.kill(pid, "SIGKILL"));
   return { shell, pid };

@@ -7,6 +7,7 @@ import { chownSync, cpSync, mkdirSync, readdirSync, readFileSync, statSync, writ
 import { join } from "node:path";
 import { test } from "node:test";
 import type { EffectReport } from "#maceken/observe/state/effects.js";
+import { post } from "../lib/post.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder, type Started } from "../lib/harness.ts";
 
@@ -86,11 +87,7 @@ for (const signal of ["SIGKILL", "SIGTERM"] as const)
     const node = folder.node();
     const url = await node.url();
     const order = (where: string, who: string): Promise<Response> =>
-      fetch(`${where}/shop/order`, {
-        method: "POST",
-        body: JSON.stringify([who]),
-        headers: { "idempotency-key": who, "content-type": "application/json" },
-      });
+      post(`${where}/shop/order`, [who], { "idempotency-key": who });
     await call(url, "/shop/tell", "ann");
     for (const who of ["bob", "cid"]) assert.equal((await order(url, who)).status, 503);
     for (const who of ["dan", "eve"]) void call(url, "/shop/wait", who).catch(() => {});
@@ -164,11 +161,7 @@ test("what was retried or cancelled while the node was stopped, and has no code 
   const node = folder.node();
   const url = await node.url();
   const ask = (where: string, path: string): Promise<Response> =>
-    fetch(`${where}/shop/${path}`, {
-      method: "POST",
-      body: '["bob"]',
-      headers: { "idempotency-key": path, "content-type": "application/json" },
-    });
+    post(`${where}/shop/${path}`, ["bob"], { "idempotency-key": path });
   assert.equal((await ask(url, "order")).status, 503);
   void ask(url, "wait").catch(() => {});
   await call(url, "/shop/swallow", "apple");

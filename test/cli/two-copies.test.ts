@@ -10,6 +10,7 @@ import { test } from "node:test";
 import { releases, type Release } from "../fixtures/releases.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { Folder, servicesModule } from "../lib/harness.ts";
+import { post as postTo } from "../lib/post.ts";
 
 /** 0.1.0 has neither `effect` nor `persistent`. */
 const prices = `
@@ -67,8 +68,7 @@ function copyInto(folder: Folder, build: Release | "newest"): string {
 }
 
 async function ask(url: string, method: string, ...args: unknown[]): Promise<readonly [status: number, answer: any]> {
-  const headers = { "content-type": "application/json" };
-  const response = await fetch(`${url}/shop/${method}`, { method: "POST", headers, body: JSON.stringify(args) });
+  const response = await postTo(`${url}/shop/${method}`, args);
   return [response.status, await response.json()];
 }
 

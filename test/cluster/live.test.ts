@@ -2,18 +2,19 @@
 import assert from "node:assert/strict";
 import { request } from "node:http";
 import { test } from "node:test";
-import { startNode } from "maceken";
 import { browserClient } from "#maceken/browser/browser.js";
 import { listened, serve, shows } from "../browser/live-harness.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { upTo } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
-import { carts, keyIn, scratch } from "./carts.ts";
+import { carts, keyIn } from "./carts.ts";
 
 test("a page shows keys of all parts, has seen its own write when the call returns, and knows when a part is away", async (t) => {
-  const { data, keep } = scratch(t);
+  const data = scratchDirectory("parts");
   const app = carts();
   const start = async (index: number, http?: string) =>
-    keep(await startNode({ app, name: "carts", part: `${index}/4`, data, http, onNote() {} }));
+    (await started(app, { name: "carts", part: `${index}/4`, data, http })).node;
   const fronts = [await start(0, "127.0.0.1:0"), await start(1, "127.0.0.1:0"), await start(2, "127.0.0.1:0")];
   const last = await start(3);
   let requests = 0;

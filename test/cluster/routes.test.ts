@@ -12,16 +12,15 @@ import { test } from "node:test";
 import { app, client, partOf, startNode } from "maceken";
 import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { post as postTo } from "../lib/post.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { upTo } from "../lib/services.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
-import { type Cart, carts, keyIn, outside, scratch } from "./carts.ts";
+import { type Cart, carts, keyIn, outside } from "./carts.ts";
 
 const post = (port: number, path: string, args: unknown[], headers = {}) =>
-  fetch(`http://127.0.0.1:${port}/${path}`, {
-    method: "POST",
-    headers: { "content-type": "application/json", ...headers },
-    body: JSON.stringify(args),
-  });
+  postTo(`http://127.0.0.1:${port}/${path}`, args, headers);
 
 test("the part of a key never changes, and keys spread evenly", () => {
   assert.deepEqual(
@@ -35,16 +34,15 @@ test("the part of a key never changes, and keys spread evenly", () => {
   for (const parts of [0, 3, 128, 1.5, Number.NaN]) assert.throws(() => partOf("ann", parts), { code: "MK_USAGE" });
 });
 
-test("services cannot see parts: senders, addresses and answers are as in one piece", async (t) => {
-  const { data, keep } = scratch(t);
+test("services cannot see parts: senders, addresses and answers are as in one piece", async () => {
   const [a, b] = [keyIn(1, 4), keyIn(2, 4)];
   const seenWith = async (parts: number): Promise<unknown[]> => {
     const notes: unknown[] = [];
     const onNote = (note: { level: string }) => note.level !== "info" && notes.push(note);
-    const common = { app: carts(), name: "carts", listen: "127.0.0.1:0", onNote, slowTurnMs: 0 };
-    const node = keep(await startNode({ ...common, parts, data: join(data, `carts-${parts}`), accept: "any" }));
+    const common = { name: "carts", listen: "127.0.0.1:0", onNote, slowTurnMs: 0 };
+    const { node } = await started(carts(), { ...common, parts, accept: "any" });
     const peers = { carts: `127.0.0.1:${node.address.listen!.port}#${node.key}` };
-    const other = keep(await startNode({ app: outside, name: "other", data: join(data, `other-${parts}`), peers }));
+    const { node: other } = await started(outside, { name: "other", peers });
     const cart = other.client("cart");
     const failure = ({ name, code, message, details, certainlyDidNotRun }: any) =>
       ({ name, code, message, details, certainlyDidNotRun }) as unknown;
@@ -76,11 +74,11 @@ test("services cannot see parts: senders, addresses and answers are as in one pi
   assert.deepEqual(await seenWith(4), whole);
 });
 
-test("any part answers any request over HTTP, and the part of the key judges its Idempotency-Key", async (t) => {
-  const { data, keep } = scratch(t);
+test("any part answers any request over HTTP, and the part of the key judges its Idempotency-Key", async () => {
+  const data = scratchDirectory("parts");
   const ports: number[] = [];
   for (const part of ["0/2", "1/2"] as const) {
-    const node = keep(await startNode({ app: carts().http({}), name: "carts", part, data, http: "127.0.0.1:0" }));
+    const { node } = await started(carts().http({}), { name: "carts", part, data, http: anyPort });
     assert.equal(node.part, part);
     ports.push(node.address.http!.port);
   }
@@ -98,10 +96,10 @@ test("any part answers any request over HTTP, and the part of the key judges its
   }
 });
 
-test("a part that stops and starts again fails no request, with a key or without", async (t) => {
-  const { data, keep } = scratch(t);
+test("a part that stops and starts again fails no request, with a key or without", async () => {
+  const data = scratchDirectory("parts");
   const start = async (part: "0/2" | "1/2") =>
-    keep(await startNode({ app: carts(), name: "carts", part, data, audit: "off" }));
+    (await started(carts(), { name: "carts", part, data, audit: "off" })).node;
   const first = await start("0/2");
   let second = await start("1/2");
   const [key, waiter] = [keyIn(1, 2), keyIn(1, 2, "w")];
@@ -124,8 +122,8 @@ test("a part that stops and starts again fails no request, with a key or without
   assert.equal(await waiting, "released");
 });
 
-test("parts that start together, and so dial each other at once, fail no request", async (t) => {
-  const common = { app: carts(), name: "carts", data: scratch(t).data, audit: "off", maxTurnMs: 0 } as const;
+test("parts that start together, and so dial each other at once, fail no request", async () => {
+  const common = { app: carts(), name: "carts", data: scratchDirectory("parts"), audit: "off", maxTurnMs: 0 } as const;
   const keys = [0, 1, 2, 3].map((index) => keyIn(index, 4));
   for (const round of upTo(4)) {
     const parts = await Promise.all(keys.map((_, index) => startNode({ ...common, part: `${index}/4` })));
@@ -138,9 +136,8 @@ test("parts that start together, and so dial each other at once, fail no request
   }
 });
 
-test("when a connection between parts breaks, a request with a key goes on, and one without says that it may have run", async (t) => {
-  const { data, keep } = scratch(t);
-  const node = keep(await startNode({ app: carts(), name: "carts", parts: 2, data }));
+test("when a connection between parts breaks, a request with a key goes on, and one without says that it may have run", async () => {
+  const { node } = await started(carts(), { name: "carts", parts: 2 });
   const [a, b] = [keyIn(1, 2, "a"), keyIn(1, 2, "b")];
   const keyed = node.client(a, { idempotencyKey: "once" }).wait();
   const plain = assert.rejects(node.client(b).wait(), { code: "MK_CLIENT_STOPPED", certainlyDidNotRun: false });
@@ -154,11 +151,11 @@ test("when a connection between parts breaks, a request with a key goes on, and 
   assert.deepEqual([await node.client(a).list(), await node.client(b).list()], [["waits"], ["waits"]]);
 });
 
-test("messages of a newer version wait until the other part has followed", async (t) => {
-  const { data, keep } = scratch(t);
+test("messages of a newer version wait until the other part has followed", async () => {
+  const data = scratchDirectory("parts");
   const notes: string[] = [];
   const start = async (part: "0/2" | "1/2", version: number) =>
-    keep(await startNode({ app: carts(version), name: "carts", part, data, onNote: (n) => notes.push(n.message) }));
+    (await started(carts(version), { name: "carts", part, data, onNote: (n) => notes.push(n.message) })).node;
   const [newer, older] = [await start("0/2", 2), await start("1/2", 1)];
   const [here, there] = [keyIn(0, 2), keyIn(1, 2)];
   await newer.client(here).tell(`carts/${there}`, ["new"]);
@@ -171,25 +168,25 @@ test("messages of a newer version wait until the other part has followed", async
   await until("the newer message arrives", async () => (await newer.client(there).list()).length === 1);
 });
 
-test("while parts drain, a suspended call still gets the async answer of another part", async (t) => {
-  const { data, keep } = scratch(t);
-  const common = { app: carts(), name: "carts", data };
+test("while parts drain, a suspended call still gets the async answer of another part", async () => {
+  const data = scratchDirectory("parts");
+  const common = { name: "carts", data };
   const [here, there] = [keyIn(0, 2), keyIn(1, 2)];
-  const alone = await startNode({ ...common, part: "0/2" });
+  const { node: alone } = await started(carts(), { ...common, part: "0/2" });
   alone
     .client(here)
     .ask(`carts/${there}`, "ask", `carts/${here}`, "add", "done")
     .catch(() => {});
   await alone.client(here).list();
   await alone.stop();
-  const node = keep(await startNode({ ...common, parts: 2, drainFrames: true }));
+  const { node } = await started(carts(), { ...common, parts: 2, drainFrames: true });
   await until("the call has ended", () => coreOf(nodeInternals(node).kernel).state.suspended!.size === 0);
   assert.deepEqual(await node.client(here).list(), ["done"]);
   await assert.rejects(node.client(there).ask(`carts/${here}`, "list"), { code: "MK_HELD_BACK" });
 });
 
-test("a start with other parts than the data have is refused, and so are options that make no sense", async (t) => {
-  const { data } = scratch(t);
+test("a start with other parts than the data have is refused, and so are options that make no sense", async () => {
+  const data = scratchDirectory("parts");
   const [divided, whole, unused] = ["divided", "whole", "unused"].map((each) => join(data, each));
   const base = { app: carts(), name: "carts" };
   await (await startNode({ ...base, parts: 2, data: divided })).stop();
@@ -215,11 +212,11 @@ test("a start with other parts than the data have is refused, and so are options
 });
 
 test("parts in the workers of node:cluster share one port", async (t) => {
-  const { data, keep } = scratch(t);
+  const data = scratchDirectory("parts");
   const program = fork(new URL("./cluster.ts", import.meta.url), [data], {
     stdio: ["ignore", "pipe", "inherit", "ipc"],
   });
-  keep({ stop: () => (program.kill(), once(program, "close")) });
+  t.after(() => (program.kill(), once(program, "close")));
   const ports: number[] = [];
   createInterface(program.stdout!).on("line", (line) => ports.push(Number(line)));
   await until("both are ready", () => ports.length === 2);

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { trace } from "@opentelemetry/api";
 import { BasicTracerProvider } from "@opentelemetry/sdk-trace-base";
-import { app, MaceKenError, ref, Service, startNode, type Messages } from "#maceken/index.js";
+import { MaceKenError, ref, Service, type Messages } from "#maceken/index.js";
 import { errorCodes, type ErrorCode } from "#maceken/base/error-codes.js";
 import { plantAddition } from "../lib/addition.ts";
 import { freePorts } from "../lib/free-ports.ts";
@@ -18,6 +18,8 @@ import { generator } from "../lib/random.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { seed } from "../lib/seed.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
+import { appOf } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 
 const [first] = releases();
 const newest = new Installation("newest", first.version);
@@ -121,12 +123,8 @@ test("errors with codes that a release does not know reach its callers, and so d
     const [port] = (await freePorts(1)) as [number];
     const options = ["--listen", `127.0.0.1:${port}`, "--peer", "newer", "--accept", "any"];
     const caller = await installed.node("caller.ts", "older", join(data, `older ${release.version}`), ...options);
-    await using newer = await startNode({
-      app: app({ version: 1 }).service("teller", () => new Teller()),
-      name: "newer",
-      data: join(data, `newer ${release.version}`),
-      peers: { older: `127.0.0.1:${port}` },
-    });
+    const peers = { older: `127.0.0.1:${port}` };
+    const { node: newer } = await started(appOf({ teller: Teller }), { name: "newer", peers });
     for (const [i, each] of expected.entries()) {
       const certainlyDidNotRun = each.certainlyDidNotRun && judgesByCode(release);
       assert.deepEqual((await caller.post("caller/ask", [`MK_NEWER_${i}`])).body, { ...each, certainlyDidNotRun });

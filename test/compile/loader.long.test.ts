@@ -4,7 +4,6 @@
  * runtime that counts (fixtures/bootstrap.mjs).
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { chmodSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -12,6 +11,7 @@ import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { CompileCache } from "#maceken/compile/loader/cache.js";
 import { contentHash } from "#maceken/base/hash.js";
+import { startProgram } from "../lib/processes.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const bootstrap = new URL("./fixtures/bootstrap.mjs", import.meta.url).href;
@@ -35,17 +35,11 @@ function program(files: Readonly<Record<string, string>>): string {
   return folder;
 }
 
-function run(folder: string, entry: string, environment: Readonly<Record<string, string>> = {}): Promise<Result> {
-  const { NODE_TEST_CONTEXT: _, NODE_OPTIONS: __, ...inherited } = process.env;
-  const child = spawn(process.execPath, ["--import", bootstrap, entry], {
-    cwd: folder,
-    env: { ...inherited, MACEKEN_CACHE: join(root, "cache"), ...environment },
-  });
-  let out = "";
-  let err = "";
-  child.stdout.on("data", (chunk) => (out += chunk));
-  child.stderr.on("data", (chunk) => (err += chunk));
-  return new Promise((resolve) => child.on("close", (code) => resolve({ code, out, err })));
+async function run(folder: string, entry: string, environment: Readonly<Record<string, string>> = {}): Promise<Result> {
+  const usual = { NODE_TEST_CONTEXT: undefined, NODE_OPTIONS: undefined, MACEKEN_CACHE: join(root, "cache") };
+  const options = { cwd: folder, env: { ...usual, ...environment } };
+  const { code, stdout, stderr } = await startProgram(["--import", bootstrap, entry], options).ended;
+  return { code, out: stdout, err: stderr };
 }
 
 async function output(folder: string, entry: string, environment?: Readonly<Record<string, string>>): Promise<unknown> {

@@ -9,6 +9,7 @@ import { app, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 import { deskApp, Note } from "./desk-app.ts";
 
@@ -17,8 +18,7 @@ const program = findBrowser();
 const skip = program === undefined && process.env["CI"] === undefined && "there is no Chromium";
 const data = scratchDirectory("tables");
 const settings = { name: "desk", admin: "127.0.0.1:0", audit: "off", onNote() {} } as const;
-const node = await startNode({ ...settings, app: deskApp, data: join(data, "desk") });
-after(() => node.stop());
+const { node } = await started(deskApp, settings);
 
 const markup = `<img src=x onerror="document.title='taken'">\u202e`;
 const oddOrgs = [markup, "a/b", "..", " ", "a.--b", "#?&=%", "__proto__", "tickets", "$&"];

@@ -2,7 +2,6 @@
  * `npm run campaign -- endurance`: nodes with their logs in PostgreSQL under what is rare and takes long: a database that is away for minutes, a crash with
  * 100,000 messages that wait, a snapshot of a large state while requests come, and two nodes that exchange messages and are both lost at once.
  */
-import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,6 +13,7 @@ import { call, Started } from "../lib/harness.ts";
 import { campaignOptions } from "../lib/campaign-command.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { createPair } from "../lib/postgres.ts";
+import { spawnPiped } from "../lib/started.ts";
 
 const { only, minutes, messages, megabytes } = campaignOptions({
   command: "npm run campaign -- endurance",
@@ -56,16 +56,8 @@ let machines = 0;
 
 /** On the machine that was added last. */
 function command(...args: string[]): Started {
-  const child = spawn(process.execPath, [join(root, "dist/bundle/main.js"), ...args], {
-    cwd: folder,
-    stdio: ["ignore", "pipe", "pipe"],
-    env: {
-      ...process.env,
-      TMPDIR: join(folder, `machine-${machines}`),
-      NODE_OPTIONS: "--max-old-space-size=6000",
-    },
-  });
-  return new Started(child);
+  const env = { TMPDIR: join(folder, `machine-${machines}`), NODE_OPTIONS: "--max-old-space-size=6000" };
+  return new Started(spawnPiped([process.execPath, join(root, "dist/bundle/main.js"), ...args], { cwd: folder, env }));
 }
 
 /** On a machine of its own. */

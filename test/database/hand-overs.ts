@@ -9,7 +9,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { app, startNode, type MaceNode, type NodeOptions, type ServerOptions } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { freePorts } from "../lib/free-ports.ts";
+import { post as postTo } from "../lib/post.ts";
 import type { PostgresPair } from "../lib/postgres.ts";
+import { until } from "../lib/until.ts";
 import { type Death, dieAt } from "../node/deaths.ts";
 import { UpgradedCounter, upgrade } from "../node/upgraded-counter.ts";
 
@@ -31,8 +33,7 @@ export function testHandOvers(servers: () => PostgresPair): void {
     return { node, taken, notes, url: `http://127.0.0.1:${node.address.http!.port}` };
   };
   const post = async (url: string, method: string, ...args: unknown[]): Promise<number> => {
-    const headers = { "content-type": "application/json" };
-    const response = await fetch(`${url}/counter/${method}`, { method: "POST", headers, body: JSON.stringify(args) });
+    const response = await postTo(`${url}/counter/${method}`, args);
     const body = await response.text();
     assert.equal(response.status, 200, body);
     return Number(body);
@@ -130,7 +131,7 @@ export function testHandOvers(servers: () => PostgresPair): void {
     const { primary } = servers();
     const look = async () => (await primary.run("SELECT owner, beat::int FROM maceken_nodes WHERE node = 'asked'"))[0]!;
     // It listens when its first beat is there.
-    while (Number((await look())["beat"]) === 0) await delay(20);
+    await until("the first beat", async () => Number((await look())["beat"]) > 0);
     const to = String((await look())["owner"]);
     const tell = (what: string) => primary.run(`SELECT pg_notify('maceken', '${what}')`);
     for (const junk of ["", "{", "null", "7", JSON.stringify({ to }), JSON.stringify({ to, by: 7 })]) await tell(junk);

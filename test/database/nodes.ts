@@ -169,14 +169,14 @@ export function testNodes(servers: () => PostgresPair): void {
     const standby = start("a", "read", "--standby-reads", "--http", port);
     await standby.until(/standby: read runs/, "stderr");
     const url = `http://127.0.0.1:${port}`;
-    while ((await fetch(`${url}/readyz?standby`)).status !== 200) await delay(20);
+    await until("the standby is ready", async () => (await fetch(`${url}/readyz?standby`)).status === 200);
     let response = await fetch(`${url}/ledger/all`);
     assert.deepEqual(await response.json(), ["1"]);
     assert.ok(Number(response.headers.get("maceken-age-ms")) > 0);
     const last = async (): Promise<unknown> => (await fetch(`${url}/ledger/last`)).json();
     assert.equal(await last(), "1", "a value of `persistent`");
     await add(one, "2");
-    while ((await last()) !== "2") await delay(20);
+    await until("the last value is 2", async () => (await last()) === "2");
     const refused = await call(url, "/ledger/add", "3");
     assert.deepEqual([refused.status, refused.body.code], [503, "MK_HELD_BACK"]);
     assert.match(refused.body.message, new RegExp(`read runs as process ${first.child.pid} on `));

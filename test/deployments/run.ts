@@ -13,6 +13,7 @@ import { Figures } from "../../examples/marketplace/trial/figures.ts";
 import { Ledger } from "../../examples/marketplace/trial/ledger.ts";
 import { Progress } from "../../examples/marketplace/trial/progress.ts";
 import { runTrial } from "../../examples/marketplace/trial/trial.ts";
+import { post } from "../lib/post.ts";
 import { type Fault, hanging } from "./faults.ts";
 import { Machines } from "./machines.ts";
 
@@ -142,12 +143,7 @@ async function deploy(
 }
 
 async function ask(node: NodeProcess, method: string, ...args: unknown[]): Promise<unknown> {
-  const headers = { "content-type": "application/json" };
-  const response = await fetch(`${node.http}/release/${method}`, {
-    method: "POST",
-    body: JSON.stringify(args),
-    headers,
-  });
+  const response = await post(`${node.http}/release/${method}`, args);
   return response.json();
 }
 

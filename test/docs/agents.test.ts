@@ -1,12 +1,12 @@
 /** Goal: the programs on the guide's pages about agents and long jobs do what they say. Method: their code, as it stands there, in a real node whose `fetch` is a mock. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { startNode } from "maceken";
 import { writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 const folder = scratchDirectory("agents");
@@ -17,11 +17,9 @@ for (const page of ["agents", "effects"])
 /** The types of these programs are in the page's text. */
 type Untyped = any;
 
-async function start(t: TestContext, name: string): Promise<Untyped> {
+async function start(name: string): Promise<Untyped> {
   const { default: app } = await import(pathToFileURL(join(folder, `${name}.ts`)).href);
-  const node = await startNode({ app, name, data: join(folder, name), onNote() {} });
-  t.after(() => node.stop());
-  return node;
+  return (await started(app, { name })).node;
 }
 
 test("a job goes on behind its last cursor, and counts each step once", async (t) => {
@@ -32,7 +30,7 @@ test("a job goes on behind its last cursor, and counts each step once", async (t
     cursors.push(cursor);
     return Response.json({ rows: 10, next: following[cursor] }, { status: cursors.length === 2 ? 503 : 200 });
   });
-  const job = (await start(t, "copy")).client("jobs")("1");
+  const job = (await start("copy")).client("jobs")("1");
   await Promise.all([job.start(), job.start()]);
   await until("the job ends", async () => (await job.progress()).state !== "running");
   assert.deepEqual([cursors, await job.progress()], [["start", "a", "a", "b"], { state: "done", rows: 30 }]);
@@ -47,7 +45,7 @@ test("an answer that breaks off is replaced, and Stop keeps the text so far", as
     };
     return new Response(new ReadableStream({ start }));
   });
-  const chat = (await start(t, "chat")).client("chats")("ann");
+  const chat = (await start("chat")).client("chats")("ann");
   const shows = (text: string): Promise<void> => until(text, async () => (await chat.view()).draft === text);
   await chat.say("one");
   await shows("try 1");

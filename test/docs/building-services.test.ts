@@ -4,13 +4,14 @@ import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
-import { app, startNode, type App, type Client, type Service } from "maceken";
+import { app, type App, type Client, type Service } from "maceken";
 import { startSystem } from "maceken/testing";
 import { repository, writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
+import { until } from "../lib/until.ts";
 
 const folder = scratchDirectory("building-services");
 const pages = ["services", "await", "timers"];
@@ -56,11 +57,11 @@ test("services of a node change together", async () => {
 test("a long job lets others have their turn", async () => {
   const { Sales } = (await import(pathToFileURL(join(folder, "import.ts")).href)) as { Sales: new () => Service };
   const demo = app({ version: 1 }).service("sales", () => new Sales());
-  await using node = await startNode({ app: demo, name: "demo", data: join(folder, "data"), onNote: () => {} });
+  const { node } = await started(demo, { name: "demo" });
   const sales = node.client("sales") as unknown as Client<{ load(amounts: number[]): void; total(): number }>;
   const [, total] = await Promise.all([sales.load(Array.from({ length: 50_000 }, () => 1)), sales.total()]);
   assert.ok(total < 50_000, "the total was asked for while the job ran");
-  while ((await sales.total()) < 50_000) await delay(5);
+  await until("all sales are counted", async () => (await sales.total()) >= 50_000);
   assert.equal(await sales.total(), 50_000);
 });
 

@@ -8,12 +8,13 @@ import { readdirSync } from "node:fs";
 import { test } from "node:test";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { startNode, type App } from "maceken";
+import type { App } from "maceken";
 import { parseCommand } from "#maceken/cli/command/parse.js";
 import { commands } from "#maceken/cli/commands.js";
 import { Folder } from "../lib/harness.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { codeBlocks, documents, readDocument } from "../lib/markdown.ts";
+import { started } from "../lib/started-node.ts";
 
 /** The arguments of each command in the code blocks of a page. */
 function commandsIn(markdown: string): string[][] {
@@ -104,7 +105,7 @@ test("those that look at data find them", async () => {
   const folder = new Folder();
   folder.write("orders.ts", shownApp);
   const { default: app } = (await import(pathToFileURL(join(folder.path, "orders.ts")).href)) as { default: App<any> };
-  const node = await startNode({ app, name: "bank", data: join(folder.path, "data"), onNote: () => {} });
+  const { node } = await started(app, { name: "bank", data: join(folder.path, "data") });
   for (const name of ["a", "alice"]) await node.client("bank").open(name);
   await node.stop();
   const looks = documents()

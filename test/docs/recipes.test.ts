@@ -11,7 +11,6 @@ import type { AddressInfo } from "node:net";
 import { basename, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { app, Rejection, Service, startNode, type App, type Messages } from "maceken";
 import { startSystem } from "maceken/testing";
@@ -21,6 +20,7 @@ import { repository, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 const folder = scratchDirectory("recipes");
@@ -179,13 +179,13 @@ test("a card is charged once and refunded once, though the node is gone each tim
   const lost = assert.rejects(buy());
   // The first charge, then the same again and the first refund.
   for (const tries of [1, 3]) {
-    while (asked < tries) await delay(5);
+    await until("the tries", () => asked >= tries);
     await node.stop();
     node = await start();
   }
   await lost;
   assert.equal(await buy(), "refunded");
-  while (asked < 4) await delay(5);
+  await until("the fourth try", () => asked >= 4);
   await node.stop();
   assert.deepEqual([...done.values()], ["https://pay.example/charge/ann/5", "https://pay.example/refund/1/5"]);
 });
@@ -274,12 +274,12 @@ test("jobs reach the new service once, whether the old worker or a new program s
   });
   const job = { id: "17", data: { order: "tea" } };
   const early = passOn(job);
-  await using _ = await startNode({ app, name: "a", data: join(folder, "queue"), http: `127.0.0.1:${port}` });
+  await started(app, { http: `127.0.0.1:${port}` });
   await early;
   await passOn(job);
   await invoicesFor("17").make("tea");
   await invoicesFor("18").make("milk");
-  while (sent.length < 2) await delay(5);
+  await until("both are sent", () => sent.length >= 2);
   assert.deepEqual(sent, ["tea", "milk"]);
 });
 

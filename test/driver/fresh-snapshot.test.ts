@@ -5,22 +5,20 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { app, startNode } from "#maceken/index.js";
+import { app } from "#maceken/index.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { newestSnapshot } from "#maceken/log/reading/snapshot-reader.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { scratchDirectory } from "../lib/scratch.ts";
 import { script, Scripted } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 
 const manyObjects = () => Array.from({ length: 100_000 }, (_, i) => ({ i }));
 const put = script(({ kept }, n) => void (kept.n = n));
 
-test("the snapshot for a backup does not join one that began before the last turn", async (t) => {
-  const data = scratchDirectory("fresh-snapshot");
+test("the snapshot for a backup does not join one that began before the last turn", async () => {
   const shelf = app({ version: 1 }).service("shelf", () => new Scripted({ n: 0, bulk: manyObjects() }));
-  const node = await startNode({ app: shelf, name: "shop", data, audit: "off", onNote() {} });
-  t.after(() => node.stop());
+  const { node, data } = await started(shelf, { name: "shop", audit: "off" });
   const { driver, kernel } = nodeInternals(node);
   await node.client("shelf").run(put, 1);
   await new Promise<void>((done) => driver.snapshot(done));

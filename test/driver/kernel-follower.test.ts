@@ -3,12 +3,11 @@
  * memory than the node, and goes on as the node when that has ended. Method: the node and its follower in this process, on one directory.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate as nextRound } from "node:timers/promises";
 import { KernelFollower } from "#maceken/driver/kernel-follower.js";
 import { findLog } from "#maceken/driver/node-log.js";
-import { app, Service, startNode, volatile, type MaceNode, type Messages } from "#maceken/index.js";
+import { app, Service, volatile, type Messages } from "#maceken/index.js";
 import { Kernel } from "#maceken/kernel/kernel.js";
 import { noPeers } from "#maceken/kernel/contract/kernel-options.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
@@ -18,9 +17,7 @@ import { FollowerMemory } from "#maceken/driver/follower-memory.js";
 import { memoryLimits } from "#maceken/node/process/memory-limits.js";
 import { collectGarbage, engineHeap } from "#maceken/node/process/engine-heap.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { scratchDirectory } from "../lib/scratch.ts";
-
-const root = scratchDirectory("follower");
+import { started } from "../lib/started-node.ts";
 
 class Item {
   name: string;
@@ -73,10 +70,7 @@ class Shop extends Service {
 const shop = app({ version: 1 }).service("shop", () => new Shop());
 
 async function begin(name: string) {
-  const directory = join(root, name);
-  const node = (await startNode({ app: shop, name, data: directory, audit: "off", onNote: () => {} })) as MaceNode<{
-    shop: Shop;
-  }>;
+  const { node, data: directory } = await started(shop, { name, audit: "off" });
   const disk = new NodeDisk();
   const kernel = new Kernel({
     name,
@@ -167,7 +161,6 @@ test("a follower whose heap is full gives up, but only if a new one could begin 
   assert.equal(follower.isBloated(full), false, "a pruning needs memory too");
   await client.put("b".repeat(100_000));
   assert.throws(() => follower.catchUp(full), { code: "MK_LOG_READ_FAILED", message: /no memory/ });
-  await node.stop();
 });
 
 test("a follower that missed a part of the log says so", async () => {
@@ -183,5 +176,4 @@ test("a follower that missed a part of the log says so", async () => {
     },
     { code: "MK_LOG_READ_FAILED" },
   );
-  await node.stop();
 });

@@ -1,11 +1,11 @@
 /** Goal: a provider's pause holds in all parts and after a crash, and a refused call keeps its history in its sleep. Method: simulated nodes, and a real one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, effect, type EffectContext, type Messages, Service, startNode, Throttled } from "maceken";
+import { app, effect, type EffectContext, type Messages, Service, Throttled } from "maceken";
 import { startSystem } from "maceken/testing";
 import { nodeInternals } from "#maceken/node/node.js";
 import type { NodeStatus } from "#maceken/node/operators/node-status.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 // Only the fake of an effect that yields gets the context.
@@ -58,16 +58,13 @@ for (const only of [undefined, "key"] as const)
     });
 
 test("the warning and the status of a node show how long an effect is throttled", async () => {
-  const data = scratchDirectory("throttled");
   const send = effect(async function* (_, host: string) {
     if (host === "busy") throw new Throttled("2 d");
     yield 1;
   });
   const remedies: unknown[] = [];
-  await using node = await startNode({
-    app: post.outside({ send }),
+  const { node } = await started(post.outside({ send }), {
     name: "post",
-    data,
     onNote: ({ fields }) => remedies.push((fields as { remedy?: string } | undefined)?.remedy),
   });
   await node.client("offices")("a").send("busy");

@@ -3,7 +3,6 @@
  * worlds in which everything fails and from processes of which each is killed.
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { test } from "node:test";
 import { simulate } from "#maceken/sim/sim.js";
 import { graphNamed, undirected, vertexCount, type Graph } from "../../examples/graph/graph.ts";
@@ -11,6 +10,7 @@ import { isBefore } from "../../examples/graph/independent-set.ts";
 import { plainResult } from "../../examples/graph/plain.ts";
 import { graphWorld } from "../../examples/graph/world.ts";
 import { repository } from "../lib/consumer-project.ts";
+import { startProgram } from "../lib/processes.ts";
 import { seed } from "../lib/seed.ts";
 
 const name = "power-2000-7";
@@ -81,28 +81,10 @@ for (const what of ["page rank", "independent set"] as const) {
 }
 
 test("processes of which each is killed come to it too", async () => {
-  const child = spawn(
-    process.execPath,
-    [
-      "--import",
-      "maceken/register",
-      "examples/graph/main.ts",
-      "--graph",
-      name,
-      "--workers",
-      String(parts),
-      "--rounds",
-      "4",
-      "--pause-ms",
-      "80",
-      "--seed",
-      String(seed),
-    ],
-    { cwd: repository, stdio: ["ignore", "pipe", "inherit"] },
-  );
-  let output = "";
-  child.stdout.on("data", (text: Buffer) => (output += String(text)));
-  const code = await new Promise((resolve) => child.on("exit", resolve));
+  const program = ["--import", "maceken/register", "examples/graph/main.ts"];
+  const options = ["--graph", name, "--workers", `${parts}`, "--rounds", "4", "--pause-ms", "80", "--seed", `${seed}`];
+  const { code, stdout, stderr } = await startProgram([...program, ...options], { cwd: repository }).ended;
+  const output = stdout + stderr;
   assert.equal(code, 0, output);
   assert.match(output, /^graph: PASS seed \d+$/m);
   assert.equal(

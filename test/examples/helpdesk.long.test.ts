@@ -12,6 +12,7 @@ import { orgOf } from "../../examples/helpdesk/login.ts";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { installedProject, packInto } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { post as postTo } from "../lib/post.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 
@@ -106,11 +107,7 @@ for (const options of [[], ["--parts", "4"]])
     const { project, url, printed, output } = await startHelpdesk(t, options);
     const { browser, shows, click, submit, filterBy, signUp, download, savePicture } = await openPage(t, url);
     const post = (accessKey: string, path: string, ...args: unknown[]): Promise<Response> =>
-      fetch(`${url}/nodes/helpdesk/orgs/${path}`, {
-        method: "POST",
-        headers: { authorization: `Bearer ${accessKey}`, "content-type": "application/json" },
-        body: JSON.stringify(args),
-      });
+      postTo(`${url}/nodes/helpdesk/orgs/${path}`, args, { authorization: `Bearer ${accessKey}` });
 
     await shows(/Start a help desk/);
     await savePicture("welcome");

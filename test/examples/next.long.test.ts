@@ -12,6 +12,7 @@ import { Browser, findBrowser } from "../lib/browser.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
+import { post } from "../lib/post.ts";
 
 const example = join(repository, "examples/frameworks/next");
 const chromium = findBrowser();
@@ -40,11 +41,7 @@ test("the page stays right through an edit, kill -9 and a deployment", { skip },
       `[...document.querySelectorAll("button")].findLast((each) => each.innerText === "${name}").click()`,
     );
   const call = (message: string, args: unknown[], user?: string): Promise<Response> =>
-    fetch(`${url}/api/shop/orders/${message}`, {
-      method: "POST",
-      body: JSON.stringify(args),
-      headers: { "content-type": "application/json", ...(user === undefined ? {} : { cookie: `user=${user}` }) },
-    });
+    post(`${url}/api/shop/orders/${message}`, args, user === undefined ? {} : { cookie: `user=${user}` });
 
   // So that no order is shipped before the test has cancelled it.
   project.edit("lib/shop.ts", '"10 s"', 'id === 1 ? "1 h" : "1 s"');

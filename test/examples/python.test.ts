@@ -4,10 +4,10 @@
  * comes once and in order. What it reads of the directories of all releases is compared with what MaceKen reads.
  */
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 import { typedArrayNumber, viewLength } from "#maceken/codec/built-in.js";
@@ -18,6 +18,7 @@ import { eventually } from "../lib/installation.ts";
 import "../fixtures/everything-app.ts";
 import { releases, unpackData } from "../fixtures/releases.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { Processes } from "../lib/processes.ts";
 import { generator } from "../lib/random.ts";
 import { seed } from "../lib/seed.ts";
 
@@ -40,10 +41,9 @@ test("a node in Python and one of MaceKen exchange numbers once and in order, wh
   const [port] = await freePorts(1);
   const startPython = (): Started => {
     const program = [join(example, "numbers.py"), join(folder.path, "python"), `127.0.0.1:${port}`];
-    return new Started(spawn(python3, program, { stdio: ["ignore", "pipe", "pipe"] }));
+    return new Processes().start([python3, ...program]);
   };
   let python = startPython();
-  after(() => python.kill("SIGKILL"));
   const [, peer] = await python.until(/--peer (\S+)/);
   const startNode = (): Started => {
     const options = ["--name", "numbers", "--data", "data", "--http", "0", "--listen", `127.0.0.1:${port}`];

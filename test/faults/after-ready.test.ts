@@ -4,15 +4,16 @@
  * module that runs first and lets Node's own functions fail as the system would.
  */
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { callControl } from "#maceken/node/operators/control-socket.js";
 import { call, Folder, Started } from "../lib/harness.ts";
+import { Processes, startProgram } from "../lib/processes.ts";
 
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));
 
@@ -70,16 +71,8 @@ test("a temporary directory that only the node sees: commands that change someth
   const folder = new Folder();
   const temporary = join(folder.path, "tmp");
   mkdirSync(temporary);
-  const env = { ...process.env, TMPDIR: temporary };
-  const start = (): Started => {
-    const child = spawn("unshare", [...alone, process.execPath, main, ...run], {
-      cwd: folder.path,
-      stdio: ["ignore", "pipe", "pipe"],
-      env,
-    });
-    after(() => child.kill("SIGKILL"));
-    return new Started(child);
-  };
+  const command = ["unshare", ...alone, process.execPath, main, ...run];
+  const start = (): Started => new Processes().start(command, { cwd: folder.path, env: { TMPDIR: temporary } });
   const first = start();
   await first.url();
   assert.ok(await canBeAsked(folder, first), first.stderr);
@@ -149,12 +142,8 @@ test("a program with a node in it ends when the node cannot go on, unless it say
     ["embedding.ts", { code: 1, stderr: /MaceKenError: write failed with EIO/ }],
     ["otherwise.ts", { code: 42, stderr: /^$/ }],
   ] as const) {
-    const child = spawn(process.execPath, ["--import", "maceken/register", file], {
-      cwd: folder.path,
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    after(() => child.kill("SIGKILL"));
-    const ended = await Promise.race([new Started(child).ended, delay(60_000, undefined, { ref: false })]);
+    const program = startProgram(["--import", "maceken/register", file], { cwd: folder.path });
+    const ended = await Promise.race([program.ended, delay(60_000, undefined, { ref: false })]);
     assert.equal(ended?.code, expected.code, ended?.stderr ?? "it does not end");
     assert.match(ended.stderr, expected.stderr);
   }

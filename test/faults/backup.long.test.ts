@@ -8,7 +8,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, truncateS
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { call, Folder, type Ended, type Started } from "../lib/harness.ts";
+import { call, Folder, type Ended, type Started, runArgs } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { FaultyCounter, Relay, Store, Talker } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
@@ -41,20 +41,8 @@ class Pair {
 
   args(name: "a" | "b"): string[] {
     const [own, other] = name === "a" ? this.#ports : [...this.#ports].reverse();
-    return [
-      "run",
-      "desk.ts",
-      "--name",
-      name,
-      "--data",
-      name,
-      "--http",
-      "0",
-      "--listen",
-      `127.0.0.1:${own!}`,
-      "--peer",
-      `${name === "a" ? "b" : "a"}=127.0.0.1:${other!}`,
-    ];
+    const peer = `${name === "a" ? "b" : "a"}=127.0.0.1:${other!}`;
+    return runArgs("desk.ts", name, name, "--listen", `127.0.0.1:${own!}`, "--peer", peer);
   }
 
   async start(name: "a" | "b"): Promise<void> {
@@ -336,20 +324,8 @@ test("F12: a backup has the messages that wait for peers, in memory or on disk; 
   folder.writeApp("desk.ts", desk);
   const at = (name: string): string => join(folder.path, name);
   const [away] = await freePorts(1);
-  const run = (data: string): string[] => [
-    "run",
-    "desk.ts",
-    "--name",
-    "a",
-    "--data",
-    data,
-    "--http",
-    "0",
-    "--listen",
-    "127.0.0.1:0",
-    "--peer",
-    `b=127.0.0.1:${away!}`,
-  ];
+  const run = (data: string): string[] =>
+    runArgs("desk.ts", "a", data, "--listen", "127.0.0.1:0", "--peer", `b=127.0.0.1:${away!}`);
   const node = folder.start(run("a"));
   const url = await node.url();
   for (let i = 0; i < 10; i++) assert.equal((await call(url, "/talker/tell", "b", 30, 65_000)).status, 200);

@@ -15,6 +15,8 @@ import { fileURLToPath } from "node:url";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { call, Folder, Started } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { post } from "../lib/post.ts";
+import { Processes } from "../lib/processes.ts";
 import { until } from "../lib/until.ts";
 import { FaultyCounter, Recorder, Relay } from "../lib/services.ts";
 
@@ -85,11 +87,7 @@ test("F38: the same key twice, at once, after a crash, with another body; the sa
   let node = folder.start([...run]);
   let url = await node.url();
   const open = async (key: string, id: string) => {
-    const response = await fetch(`${url}/bank/open`, {
-      method: "POST",
-      headers: { "content-type": "application/json", "idempotency-key": key },
-      body: JSON.stringify([id]),
-    });
+    const response = await post(`${url}/bank/open`, [id], { "idempotency-key": key });
     return [response.status, await response.json()] as [number, any];
   };
   assert.deepEqual(await Promise.all([open("k", "a"), open("k", "a"), open("k", "a")]), [
@@ -107,11 +105,7 @@ test("F38: the same key twice, at once, after a crash, with another body; the sa
   assert.equal((await fetch(`${url}/bank/open`)).status, 405);
   for (const path of ["/bank/constructor", "/bank/__proto__", "/nobody/open", "/bank/swallow"])
     assert.equal((await call(url, path, "a")).status, 404, path);
-  const bad = await fetch(`${url}/bank/open`, {
-    method: "POST",
-    headers: { "content-type": "application/json" },
-    body: "[1",
-  });
+  const bad = await post(`${url}/bank/open`, "[1");
   assert.equal(bad.status, 400);
   assert.deepEqual(await open("third", "a"), [200, 3]);
 });
@@ -121,35 +115,11 @@ test("F37: nodes restarted one after the other under load, then all killed at on
   // Each call of a is a message to b and an answer back.
   folder.writeApp("ring.ts", { relay: Relay, recorder: Recorder });
   const [peerA, peerB, httpA, httpB] = (await freePorts(4)) as [number, number, number, number];
+  const argsOf = (name: string, http: number, listen: number, peer: string): string[] =>
+    `run ring.ts --name ${name} --data ${name} --listen 127.0.0.1:${listen} --http ${http} --peer ${peer}`.split(" ");
   const args = {
-    a: [
-      "run",
-      "ring.ts",
-      "--name",
-      "a",
-      "--data",
-      "a",
-      "--listen",
-      `127.0.0.1:${peerA}`,
-      "--http",
-      String(httpA),
-      "--peer",
-      `b=127.0.0.1:${peerB}`,
-    ],
-    b: [
-      "run",
-      "ring.ts",
-      "--name",
-      "b",
-      "--data",
-      "b",
-      "--listen",
-      `127.0.0.1:${peerB}`,
-      "--http",
-      String(httpB),
-      "--peer",
-      `a=127.0.0.1:${peerA}`,
-    ],
+    a: argsOf("a", httpA!, peerA!, `b=127.0.0.1:${peerB}`),
+    b: argsOf("b", httpB!, peerB!, `a=127.0.0.1:${peerA}`),
   };
   const start = async (name: "a" | "b"): Promise<Started> => {
     const node = folder.start(args[name]);
@@ -166,12 +136,10 @@ test("F37: nodes restarted one after the other under load, then all killed at on
       const id = `${name}-${i}`;
       for (;;) {
         // The same key until there is an answer, as clients must.
-        const headers = { "content-type": "application/json", "idempotency-key": id };
-        const response = await fetch(`http://127.0.0.1:${httpA}/relay/forward`, {
-          method: "POST",
-          headers,
-          body: JSON.stringify(["b/recorder.put", id]),
-        }).catch(() => undefined);
+        const headers = { "idempotency-key": id };
+        const response = await post(`http://127.0.0.1:${httpA}/relay/forward`, ["b/recorder.put", id], headers).catch(
+          () => undefined,
+        );
         const value = (await response?.json().catch(() => undefined)) as number | undefined;
         if (response?.status === 200 && value !== undefined) {
           told.set(id, value);
@@ -211,13 +179,9 @@ test("F15: out of file descriptors: new connections wait or end, what stands goe
 }, async () => {
   const folder = new Folder();
   // As few as the node needs to start, and a few more.
-  const child = spawn(
-    "sh",
-    ["-c", `ulimit -n 64; exec "$0" "$@"`, process.execPath, main, ...run, "--listen", "127.0.0.1:0"],
-    { cwd: folder.path, stdio: ["ignore", "pipe", "pipe"] },
-  );
-  after(() => child.kill("SIGKILL"));
-  const node = new Started(child);
+  const limited = ["sh", "-c", `ulimit -n 64; exec "$0" "$@"`, process.execPath, main];
+  const node = new Processes().start([...limited, ...run, "--listen", "127.0.0.1:0"], { cwd: folder.path });
+  const { child } = node;
   const url = await node.url();
   const port = Number((await node.until(/peers on 127\.0\.0\.1:(\d+)/))[1]);
   assert.equal((await call(url, "/bank/open", "a")).body, 1);
@@ -295,12 +259,8 @@ test("F08: a limit on the size of files ends the start with the disk's exit code
   skip: process.platform === "win32" && "there is no ulimit on Windows",
 }, async () => {
   const folder = new Folder();
-  const child = spawn("sh", ["-c", `ulimit -f 8; exec "$0" "$@"`, process.execPath, main, ...run], {
-    cwd: folder.path,
-    stdio: ["ignore", "pipe", "pipe"],
-    env: { ...process.env, NODE_COMPILE_CACHE: "" },
-  });
-  const ended = await new Started(child).ended;
+  const command = ["sh", "-c", `ulimit -f 8; exec "$0" "$@"`, process.execPath, main, ...run];
+  const ended = await new Processes().start(command, { cwd: folder.path, env: { NODE_COMPILE_CACHE: "" } }).ended;
   assert.equal(ended.code, exitCode.diskFailed, ended.stderr);
   assert.match(ended.stderr, /^MK_(LOG_WRITE_FAILED|DIRECTORY_UNUSABLE): /);
   assert.ok(statSync(join(folder.path, "data")).isDirectory());

@@ -5,14 +5,13 @@
  */
 import assert from "node:assert/strict";
 import { connect, type Socket } from "node:net";
-import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { startNode, type MaceNode } from "#maceken/index.js";
+import type { MaceNode } from "#maceken/index.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { frameType, type Hello } from "#maceken/protocol/frame.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { UnrulyProxy, type Weather } from "../lib/unruly-proxy.ts";
 import { Folder } from "../lib/harness.ts";
@@ -20,7 +19,6 @@ import { helloFrame, written } from "../lib/written.ts";
 import { until } from "../lib/until.ts";
 import { appOf, Talker, upTo } from "../lib/services.ts";
 
-const root = scratchDirectory("network");
 const ends: (() => Promise<void>)[] = [];
 after(async () => {
   // What a failed test left running would keep the process alive.
@@ -35,24 +33,11 @@ test("F24: single bytes, resets in the middle of frames, delays, one way silent 
   let port = 0;
   const proxy = new UnrulyProxy(() => port);
   const address = `127.0.0.1:${await proxy.listen()}`;
-  const startSink = async (): Promise<MaceNode<{ talker: Talker }>> => {
-    const node = await startNode({
-      app: talkerApp,
-      name: "b",
-      data: join(root, "b"),
-      listen: "127.0.0.1:0",
-      accept: "any",
-    });
-    ends.push(() => node.stop());
-    return node;
-  };
-  let b = await startSink();
+  const sink = await started(talkerApp, { name: "b", listen: anyPort, accept: "any" });
+  let b = sink.node;
   port = b.address.listen!.port;
-  const a = await startNode({ app: talkerApp, name: "a", data: join(root, "a"), peers: { b: address } });
-  ends.push(
-    () => a.stop(),
-    () => proxy.close(),
-  );
+  const { node: a } = await started(talkerApp, { peers: { b: address } });
+  ends.push(() => proxy.close());
   let sent = 0;
   const answered = async (): Promise<number> => (await answersOf(a)).length;
   const send = async (): Promise<void> => {
@@ -86,8 +71,7 @@ test("F24: single bytes, resets in the middle of frames, delays, one way silent 
   assert.ok((await answered()) < sent, "the silence was noticed");
 
   // The peer comes back on another port while everything is bad.
-  await b.stop();
-  b = await startSink();
+  b = await sink.restart();
   assert.notEqual(b.address.listen!.port, port);
   port = b.address.listen!.port;
   await send();
@@ -245,13 +229,7 @@ test("F27, F25: 1,000 connections that never finish their handshake, and others 
     "any",
   ]);
   const port = Number((await child.until(/peers on 127\.0\.0\.1:(\d+)/))[1]);
-  const a = await startNode({
-    app: talkerApp,
-    name: "a",
-    data: join(root, "patient"),
-    peers: { b: `127.0.0.1:${port}` },
-  });
-  ends.push(() => a.stop());
+  const { node: a } = await started(talkerApp, { peers: { b: `127.0.0.1:${port}` } });
   await a.client("talker").ask("b", 1);
   await until("the peer talks", async () => (await answersOf(a)).length === 1);
   const hellos: readonly Uint8Array[] = [

@@ -4,17 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { coreOf } from "#maceken/kernel/kernel-core.js";
-import { startNode, type MaceNode } from "#maceken/index.js";
+import type { MaceNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { post } from "../lib/post.ts";
 import { appOf, Talker, upTo } from "../lib/services.ts";
+import { anyPort, started, urlOf } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
-
-const root = scratchDirectory("away");
 
 const talkerApp = appOf({ talker: Talker });
 const heardBy = async (node: MaceNode<{ talker: Talker }>) => (await node.client("talker").look()).heard;
@@ -22,24 +20,10 @@ const quotaBytes = 4 * 1024 * 1024;
 
 test("F28: requests that send to a peer that is away get 503, no others do, and they are taken when it has caught up", async () => {
   const [port] = await freePorts(1);
-  const start = (): Promise<MaceNode<{ talker: Talker }>> =>
-    startNode({
-      app: talkerApp,
-      name: "near",
-      data: join(root, "near"),
-      peers: { far: `127.0.0.1:${port}` },
-      http: "127.0.0.1:0",
-      outboxQuotaBytes: quotaBytes,
-    });
-  const tell = async (node: MaceNode<unknown>): Promise<Response> => {
-    const { port: http } = node.address.http!;
-    return fetch(`http://127.0.0.1:${http}/talker/tell`, {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: JSON.stringify(["far", 1, 4000]),
-    });
-  };
-  let near = await start();
+  const peers = { far: `127.0.0.1:${port}` };
+  const run = await started(talkerApp, { name: "near", peers, http: anyPort, outboxQuotaBytes: quotaBytes });
+  const tell = (node: MaceNode<unknown>) => post(`${urlOf(node)}/talker/tell`, ["far", 1, 4000]);
+  let near = run.node;
   let taken = 0;
   let refused: Response | undefined;
   while (refused === undefined && taken < 2000) {
@@ -64,16 +48,9 @@ test("F28: requests that send to a peer that is away get 503, no others do, and 
   const waiting = coreOf(nodeInternals(near).kernel).channels.get("far")!.outbox.weightBytes;
   assert.ok(waiting > quotaBytes / 2 && waiting < quotaBytes, `${waiting} bytes wait`);
 
-  await near.stop();
-  near = await start();
+  near = await run.restart();
   assert.equal((await tell(near)).status, 503, "a restart lets nothing more in");
-  const far = await startNode({
-    app: talkerApp,
-    name: "far",
-    data: join(root, "far"),
-    listen: `127.0.0.1:${port}`,
-    accept: "any",
-  });
+  const { node: far } = await started(talkerApp, { name: "far", listen: `127.0.0.1:${port}`, accept: "any" });
   await until("the peer has all messages", async () => (await heardBy(far)).length >= taken);
   assert.deepEqual(await heardBy(far), upTo(taken));
   let again!: Response;
@@ -83,16 +60,13 @@ test("F28: requests that send to a peer that is away get 503, no others do, and 
   });
   assert.equal(again.status, 200);
   assert.equal(await again.json(), taken + 1);
-  await near.stop();
-  await far.stop();
 });
 
 test("F28: what waits costs little memory, stays over a restart, and is removed from the disk when the peer has it", async () => {
   const [port] = await freePorts(1);
-  const data = join(root, "near with much");
-  const start = () => startNode({ app: talkerApp, name: "near", data, peers: { far: `127.0.0.1:${port}` } });
-  const blocks = (): number => readdirSync(data).filter((name) => name.startsWith("outbox-")).length;
-  let near = await start();
+  const run = await started(talkerApp, { name: "near", peers: { far: `127.0.0.1:${port}` } });
+  const blocks = (): number => readdirSync(run.data).filter((name) => name.startsWith("outbox-")).length;
+  let near = run.node;
   const count = 30_000;
   for (let told = 0; told < count; ) told = await near.client("talker").tell("far", 250, 1000);
   const boundBytes = 8 * 1024 * 1024;
@@ -103,14 +77,11 @@ test("F28: what waits costs little memory, stays over a restart, and is removed 
   await nodeInternals(near).snapshot();
   assert.ok(outboxOf(near).memoryBytes < boundBytes / 4, "before a snapshot most of the rest goes out too");
   await near.client("talker").tell("far", 10, 1);
-  await near.stop();
-  near = await start();
+  near = await run.restart();
   assert.equal(outboxOf(near).length, count + 10);
   assert.ok(outboxOf(near).memoryBytes < boundBytes, "a start reads what is on disk only when it is to be sent");
-  const far = await startNode({
-    app: talkerApp,
+  const { node: far } = await started(talkerApp, {
     name: "far",
-    data: join(root, "far with much"),
     // The full audit of tests would read the whole list after each of 30,000 turns.
     audit: "rolling",
     listen: `127.0.0.1:${port}`,
@@ -123,6 +94,4 @@ test("F28: what waits costs little memory, stays over a restart, and is removed 
     if (blocks() > 0) await nodeInternals(near).snapshot();
     return blocks() === 0;
   });
-  await near.stop();
-  await far.stop();
 });

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { call, Folder } from "../lib/harness.ts";
+import { post } from "../lib/post.ts";
 import { Clock, Counter } from "../lib/services.ts";
 
 const run = ["run", "alarms.ts", "--name", "alarms", "--data", "data", "--http", "0"];
@@ -30,13 +31,12 @@ test("F23: the machine's clock is behind at some starts: no timer fires early, n
      const off = Number(readFileSync("off", "utf8")), { now } = Date;
      Date.now = () => now() + off;`,
   );
-  const headers = { "content-type": "application/json", "idempotency-key": "invoice" };
   for (const [index, off] of [0, -hour, -365 * 24 * hour, 0].entries()) {
     folder.write("off", String(off));
     const node = folder.start(run, { NODE_OPTIONS: "--import ./clock.mjs" });
     const url = await node.url();
     if (index === 0) await call(url, "/alarms/schedule", hour / 2, "half an hour");
-    const answer = await fetch(`${url}/counter/add`, { method: "POST", headers, body: "[]" });
+    const answer = await post(`${url}/counter/add`, [], { "idempotency-key": "invoice" });
     assert.equal(await answer.text(), "1");
     const { now, fired } = await look(url);
     assert.deepEqual(fired, []);

@@ -5,25 +5,22 @@
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { startNode, type MaceNode } from "#maceken/index.js";
+import type { MaceNode } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { DiskError } from "#maceken/log/disk/disk.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { call, Folder } from "../lib/harness.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";
 import { appOf, Recorder, Relay } from "../lib/services.ts";
 
 const root = scratchDirectory("storage");
-const running = new Set<LedgerNode>();
-after(async () => {
-  for (const node of running) await node.stop();
-});
 
 type LedgerNode = MaceNode<{ ledger: Recorder; relay: Relay }>;
 const ledgerApp = appOf({ ledger: Recorder, relay: Relay });
@@ -33,13 +30,7 @@ test("F07: a sync that fails, once or for ever, stops the node: nothing of it or
   for (const failures of [1, Infinity]) {
     const data = join(root, `sick-${failures}`);
     const fatal: unknown[] = [];
-    const node = await startNode({
-      app: ledgerApp,
-      name: "a",
-      data,
-      http: "127.0.0.1:0",
-      onFatal: (error) => void fatal.push(error),
-    });
+    const { node } = await started(ledgerApp, { data, http: anyPort, onFatal: (error) => void fatal.push(error) });
     const ledger = node.client("ledger");
     assert.equal(await ledger.put(1), 1);
     let left = failures;
@@ -59,7 +50,7 @@ test("F07: a sync that fails, once or for ever, stops the node: nothing of it or
           () => {},
         ),
       );
-      while (fatal.length === 0) await delay(5);
+      await until("the node fails", () => fatal.length > 0);
       for (const line of [6, 7])
         asked.push(
           ledger.put(line).then(
@@ -80,7 +71,7 @@ test("F07: a sync that fails, once or for ever, stops the node: nothing of it or
       "told once",
     );
     assert.equal(answered, 0, "what came with the failing sync and after it");
-    const again = await startNode({ app: ledgerApp, name: "a", data });
+    const { node: again } = await started(ledgerApp, { data });
     const entries = await again.client("ledger").all();
     assert.deepEqual(
       entries,
@@ -118,16 +109,9 @@ test("F12, F06: a directory put back in time is noticed by whoever was told more
   for (const teller of ["a", "b"] as const) {
     const notes: Note[] = [];
     const directory = mkdtempSync(join(root, "back-"));
-    const start = (name: string, listen: string, peers: Record<string, string | null>): Promise<LedgerNode> =>
-      startNode({
-        app: ledgerApp,
-        name,
-        data: join(directory, name),
-        listen,
-        peers,
-        accept: "any",
-        onNote: (note) => void notes.push(note),
-      }).then((node) => (running.add(node), node));
+    const common = { accept: "any", onNote: (note: Note) => void notes.push(note) } as const;
+    const start = async (name: string, listen: string, peers: Record<string, string | null>): Promise<LedgerNode> =>
+      (await started(ledgerApp, { ...common, name, data: join(directory, name), listen, peers })).node;
     const a = await start("a", "127.0.0.1:0", {});
     const address = { a: `127.0.0.1:${a.address.listen!.port}` };
     const listen = `127.0.0.1:${(await freePorts(1))[0]}`;

@@ -8,7 +8,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { turnTooLongExitCode } from "#maceken/node/watching/watchdog.js";
-import { call, Folder, withoutSlowTurns, type Ended, type Started } from "../lib/harness.ts";
+import { call, Folder, withoutSlowTurns, type Ended, type Started, runArgs } from "../lib/harness.ts";
 
 const app = (
   version: number,
@@ -38,17 +38,7 @@ export class Shop extends Service {
 }
 export default app({ version: ${version} }).service("shop", () => new Shop());
 `;
-const run = (...more: string[]): string[] => [
-  "run",
-  "shop.ts",
-  "--name",
-  "shop",
-  "--data",
-  "data",
-  "--http",
-  "0",
-  ...more,
-];
+const run = (...more: string[]): string[] => runArgs("shop.ts", "shop", "data", ...more);
 
 function folderWith(bornMs = 0): Folder {
   const folder = new Folder();

@@ -15,6 +15,7 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { controlFileName } from "#maceken/log/disk/data-directory.js";
 import { openIdentity, type NodeIdentity } from "#maceken/transport/identity-node.js";
 import { exactText } from "../lib/exact.ts";
+import { post } from "../lib/post.ts";
 import type { Draw } from "../lib/random.ts";
 import { appOf, Counter, Echo } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
@@ -82,11 +83,7 @@ export class SocketTarget implements FuzzTarget {
     assert.equal(this.#state(), before, "nothing of it changed the state");
     const client = this.#node.client("counter");
     assert.equal(await client.add(), ++this.#count, "and it works");
-    const response = await fetch(`http://127.0.0.1:${this.#node.address.http!.port}/counter/add`, {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: "[]",
-    });
+    const response = await post(`http://127.0.0.1:${this.#node.address.http!.port}/counter/add`);
     assert.deepEqual([response.status, await response.json()], [200, ++this.#count]);
     const answer = await talk(
       { path: this.#control },

@@ -3,12 +3,11 @@
  * objects that are checked, and write through a function that the compiler has not seen.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { HeapAudit } from "#maceken/heap/images/heap-audit.js";
-import { app, type Messages, Service, startNode } from "#maceken/index.js";
+import { app, type Messages, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 const writeUnseen = new Function("item", "item.count++") as (item: object) => void;
@@ -127,15 +126,11 @@ test("an untracked write to an object that the same turn changes normally is acc
 });
 
 test("a real node under a test runner finds the write at its stop, and with the audit full at once", async () => {
-  const root = scratchDirectory("amortised-audit");
   for (const audit of [undefined, "full"] as const) {
     const codes: unknown[] = [];
-    const node = await startNode({
-      app: shelfApp(large),
+    const { node } = await started(shelfApp(large), {
       name: "shop",
-      data: join(root, audit ?? "default"),
       audit,
-      onNote() {},
       onFatal: (error) => void codes.push((error as { code?: string }).code),
     });
     const shelf = node.client("shelf");

@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { app, startNode, volatile } from "#maceken/index.js";
+import { app, volatile } from "#maceken/index.js";
 import { checksumOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { HeapHarness, type Root } from "../lib/heap-harness.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
 import { script, Scripted } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 class Account {
@@ -207,15 +207,9 @@ const count = script(({ kept }) => kept.n);
 
 describe("a node's audit", () => {
   it("full: ends the node in the turn that wrote unseen; rolling: notes it, counts it, and logs it", async () => {
-    const directory = scratchDirectory("audit");
     const shelf = app({ version: 1 }).service("shelf", () => new Scripted({ n: 1 }));
     let fatal: unknown;
-    const full = await startNode({
-      app: shelf,
-      name: "full",
-      data: `${directory}/full`,
-      onFatal: (error) => void (fatal = error),
-    });
+    const { node: full } = await started(shelf, { name: "full", onFatal: (error) => void (fatal = error) });
     await full.client("shelf").run(put, 2);
     void full
       .client("shelf")
@@ -227,14 +221,9 @@ describe("a node's audit", () => {
     await full.stop();
 
     const notes: string[] = [];
-    const options = {
-      app: shelf,
-      name: "rolling",
-      data: `${directory}/rolling`,
-      audit: "rolling" as const,
-      onNote: (note: { code?: string; message: string }) => void notes.push(`${note.code} ${note.message}`),
-    };
-    let node = await startNode(options);
+    const onNote = (note: { code?: string; message: string }) => void notes.push(`${note.code} ${note.message}`);
+    const rolling = await started(shelf, { name: "rolling", audit: "rolling", onNote });
+    let { node } = rolling;
     const { kernel, driver } = nodeInternals(node);
     await node.client("shelf").run(put, 2);
     while (kernel.audit(100));
@@ -246,9 +235,7 @@ describe("a node's audit", () => {
       notes.some((note) => /^MK_HEAP_UNTRACKED_WRITE .*shelf\.kept/.test(note)),
       notes.join(),
     );
-    await node.stop();
-    node = await startNode(options);
+    node = await rolling.restart();
     assert.equal(await node.client("shelf").run(count), 3);
-    await node.stop();
   });
 });

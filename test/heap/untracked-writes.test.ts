@@ -5,11 +5,12 @@
  */
 import assert from "node:assert/strict";
 import { cpSync, readdirSync } from "node:fs";
-import { test, type TestContext } from "node:test";
-import { app, startNode } from "#maceken/index.js";
+import { test } from "node:test";
+import { app } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { script, Scripted } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 const initial = () => ({
@@ -27,21 +28,15 @@ const poke = script(({ kept }, body) => void write(kept, body));
 const put = script(({ kept }, n) => void (kept.n = n));
 const read = script(({ kept }) => kept);
 
-async function open(context: TestContext, audit: "rolling" | "off", data?: string) {
-  const directory = data ?? temporaryDirectory("untracked");
+async function open(audit: "rolling" | "off", directory = scratchDirectory("untracked")) {
   const notes: string[] = [];
   const fatal: unknown[] = [];
-  const node = await startNode({
-    app: shelf,
+  const { node } = await started(shelf, {
     name: "shop",
     data: directory,
     audit,
     onNote: ({ code, message }) => void notes.push(`${code} ${message}`),
     onFatal: (error) => void fatal.push(error),
-  });
-  context.after(async () => {
-    await node.stop();
-    removeDirectory(directory);
   });
   const { driver, kernel } = nodeInternals(node);
   return {
@@ -53,11 +48,11 @@ async function open(context: TestContext, audit: "rolling" | "off", data?: strin
     hasSnapshot: () => readdirSync(directory, { recursive: true }).some((name) => /snapshot-\d+$/.test(String(name))),
     /** The state that a start would find if the process were killed now. */
     async stateAfterCrash(): Promise<unknown> {
-      const copy = temporaryDirectory("untracked");
+      const copy = scratchDirectory("untracked");
       // The node may remove the file of an abandoned snapshot during the copy.
       const filter = (path: string): boolean => !/sock|lock|\.tmp$/.test(path.slice(directory.length));
       cpSync(directory, copy, { recursive: true, filter });
-      const { client } = await open(context, "off", copy);
+      const { client } = await open("off", copy);
       return client.run(read);
     },
   };
@@ -69,9 +64,9 @@ function expectedAfter(body: string, n = 0): unknown {
   return kept;
 }
 
-test("what the audit finds is stored without a further request, with the new objects in it", async (context) => {
+test("what the audit finds is stored without a further request, with the new objects in it", async () => {
   const body = "kept.list.push({ cart: new Map([['ann', ['tea']]]) })";
-  const shop = await open(context, "rolling");
+  const shop = await open("rolling");
   await shop.client.run(poke, body);
   const { kernel } = shop;
   const { executed } = kernel.view;
@@ -91,8 +86,8 @@ const storable = {
 
 for (const audit of ["rolling", "off"] as const)
   for (const [where, body] of Object.entries(storable))
-    test(`a snapshot stores new objects in ${where}, with the audit ${audit}`, async (context) => {
-      const shop = await open(context, audit);
+    test(`a snapshot stores new objects in ${where}, with the audit ${audit}`, async () => {
+      const shop = await open(audit);
       await shop.client.run(poke, body);
       await shop.snapshot();
       assert.deepEqual(shop.fatal, []);
@@ -100,9 +95,9 @@ for (const audit of ["rolling", "off"] as const)
       assert.deepEqual(await shop.stateAfterCrash(), expectedAfter(body));
     });
 
-test("a snapshot ends, and loses nothing, while every turn makes another untracked write", async (context) => {
+test("a snapshot ends, and loses nothing, while every turn makes another untracked write", async () => {
   const body = "kept.list.push({}); kept.long[kept.list.length] = []";
-  const shop = await open(context, "rolling");
+  const shop = await open("rolling");
   await shop.client.run(poke, body);
   let turns = 1;
   let isTaken = false;
@@ -125,8 +120,8 @@ const unstorable = {
 };
 
 for (const [what, body] of Object.entries(unstorable))
-  test(`a snapshot that meets ${what} is given up, and the node goes on with its log`, async (context) => {
-    const shop = await open(context, "rolling");
+  test(`a snapshot that meets ${what} is given up, and the node goes on with its log`, async () => {
+    const shop = await open("rolling");
     await shop.client.run(poke, body);
     await shop.snapshot();
     await shop.client.run(put, 5);

@@ -5,23 +5,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { browserClient } from "#maceken/browser/browser.js";
-import { app, type AskedMessage, partOf, startNode } from "#maceken/index.js";
+import { app, type AskedMessage, partOf } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { listened, shows } from "../browser/live-harness.ts";
 import { call, Folder } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { upTo } from "../lib/services.ts";
-import { keyIn, scratch } from "../cluster/carts.ts";
+import { keyIn } from "../cluster/carts.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { deskApp, effects, Org } from "./desk.ts";
 
 test("each part passes calls and live queries to the part of the key's first parameter", async (t) => {
-  const { data, keep } = scratch(t);
+  const data = scratchDirectory("parts");
   const authenticate = (request: Request, { key = "staff" }: AskedMessage) =>
     request.headers.get("x-org") === encodeURIComponent(key) ? key : undefined;
   const desk = deskApp().http({ authenticate, openapi: { public: true } });
   const parts = [];
   for (const part of ["0/4", "1/4", "2/4", "3/4"] as const)
-    parts.push(keep(await startNode({ app: desk, name: "desk", part, data, http: "127.0.0.1:0", onNote() {} })));
+    parts.push((await started(desk, { name: "desk", part, data, http: anyPort })).node);
   const urls = parts.map(({ address }) => `http://127.0.0.1:${address.http!.port}`);
   const pageOf = (org: string, url: string) =>
     browserClient<typeof desk>(url, { headers: { "x-org": encodeURIComponent(org) } });
@@ -50,8 +52,8 @@ test("each part passes calls and live queries to the part of the key's first par
   assert.match(documents[0]!, /"\/reports\/orgs".*"\/orgs\/\{org\}\/tickets\/\{id\}\/create"/);
 });
 
-test("while parts differ in their kinds, a name that is a key to one and a path to the other is not forwarded", async (t) => {
-  const { data, keep } = scratch(t);
+test("while parts differ in their kinds, a name that is a key to one and a path to the other is not forwarded", async () => {
+  const data = scratchDirectory("parts");
   const before = app({ version: 1 })
     .keyed((key) => new Org(key))
     .outside(effects);
@@ -60,8 +62,8 @@ test("while parts differ in their kinds, a name that is a key to one and a path 
     .keyed("orgs/:org", Org)
     .outside(effects);
   const options = { name: "desk", data, onNote() {} };
-  const older = keep(await startNode({ ...options, app: before, part: "0/2" }));
-  const newer = keep(await startNode({ ...options, app: after, part: "1/2" }));
+  const { node: older } = await started(before, { ...options, part: "0/2" });
+  const { node: newer } = await started(after, { ...options, part: "1/2" });
   /** An organisation whose path and whose name as a key both belong to this part. */
   const orgIn = (index: number) =>
     upTo(100)

@@ -3,22 +3,17 @@
  * Method: the help desk on real nodes in this process, called over loopback.
  */
 import assert from "node:assert/strict";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { browserClient, type KeptCall } from "#maceken/browser/browser.js";
 import { app, type AskedMessage, client, keyUrl, type Messages, Service, sharedNode } from "#maceken/index.js";
 import { client as pageClient } from "#maceken/node/clients/page-client.js";
 import { dataFolder, events, hears, listened, run, serve, shows } from "../browser/live-harness.ts";
+import { post } from "../lib/post.ts";
 import { until } from "../lib/until.ts";
 import { deskApp, outcomeOf, type Ticket } from "./desk.ts";
 
 type Desk = ReturnType<typeof deskApp>;
-
-const json = { "content-type": "application/json" };
-
-function post(url: string, args: unknown[] = [], headers: Record<string, string> = {}): Promise<Response> {
-  return fetch(url, { method: "POST", body: JSON.stringify(args), headers: { ...json, ...headers } });
-}
 
 async function refusalOf(answer: Promise<Response>): Promise<string> {
   const response = await answer;
@@ -26,8 +21,8 @@ async function refusalOf(answer: Promise<Response>): Promise<string> {
 }
 
 /** The desk with the organisation acme and its ticket 1. */
-async function startDesk(t: TestContext, http: Parameters<Desk["http"]>[0] = {}) {
-  const running = await run(t, deskApp().http(http));
+async function startDesk(http: Parameters<Desk["http"]>[0] = {}) {
+  const running = await run(deskApp().http(http));
   await running.node.client("orgs")("acme").signUp();
   await running.node.client("orgs")("acme").open("printer");
   return running;
@@ -41,8 +36,8 @@ async function poll(url: string, path: string, service: unknown, method: string,
   return (await post(`${url}/-/live?poll`, [[service, method, [], ticket]], listening)).text();
 }
 
-test("every client reaches the same key, whatever its parameters contain", async (t) => {
-  const { node, url } = await run(t, deskApp());
+test("every client reaches the same key, whatever its parameters contain", async () => {
+  const { node, url } = await run(deskApp());
   const api = browserClient<Desk>(url);
   const inUrls = ["a/tickets/b", "100% ?#&", "Müller 株式会社 🎫", "a.b...", "x.--tickets.--y", "-", "語".repeat(512)];
   for (const text of [...inUrls, ".", "..", "half \ud800"]) {
@@ -58,8 +53,8 @@ test("every client reaches the same key, whatever its parameters contain", async
   }
 });
 
-test("a URL with a slash at its end reaches a key that has the name of a kind", async (t) => {
-  const { node, url } = await run(t, deskApp());
+test("a URL with a slash at its end reaches a key that has the name of a kind", async () => {
+  const { node, url } = await run(deskApp());
   for (const name of ["orgs", "tickets"]) {
     await node.client("tickets")(name, name).create(name);
     await client<{ signUp(): void }>(`${url}/orgs/${name}/`).signUp();
@@ -69,7 +64,7 @@ test("a URL with a slash at its end reaches a key that has the name of a kind", 
 });
 
 test("an invalid parameter is refused by each client, with the status 400", async (t) => {
-  const { node, url } = await startDesk(t);
+  const { node, url } = await startDesk();
   const api = browserClient<Desk>(url);
   for (const id of ["", 1, undefined, "x".repeat(513)] as string[]) {
     assert.throws(() => node.client("tickets")("acme", id), { code: "MK_ADDRESS_INVALID", status: 400 });
@@ -79,10 +74,10 @@ test("an invalid parameter is refused by each client, with the status 400", asyn
   }
 });
 
-test("the refusal of a long key names the unit of the limit, for each sort of key", async (t) => {
+test("the refusal of a long key names the unit of the limit, for each sort of key", async () => {
   const shop = deskApp().keyed((key) => new Cart(key));
   for (const http of [{}, { authenticate: () => "ann" }]) {
-    const { url } = await run(t, shop.http(http));
+    const { url } = await run(shop.http(http));
     for (const path of ["/orgs/KEY/signUp", "/KEY/name"]) {
       assert.equal((await post(url + path.replace("KEY", "🎫".repeat(256)))).status, 200);
       const refusal = await post(url + path.replace("KEY", "🎫".repeat(257)));
@@ -106,8 +101,8 @@ test("a shared node has clients for kinds before it starts", async (t) => {
   );
 });
 
-test("each refusal has its status, and the app's `status` is only for its own rejections", async (t) => {
-  const { url } = await startDesk(t, { status: () => 418 });
+test("each refusal has its status, and the app's `status` is only for its own rejections", async () => {
+  const { url } = await startDesk({ status: () => 418 });
   const badCursor = encodeURIComponent(JSON.stringify(["open", { after: "forged" }]));
   const cases = {
     "POST /orgs/acme/tickets/2/set": "404 MK_NO_SUCH_KEY",
@@ -133,8 +128,8 @@ test("each refusal has its status, and the app's `status` is only for its own re
   }
 });
 
-test("a call that waits while its key is erased gets 410", async (t) => {
-  const { node, url, metric } = await startDesk(t);
+test("a call that waits while its key is erased gets 410", async () => {
+  const { node, url, metric } = await startDesk();
   const before = node.turn;
   const waiting = refusalOf(post(`${url}/orgs/acme/tickets/1/approval`));
   await until("the call is suspended", () => node.turn > before);
@@ -159,7 +154,7 @@ test("`authenticate` gets the same message and URL for every spelling of a key, 
     seen.push([new URL(request.url).pathname, asked]);
     return request.headers.get("x-org") === asked.key ? asked.key : undefined;
   };
-  const { url } = await startDesk(t, { authenticate, basePath: "/api" });
+  const { url } = await startDesk({ authenticate, basePath: "/api" });
   const entries = [["tickets", "acme", "1"], "tickets.--acme.--1", "orgs.--acme.--tickets.--1"];
   for (const [index, spelling] of spellings.entries())
     for (const base of [`${url}/api`, url]) {
@@ -176,16 +171,16 @@ test("`authenticate` gets the same message and URL for every spelling of a key, 
   for (const each of seen) assert.deepEqual(each, ["/api/orgs/acme/tickets/1/get", asked]);
 });
 
-test("the ticket for a customer's own key does not let it listen to another's", async (t) => {
+test("the ticket for a customer's own key does not let it listen to another's", async () => {
   const authenticate = (request: Request, { key }: AskedMessage) =>
     request.headers.get("x-org") === key ? key : undefined;
-  const { url } = await startDesk(t, { authenticate });
+  const { url } = await startDesk({ authenticate });
   for (const entry of [["tickets", "acme", "1"], "tickets.--acme.--1", ["orgs", "other", "1"], ["no"], [], [1]])
     assert.match(await poll(url, "/tickets/other/1/get", entry, "get", "other"), /MK_HTTP_BAD_REQ|MK_ADDRESS_INV/);
 });
 
-test("an Idempotency-Key knows its request in every spelling", async (t) => {
-  const { node, url } = await startDesk(t);
+test("an Idempotency-Key knows its request in every spelling", async () => {
+  const { node, url } = await startDesk();
   for (const path of ["/orgs/acme", "/orgs.--acme"])
     assert.equal(await (await post(`${url}${path}/open`, ["once"], { "idempotency-key": "k" })).json(), "2");
   assert.equal(await node.client("orgs", { idempotencyKey: "k" })("acme").open("once"), "2");
@@ -208,14 +203,13 @@ class Cart extends Service {
   }
 }
 
-test("a key of a kind with `wasUnnamed` keeps its route, and cannot pose as a named service or a key of another kind", async (t) => {
+test("a key of a kind with `wasUnnamed` keeps its route, and cannot pose as a named service or a key of another kind", async () => {
   const seen: unknown[] = [];
   const authenticate = (request: Request, { kind, key }: AskedMessage) => {
     seen.push([kind, key, new URL(request.url).pathname]);
     return "ann";
   };
   const { node, url } = await run(
-    t,
     deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true }).http({ authenticate }),
   );
   await node.client("orgs")("acme").signUp();
@@ -242,7 +236,7 @@ test("a page that gives no key reaches no key, also where the name of the kind c
   const carts = deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true });
   const mixed = deskApp().keyed("carts/:customer", Cart);
   for (const shop of [carts, mixed.keyed((key) => new Cart(key)), mixed] as (typeof carts)[]) {
-    const { node, url } = await run(t, shop);
+    const { node, url } = await run(shop);
     const mounted = await serve(t, (request, response) => node.middleware(request, response, () => response.end()));
     const before = node.turn;
     for (const [index, key] of [[undefined], [null], [], [{}], [true], [1n]].entries()) {
@@ -256,8 +250,8 @@ test("a page that gives no key reaches no key, also where the name of the kind c
 });
 
 for (const [where, connect] of Object.entries({ "in Node": client, "in a page": pageClient as typeof client }))
-  test(`\`client\` ${where} reaches no other service if a parameter vanishes from its URL`, async (t) => {
-    const { node, url } = await run(t, deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true }));
+  test(`\`client\` ${where} reaches no other service if a parameter vanishes from its URL`, async () => {
+    const { node, url } = await run(deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true }));
     await node.client("orgs")("acme").signUp();
     const before = node.turn;
     for (const id of ["..", ".", "%2e%2E", ".%2e", "../", "..?a", ".. ", ".\n.", "1\\..\\.."])
@@ -270,10 +264,7 @@ for (const [where, connect] of Object.entries({ "in Node": client, "in a page": 
   });
 
 test("a service or a key without a kind still answers a page after React has called it", async (t) => {
-  const { url } = await run(
-    t,
-    deskApp().keyed((key) => new Cart(key)),
-  );
+  const { url } = await run(deskApp().keyed((key) => new Cart(key)));
   const api = browserClient<any>(url) as any;
   assert.deepEqual(await api.reports(undefined).orgs(), await browserClient<Desk>(url).reports.orgs());
   assert.equal(await api["a&b"](null).name(), "cart of a&b");
@@ -281,11 +272,11 @@ test("a service or a key without a kind still answers a page after React has cal
   assert.equal(await api.orgs.name(), "cart of orgs");
 });
 
-test("beside kinds, a key of `keyed(make)` looks to `authenticate` as it always has", async (t) => {
+test("beside kinds, a key of `keyed(make)` looks to `authenticate` as it always has", async () => {
   const seen: AskedMessage[] = [];
   const authenticate = (_: Request, asked: AskedMessage) => `${seen.push(asked)}`;
   const mixed = deskApp().keyed((key) => new Cart(key));
-  const { url } = await run(t, mixed.http({ authenticate }));
+  const { url } = await run(mixed.http({ authenticate }));
   for (const path of ["/a%40b/name", "/%23keys/name", "/reports/orgs", "/orgs.--acme/signUp"])
     assert.equal((await post(url + path)).status, 200);
   assert.deepEqual(seen, [
@@ -296,7 +287,7 @@ test("beside kinds, a key of `keyed(make)` looks to `authenticate` as it always 
   ]);
 });
 
-test("a GET works for each class that one `keyed(make)` makes, whichever keys exist", async (t) => {
+test("a GET works for each class that one `keyed(make)` makes, whichever keys exist", async () => {
   class Counter extends Service {
     static readonly messages: Messages<Counter> = { note: { readOnly: true }, add: true };
     count = 0;
@@ -308,7 +299,6 @@ test("a GET works for each class that one `keyed(make)` makes, whichever keys ex
     }
   }
   const { url } = await run(
-    t,
     app({ version: 1 }).keyed((key) => (key.startsWith("cart") ? new Cart(key) : new Counter())),
   );
   await post(`${url}/cart1/note`, ["tea"]);
@@ -322,7 +312,7 @@ test("a GET works for each class that one `keyed(make)` makes, whichever keys ex
 });
 
 test("a framework keeps its own routes below the path of a kind", async (t) => {
-  const { node } = await startDesk(t);
+  const { node } = await startDesk();
   const url = await serve(t, (request, response) =>
     node.middleware(request, response, () => response.writeHead(299).end()),
   );
@@ -332,17 +322,14 @@ test("a framework keeps its own routes below the path of a kind", async (t) => {
 });
 
 test("a framework passes on the requests for a new key that is spelt like the node's own service", async (t) => {
-  const { node } = await run(
-    t,
-    app({ version: 1 }).keyed((key) => new Cart(key)),
-  );
+  const { node } = await run(app({ version: 1 }).keyed((key) => new Cart(key)));
   await node.client("ann").note("tea");
   const url = await serve(t, (request, response) => node.middleware(request, response, () => response.end("0")));
   assert.equal(await (await fetch(`${url}/%23keys/name`)).json(), "cart of #keys");
 });
 
 test("a live list follows the keys below its owner, and a live query follows the erasure and rebirth of its key", async (t) => {
-  const { node, url } = await startDesk(t);
+  const { node, url } = await startDesk();
   const api = browserClient<Desk>(url);
   const open = listened(t, api.orgs("acme").tickets.live("open"));
   const ticket = listened(t, api.tickets("acme", "2").get.live());
@@ -374,7 +361,7 @@ test("in a page, a live query of a key is one object, and a service survives bei
 });
 
 test("the next page sends a kept call to its key", async (t) => {
-  const { node, url } = await startDesk(t);
+  const { node, url } = await startDesk();
   const localStorage: Record<string, string> = {};
   const page = { document: { cookie: "" }, localStorage, BroadcastChannel: undefined };
   for (const [name, value] of Object.entries(page)) {
@@ -392,8 +379,8 @@ test("the next page sends a kept call to its key", async (t) => {
   assert.equal((await node.client("tickets")("acme", "a/b").get()).title, "kept");
 });
 
-test("the OpenAPI document has the paths of kinds before any key exists", async (t) => {
-  const { url } = await run(t, deskApp().http({ openapi: true }));
+test("the OpenAPI document has the paths of kinds before any key exists", async () => {
+  const { url } = await run(deskApp().http({ openapi: true }));
   const { paths } = (await (await fetch(`${url}/openapi.json`)).json()) as any;
   const { parameters, get, post } = paths["/orgs/{org}/tickets/{id}/get"];
   assert.deepEqual(

@@ -233,7 +233,7 @@ test("keys that were created without an owner before the option go on, until an 
 });
 
 test("a live query of an unused key follows the creation and the end of its owner", async (t) => {
-  const { node, url } = await run(t, clubs());
+  const { node, url } = await run(clubs());
   const content = listened(t, browserClient<ReturnType<typeof clubs>>(url).lockers("chess", "1").content.live());
   await shows(content, "MK_NO_SUCH_KEY");
   await node.client("clubs")("chess").found();
@@ -242,9 +242,9 @@ test("a live query of an unused key follows the creation and the end of its owne
   await shows(content, "MK_NO_SUCH_KEY");
 });
 
-test("the OpenAPI document has status 404 for messages that create a key, if its kind has the option", async (t) => {
+test("the OpenAPI document has status 404 for messages that create a key, if its kind has the option", async () => {
   for (const needsOwner of [true, false]) {
-    const { url } = await run(t, clubs({ needsOwner }).http({ openapi: true }));
+    const { url } = await run(clubs({ needsOwner }).http({ openapi: true }));
     const { paths, components } = (await (await fetch(`${url}/openapi.json`)).json()) as any;
     const has404 = (path: string): boolean => "404" in paths[`/clubs/{club}/${path}`].post.responses;
     assert.deepEqual(["members/{id}/join", "lockers/{id}/put", "found"].map(has404), [needsOwner, needsOwner, false]);

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type KindOptions, list, type Messages, ref, Service, startNode } from "#maceken/index.js";
 import { dataFolder, run } from "../browser/live-harness.ts";
+import { post as postTo } from "../lib/post.ts";
 
 class Org extends Service {
   static readonly messages: Messages<Org> = { hire: true, members: { readOnly: true }, leave: true };
@@ -50,22 +51,18 @@ function appOf(owner: string, inner: string, ofOwner: KindOptions = {}, ofInner:
 const renamed = () => appOf("teams", "people", { was: "orgs/:org" }, { was: "orgs/:org/members/:id" });
 
 async function post(url: string, args: unknown[] = [], headers: Record<string, string> = {}): Promise<any> {
-  const answer = await fetch(url, {
-    method: "POST",
-    body: JSON.stringify(args),
-    headers: { "content-type": "application/json", ...headers },
-  });
+  const answer = await postTo(url, args, headers);
   return answer.ok ? answer.json().catch(() => undefined) : answer.status;
 }
 
-test("a renamed kind keeps its keys, cursors and idempotency keys, and its refusals name the option", async (t) => {
+test("a renamed kind keeps its keys, cursors and idempotency keys, and its refusals name the option", async () => {
   const data = dataFolder();
   const refusalOf = (next: ReturnType<typeof appOf>): Promise<string> =>
     startNode({ app: next, name: "shop", data }).then(
       (node) => node.stop().then(() => "started"),
       (error) => error.remedy,
     );
-  const first = await run(t, appOf("orgs", "members"), data);
+  const first = await run(appOf("orgs", "members"), data);
   for (const id of ["1", "2"]) await post(`${first.url}/orgs/acme/hire`, [id]);
   const once = { "idempotency-key": "once" };
   assert.equal(await post(`${first.url}/orgs/acme/members/1/bill`, [], once), 2);
@@ -75,7 +72,7 @@ test("a renamed kind keeps its keys, cursors and idempotency keys, and its refus
   assert.match(await refusalOf(appOf("orgs", "people")), /\{ was: "orgs\/:org\/members\/:id" \}/);
   assert.match(await refusalOf(appOf("orgs", "members", { was: "teams/:org" })), /Remove `was` from orgs/);
 
-  const second = await run(t, renamed(), data);
+  const second = await run(renamed(), data);
   assert.equal(await post(`${second.url}/teams/acme/people/1/bill`, [], once), 2);
   assert.deepEqual((await post(`${second.url}/teams/acme/members`, [next])).rows, ["2"]);
   assert.doesNotMatch(second.notes.join(), /rebuilt/);
@@ -87,13 +84,13 @@ test("a renamed kind keeps its keys, cursors and idempotency keys, and its refus
     /was: \["orgs\/:org", "teams\/:org"\]/,
   );
 
-  const { url } = await run(t, appOf("groups", "people", { was: ["orgs/:org", "teams/:org"] }, inner), data);
+  const { url } = await run(appOf("groups", "people", { was: ["orgs/:org", "teams/:org"] }, inner), data);
   for (const owner of ["orgs", "teams", "groups"]) assert.equal(await post(`${url}/${owner}/acme/people/1/get`), 2);
   await post(`${url}/teams/acme/leave`);
   assert.equal(await post(`${url}/groups/acme/people/1/get`), 0);
 });
 
-test("`authenticate` sees the present path of a key, however the caller spells it", async (t) => {
+test("`authenticate` sees the present path of a key, however the caller spells it", async () => {
   const seen = new Set<string>();
   const guarded = renamed().http({
     authenticate(request, { kind, params }) {
@@ -101,7 +98,7 @@ test("`authenticate` sees the present path of a key, however the caller spells i
       return new Response("no", { status: 403 });
     },
   });
-  const { url } = await run(t, guarded);
+  const { url } = await run(guarded);
   const paths = ["teams/a/people/1", "orgs/a/members/1", "orgs/a/people/1", "teams/a/members/1", "members/a/1"];
   for (const path of paths)
     for (const spelt of [path, path.replaceAll("/", ".--")])

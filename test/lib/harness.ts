@@ -129,6 +129,11 @@ export class Folder {
   }
 }
 
+/** The arguments of `maceken run` for a node that serves HTTP on any port. */
+export function runArgs(program: string, name: string, data: string, ...more: string[]): string[] {
+  return ["run", program, "--name", name, "--data", data, "--http", "0", ...more];
+}
+
 /** On a busy machine any turn may be a slow one, which is noted. */
 export const withoutSlowTurns = (stderr: string): string =>
   stderr.replace(/^.*(\bMK_TURN_SLOW\b|\bpart \d+ of \S+ (is starting: |answers again, )).*\n/gm, "");

@@ -14,6 +14,9 @@ export type StartedNode<S> = Awaited<ReturnType<typeof started<S>>>;
 /** An address on loopback, whose port the system chooses. */
 export const anyPort = "127.0.0.1:0";
 
+export const urlOf = ({ address }: Pick<MaceNode<unknown>, "address">): string =>
+  `http://127.0.0.1:${address.http!.port}`;
+
 /**
  * Takes the options of `startNode`. By default the node is called "a" and has a new directory. It stops with the test
  * that starts it, or after all tests if the top level of a file does. Do not call this in a `before` hook.
@@ -36,7 +39,7 @@ export async function started<S>(app: GivenNodeOptions<S>["app"], options: Start
     notes,
     /** Needs the option `http`. */
     get url(): string {
-      return `http://127.0.0.1:${run.node.address.http!.port}`;
+      return urlOf(run.node);
     },
     /** The path begins with a slash. */
     post: (path: string, args?: unknown, headers?: object) => postAndRead(run.url + path, args, headers),

@@ -1,12 +1,13 @@
 /** Two real processes and one directory (fault 13). */
 import assert from "node:assert/strict";
-import { spawn, type ChildProcess } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { MaceKenError } from "#maceken/base/error.js";
 import { lockDirectory } from "#maceken/log/disk/directory-lock-node.js";
+import { startScript } from "../lib/processes.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const root = scratchDirectory("lock");
@@ -28,9 +29,7 @@ function startHolder(directory: string, as: "node" | "tool", then: string): Chil
     const lock = await lockDirectory(${JSON.stringify(directory)}, "${as}");
     lock.announce();
     ${then}`;
-  return spawn(process.execPath, ["--input-type=module", "--eval", script], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
+  return startScript(script).child;
 }
 
 async function holder(directory: string, then = "setInterval(() => {}, 1000)"): Promise<ChildProcess> {
@@ -127,18 +126,12 @@ test("F13: where locks are files, one whose owner died is taken over, one whose 
   const { platform } = process;
   // What macOS and others do, on any system: the file lies in the temporary directory.
   const pretend = "Object.defineProperty(process, 'platform', { value: 'darwin' });";
-  const child = spawn(
-    process.execPath,
-    [
-      "--input-type=module",
-      "--eval",
-      `${pretend}
+  const { child } = startScript(
+    `${pretend}
     const { lockDirectory } = await import(${JSON.stringify(moduleUrl)});
     await lockDirectory(${JSON.stringify(directory)});
     process.stdout.write("held");
     setInterval(() => {}, 1000)`,
-    ],
-    { stdio: ["ignore", "pipe", "inherit"] },
   );
   try {
     await once(child.stdout!, "data");

@@ -3,14 +3,13 @@
  * proved by this (the counted syncs do that).
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { openTurnLog } from "../lib/open-log.ts";
 import { verifyLog } from "#maceken/log/reading/verify.js";
+import { startScript } from "../lib/processes.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { effort, generator, testSeed } from "./harness.ts";
 
@@ -49,14 +48,10 @@ test("F01: SIGKILL at random instants loses nothing that was durable", async () 
   const directory = mkdtempSync(join(root, "d"));
   let told = 0;
   for (let round = 0; round < 8 * effort; round++) {
-    const process_ = spawn(process.execPath, ["--input-type=module", "--eval", child, directory], {
-      stdio: ["ignore", "pipe", "inherit"],
-    });
-    let output = "";
-    process_.stdout.on("data", (data: Buffer) => (output += data.toString()));
-    await once(process_.stdout, "data");
-    setTimeout(() => process_.kill("SIGKILL"), random() * 120);
-    await once(process_, "close");
+    const writer = startScript(child, directory);
+    await writer.until(/\d/);
+    setTimeout(() => writer.child.kill("SIGKILL"), random() * 120);
+    const { stdout: output } = await writer.ended;
     // The last line may be cut in the middle.
     told = Number(output.slice(0, output.lastIndexOf("\n")).split("\n").at(-1));
     assert.equal(verifyLog(disk, directory, options.salt).problem, null);

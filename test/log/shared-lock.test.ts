@@ -4,8 +4,7 @@
  * its own where the machine allows that; files made by hand where it does not.
  */
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
+import { spawnSync } from "node:child_process";
 import {
   cpSync,
   mkdirSync,
@@ -26,6 +25,7 @@ import { openDataDirectory } from "#maceken/log/disk/data-directory.js";
 import { lockDirectory, lockOwner, nameOfOwner, ownerByFiles } from "#maceken/log/disk/directory-lock-node.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { takeSharedLock, type SharedLock } from "#maceken/log/disk/shared-lock-node.js";
+import { Processes } from "../lib/processes.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const root = scratchDirectory("shared");
@@ -70,18 +70,14 @@ test("F13: a process in a network name space of its own is refused, and starts w
     (await lockDirectory(${JSON.stringify(directory)}, "node")).announce();
     process.stdout.write("held");
     setInterval(() => {}, 1000)`;
-  const child = spawn("unshare", [...unshare, process.execPath, "--input-type=module", "--eval", script], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  try {
-    await once(child.stdout, "data");
-    assert.deepEqual((await refusal(directory))?.details, { pid: child.pid });
-    child.kill("SIGSTOP");
-    assert.equal((await refusal(directory))?.code, "MK_DIRECTORY_LOCKED");
-  } finally {
-    child.kill("SIGKILL");
-  }
-  await once(child, "exit");
+  const command = ["unshare", ...unshare, process.execPath, "--input-type=module", "--eval", script];
+  const holder = new Processes().start(command);
+  const { child } = holder;
+  await holder.until(/held/);
+  assert.deepEqual((await refusal(directory))?.details, { pid: child.pid });
+  child.kill("SIGSTOP");
+  assert.equal((await refusal(directory))?.code, "MK_DIRECTORY_LOCKED");
+  await holder.kill("SIGKILL");
   assert.equal(lockFiles(directory).length, 1, "the killed process has left its file");
   assert.equal(await refusal(directory), null);
   assert.deepEqual(readdirSync(directory), [], "and the next one clears it away");

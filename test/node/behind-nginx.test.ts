@@ -5,23 +5,22 @@
 import assert from "node:assert/strict";
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
-import { after, before, test } from "node:test";
-import { client, startNode, type MaceNode } from "#maceken/index.js";
-import { isInstalled, startNginx, type ReverseProxy } from "../lib/reverse-proxies.ts";
+import { after, test } from "node:test";
+import { client } from "#maceken/index.js";
+import { listening } from "../lib/listening.ts";
+import { isInstalled, startNginx } from "../lib/reverse-proxies.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, declaring, Echo, Gate, Recorder } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 
 const Orders = declaring(Recorder, { messages: { put: true, all: { readOnly: true } } });
 const hasNginx = isInstalled("nginx");
 const folder = scratchDirectory("nginx");
 const secret = "known to both";
-let node: MaceNode<{ orders: Recorder; payments: Gate; echo: Echo }>;
-let proxy: ReverseProxy | undefined;
-let url: string;
+const shop = appOf({ orders: Orders, payments: Gate, echo: Echo }).http({ basePath: "/api" });
+const { node } = await started(shop, { name: "shop" });
 
 const program = createServer(async (request, response) => {
   if (request.url !== "/api/webhook") return node.middleware(request, response);
@@ -40,20 +39,10 @@ const program = createServer(async (request, response) => {
   response.end();
 });
 
-before(async () => {
-  const shop = appOf({ orders: Orders, payments: Gate, echo: Echo }).http({ basePath: "/api" });
-  node = await startNode({ app: shop, name: "shop", data: join(folder, "data") });
-  await new Promise<void>((listening) => void program.listen(0, "127.0.0.1", listening));
-  const { port } = program.address() as AddressInfo;
-  if (hasNginx) proxy = await startNginx(folder, port);
-  url = proxy?.url ?? `http://127.0.0.1:${port}`;
-});
-after(async () => {
-  await proxy?.[Symbol.asyncDispose]();
-  program.closeAllConnections();
-  program.close();
-  await node.stop();
-});
+const port = await listening(program);
+const proxy = hasNginx ? await startNginx(folder, port) : undefined;
+after(() => proxy?.[Symbol.asyncDispose]());
+const url = proxy?.url ?? `http://127.0.0.1:${port}`;
 
 test("events that are sent twice and out of order count once, and wrong signatures not at all", async () => {
   const send = async (id: string, type: string, cents = 0, key = secret): Promise<number> => {

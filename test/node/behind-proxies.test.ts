@@ -7,11 +7,12 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { startNode, type App } from "#maceken/index.js";
+import type { App } from "#maceken/index.js";
 import { writeFiles } from "../lib/consumer-project.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { isInstalled, startHaproxy, startNginx } from "../lib/reverse-proxies.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { Raw } from "./http-harness.ts";
 
 const folder = scratchDirectory("proxies");
@@ -68,7 +69,7 @@ async function refund(port: number, who: string, target: string, host = "Host: s
 
 test("nobody refunds who may not, whatever is in front of the node", async () => {
   const { default: app } = (await import(pathToFileURL(join(folder, "shop.ts")).href)) as { default: App<any> };
-  await using node = await startNode({ app, name: "shop", data: join(folder, "data"), http: "127.0.0.1:0" });
+  const { node } = await started(app, { name: "shop", http: anyPort });
   const { port } = node.address.http!;
   const body = {
     method: "POST",

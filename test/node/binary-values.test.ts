@@ -3,9 +3,9 @@
  * of those must get into a value.
  */
 import assert from "node:assert/strict";
-import { after, test } from "node:test";
-import { client, startNode } from "#maceken/index.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { test } from "node:test";
+import { client } from "#maceken/index.js";
+import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 import { appOf, Recorder, Relay } from "../lib/services.ts";
 
@@ -19,28 +19,12 @@ const values = [
 ];
 
 test("typed arrays arrive as they were sent, at a peer, with its answer, and over HTTP", async () => {
-  const directory = scratchDirectory("binary");
-  const b = await startNode({
-    app: appOf({ store: Recorder, relay: Relay }),
-    name: "b",
-    data: `${directory}/b`,
-    listen: "127.0.0.1:0",
-    accept: "any",
-    http: "127.0.0.1:0",
-  });
-  const peers = { b: `${b.address.listen!.host}:${b.address.listen!.port}` };
-  const a = await startNode({
-    app: appOf({ store: Recorder, relay: Relay }),
-    name: "a",
-    data: `${directory}/a`,
-    peers,
-    http: "127.0.0.1:0",
-  });
-  after(() => Promise.all([a.stop(), b.stop()]));
-  const urlOf = ({ address: { http } }: typeof a): string => `http://${http!.host}:${http!.port}`;
-  const storeA = client<Recorder>(`${urlOf(a)}/store`);
-  const storeB = client<Recorder>(`${urlOf(b)}/store`);
-  const relay = client<Relay>(`${urlOf(a)}/relay`);
+  const app = appOf({ store: Recorder, relay: Relay });
+  const b = await started(app, { name: "b", listen: anyPort, accept: "any", http: anyPort });
+  const a = await started(app, { peers: { b: `127.0.0.1:${b.node.address.listen!.port}` }, http: anyPort });
+  const storeA = client<Recorder>(`${a.url}/store`);
+  const storeB = client<Recorder>(`${b.url}/store`);
+  const relay = client<Relay>(`${a.url}/relay`);
   for (const value of values) assert.deepEqual(await storeA.echo(value), value);
   await Promise.all(values.map((value) => relay.ask("b/store.echo", value)));
   await until("all are answered", async () => (await relay.answers()).length >= values.length);

@@ -3,11 +3,8 @@
  * frameworks read them. `npm run campaign -- matrix` asks the frameworks themselves (test/builds/logins.mjs).
  */
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { test } from "node:test";
 import { inspect } from "node:util";
 import { z } from "zod";
 import {
@@ -19,12 +16,12 @@ import {
   Service,
   startNode,
   type Client,
-  type MaceNode,
   type Messages,
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { freePorts } from "../lib/free-ports.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { listening } from "../lib/listening.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 
 class Orders extends Service {
   static readonly messages: Messages<Orders> = {
@@ -46,13 +43,7 @@ class Orders extends Service {
 const shop = app({ version: 1 })
   .service("orders", () => new Orders())
   .http({ status: ({ message }) => (message === "later" ? 503 : 409) });
-const data = scratchDirectory("call-errors");
-let node: MaceNode<{ orders: Orders }>;
-
-before(async () => {
-  node = await startNode({ app: shop, name: "shop", data, http: "127.0.0.1:0", onNote: () => {} });
-});
-after(() => node.stop());
+const { node, data } = await started(shop, { name: "shop", http: anyPort });
 
 async function route(call: () => Promise<unknown>): Promise<any> {
   try {
@@ -134,7 +125,7 @@ test("what a route passes on from its caller is the caller's mistake: a login, o
   const carts = app({ version: 1 })
     .keyed(() => new Orders())
     .http({ authenticate: () => undefined });
-  await using keyed = await startNode({ app: carts, name: "carts", data: join(data, "carts"), http: "127.0.0.1:0" });
+  const { node: keyed } = await started(carts, { name: "carts", http: anyPort });
   const url = `http://127.0.0.1:${keyed.address.http!.port}/ann`;
   const headers = { authorization: "Bearer expired" };
   assert.equal((await route(() => client<Orders>(url, { headers }).closed())).status, 401);
@@ -175,7 +166,7 @@ test("a node that takes no calls is 503, and its address is not shown", async ()
   assert.doesNotMatch(await away.getResponse().text(), /127\.0\.0\.1/);
   assert.doesNotMatch(inspect(away), /\/(?:src|dist)\//);
 
-  const stopped = await startNode({ app: shop, name: "stopped", data: join(data, "stopped"), onNote: () => {} });
+  const { node: stopped } = await started(shop, { name: "stopped" });
   await stopped.stop();
   assert.equal((await route(() => stopped.client("orders").closed())).status, 503);
 });
@@ -185,15 +176,9 @@ test("errorMiddleware answers with JSON, and passes other errors on", async () =
     const error = request.url === "/other" ? new Error("other") : await route(() => node.client("orders").refuse("é"));
     errorMiddleware(error, request, response, (passed) => response.end(String(passed)));
   });
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  try {
-    const response = await fetch(url);
-    const { message, details } = (await response.json()) as Rejection;
-    assert.deepEqual([response.status, message, details], [409, "é", { left: 0 }]);
-    assert.equal(await (await fetch(`${url}/other`)).text(), "Error: other");
-  } finally {
-    server.closeAllConnections();
-    server.close();
-  }
+  const url = `http://127.0.0.1:${await listening(server)}`;
+  const response = await fetch(url);
+  const { message, details } = (await response.json()) as Rejection;
+  assert.deepEqual([response.status, message, details], [409, "é", { left: 0 }]);
+  assert.equal(await (await fetch(`${url}/other`)).text(), "Error: other");
 });

@@ -4,15 +4,17 @@
  * misbehave; a node's memory of sessions is imitated by a Map of numbers.
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { createServer, type Server } from "node:http";
 import { createServer as createTcpServer } from "node:net";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { MaceKenError } from "#maceken/base/error.js";
 import { Rejection } from "#maceken/base/rejection.js";
 import { client } from "#maceken/node/clients/client.js";
+import { listening } from "../lib/listening.ts";
+import { startScript } from "../lib/processes.ts";
+import { until } from "../lib/until.ts";
 import { json, post, startEdge } from "./http-harness.ts";
 
 const valueType = { "content-type": "application/vnd.maceken.value" };
@@ -125,7 +127,7 @@ test("numbers rise, acknowledgements follow what is answered, also when calls ov
   const bank = client<Bank>(`${edge.url}/bank`);
   await bank.echo(1);
   const slow = bank.echo("slow");
-  while (edge.submitted.length < 2) await delay(1);
+  await until("both calls arrive", () => edge.submitted.length >= 2);
   await bank.echo(3);
   await bank.echo(4);
   assert.deepEqual(
@@ -253,10 +255,7 @@ test("a deadline in the middle of a try does not hide why the one before failed"
     socket.on("error", () => {}).resume();
     if (++connections === 1) socket.destroy();
   });
-  server.listen(0, "127.0.0.1");
-  await new Promise((listening) => server.once("listening", listening));
-  after(() => server.close());
-  const { port } = server.address() as { port: number };
+  const port = await listening(server);
   await assert.rejects(client<Bank>(`http://127.0.0.1:${port}/bank`, { deadlineMs: 500 }).count(), {
     message: /no answer within 500 ms; before that: .*(hang up|ECONNRESET)/,
   });
@@ -281,10 +280,7 @@ test("a call that waits at a running node has its own code: as the cause, or its
 
 test("a node that accepts and says nothing is given up at the deadline", async () => {
   const silent = createTcpServer((socket) => socket.on("error", () => {}).resume());
-  silent.listen(0, "127.0.0.1");
-  await new Promise((listening) => silent.once("listening", listening));
-  after(() => silent.close());
-  const { port } = silent.address() as { port: number };
+  const port = await listening(silent);
   await assert.rejects(
     client<Bank>(`http://127.0.0.1:${port}/bank`, { deadlineMs: 200, reportWaiting: true }).count(),
     {
@@ -307,10 +303,7 @@ test("what is not a node is told at once: nonsense, other servers, cut answers",
     await assert.rejects(client<Bank>(`${await listen(server)}/bank`).count(), { code: "MK_CLIENT_UNREACHABLE" });
   }
   const garbage = createTcpServer((socket) => socket.on("error", () => {}).end("\x00garbage\r\n\r\n"));
-  garbage.listen(0, "127.0.0.1");
-  await new Promise((listening) => garbage.once("listening", listening));
-  after(() => garbage.close());
-  const { port } = garbage.address() as { port: number };
+  const port = await listening(garbage);
   await assert.rejects(client<Bank>(`http://127.0.0.1:${port}/bank`, { deadlineMs: 100 }).count(), {
     code: "MK_CLIENT_UNREACHABLE",
   });
@@ -320,26 +313,12 @@ test("an idle client does not keep its process alive", async () => {
   const edge = await startEdge(() => ({ ok: true, value: "done" }));
   const module = fileURLToPath(import.meta.resolve("#maceken/node/clients/client.js"));
   const program = `import { client } from ${JSON.stringify(module)}; console.log(await client(${JSON.stringify(`${edge.url}/bank`)}).count());`;
-  const child = spawn(process.execPath, ["--input-type=module", "-e", program], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  let output = "";
-  child.stdout.on("data", (piece) => (output += String(piece)));
-  const code = await Promise.race([
-    new Promise((exited) => child.on("exit", exited)),
-    delay(10_000, "still there", { ref: false }),
-  ]);
-  child.kill("SIGKILL");
+  const late = delay(10_000, { code: "still there", stdout: "" }, { ref: false });
+  const { code, stdout: output } = await Promise.race([startScript(program).ended, late]);
   assert.equal(code, 0);
   assert.equal(output, "done\n");
 });
 
 async function listen(server: Server): Promise<string> {
-  server.listen(0, "127.0.0.1");
-  await new Promise((listening) => server.once("listening", listening));
-  after(() => {
-    server.close();
-    server.closeAllConnections();
-  });
-  return `http://127.0.0.1:${(server.address() as { port: number }).port}`;
+  return `http://127.0.0.1:${await listening(server)}`;
 }

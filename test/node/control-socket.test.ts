@@ -3,7 +3,6 @@
  * Method: real sockets and directories; a process that dies with SIGKILL leaves its file behind.
  */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -12,6 +11,7 @@ import { fileURLToPath } from "node:url";
 import { MaceKenError } from "#maceken/base/error.js";
 import { controlFileName } from "#maceken/log/disk/data-directory.js";
 import { callControl, startControlSocket } from "#maceken/node/operators/control-socket.js";
+import { startScript } from "../lib/processes.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 function newDirectory(...deeper: string[]): string {
@@ -89,13 +89,10 @@ test("what a killed process left behind does not hinder the next one", async () 
   const directory = newDirectory();
   const module = fileURLToPath(import.meta.resolve("#maceken/node/operators/control-socket.js"));
   const program = `import { startControlSocket } from ${JSON.stringify(module)}; await startControlSocket(${JSON.stringify(directory)}, async () => "first"); console.log("up"); setInterval(() => {}, 1000);`;
-  const child = spawn(process.execPath, ["--input-type=module", "-e", program], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  await new Promise((up) => child.stdout.once("data", up));
+  const first = startScript(program);
+  await first.until(/up/);
   assert.equal(await callControl(directory, {}), "first");
-  child.kill("SIGKILL");
-  await new Promise((gone) => child.once("exit", gone));
+  await first.kill("SIGKILL");
   assert.equal(await callControl(directory, {}), undefined);
   const socket = await startControlSocket(directory, async () => "second");
   assert.equal(await callControl(directory, {}), "second");

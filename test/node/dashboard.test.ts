@@ -3,14 +3,16 @@
  * node is asked over HTTP as the page asks it; headers that only browsers can send are made up.
  */
 import assert from "node:assert/strict";
-import { after, before, test } from "node:test";
-import { app, ref, Rejection, Service, startNode, type MaceNode, type Messages, type Ref } from "#maceken/index.js";
+import { test } from "node:test";
+import { app, ref, Rejection, Service, type Messages, type Ref } from "#maceken/index.js";
 import { accessOn, refusalOf } from "#maceken/node/http/admin-access.js";
 import { KeptForArchive } from "#maceken/log/disk/kept-for-archive.js";
 import { attentionOf, lateArchive, shortDisk } from "#maceken/node/operators/attention.js";
 import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { postAndRead, type HttpAnswer } from "../lib/post.ts";
+import { appOf } from "../lib/services.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { until } from "../lib/until.ts";
 
@@ -69,33 +71,15 @@ class Shop extends Service {
 }
 
 const token = "a token that nobody guesses".replaceAll(" ", "-");
-const data = scratchDirectory("dashboard");
-let node: MaceNode<{ shop: Shop }>;
-let url = "";
-
-before(async () => {
-  node = await startNode({
-    app: app({ version: 1 }).service("shop", () => new Shop()),
-    name: "shop",
-    data,
-    admin: "127.0.0.1:0",
-    peers: { depot: "127.0.0.1:1" },
-    slowTurnMs: 20,
-    onNote() {},
-  });
-  url = `http://127.0.0.1:${node.address.admin!.port}/ask`;
+const { node, data } = await started(appOf({ shop: Shop }), {
+  name: "shop",
+  admin: anyPort,
+  peers: { depot: "127.0.0.1:1" },
+  slowTurnMs: 20,
 });
-after(() => node.stop());
+const url = `http://127.0.0.1:${node.address.admin!.port}/ask`;
 
-async function ask(question: unknown, headers: Record<string, string> = {}): Promise<{ status: number; body: any }> {
-  const body = typeof question === "string" ? question : JSON.stringify(question);
-  const response = await fetch(url, {
-    method: "POST",
-    headers: { "content-type": "application/json", ...headers },
-    body,
-  });
-  return { status: response.status, body: await response.json() };
-}
+const ask = (question: unknown, headers = {}): Promise<HttpAnswer> => postAndRead(url, question, headers);
 
 async function answer<T = any>(question: unknown): Promise<T> {
   const { status, body } = await ask(question);
@@ -167,8 +151,8 @@ test("the first page names handlers that are slow or fail, a stuck call, a full 
   await shop.wrong();
   for (const call of [shop.refuse, shop.break, shop.break, shop.breakLater]) await assert.rejects(call());
   const { kernel } = nodeInternals(node);
-  while (kernel.view.state.dead.size === 0 || kernel.view.peers.reachOf("depot").state !== "unreachable")
-    await new Promise((next) => setTimeout(next, 10));
+  await until("a dead letter", () => kernel.view.state.dead.size > 0);
+  await until("the peer is unreachable", () => kernel.view.peers.reachOf("depot").state === "unreachable");
   const { attention, counters, refuses } = await answer({ command: "overview" });
   assert.equal(refuses, null);
   assert.ok(counters.turns > 3);
@@ -291,7 +275,7 @@ test("ten thousand peers come in parts, those in trouble first, and turns run me
   await assert.rejects(dashboard.answer({ command: "turns" }), { code: "MK_USAGE", message: /keeps no log/ });
 });
 
-test("the overview counts the calls that `calls ls` lists, also those that no code awaits, and in a large state", async (t) => {
+test("the overview counts the calls that `calls ls` lists, also those that no code awaits, and in a large state", async () => {
   class Jobs extends Service {
     static readonly messages: Messages<Jobs> = { start: true, wait: true };
     start(count: number): void {
@@ -301,20 +285,9 @@ test("the overview counts the calls that `calls ls` lists, also those that no co
       await this.turn.sleep("1 d");
     }
   }
-  const data = scratchDirectory("dashboard");
-  const jobs = await startNode({
-    app: app({ version: 1 }).service("jobs", () => new Jobs()),
-    name: "jobs",
-    data,
-    admin: "127.0.0.1:0",
-    onNote() {},
-  });
-  t.after(() => jobs.stop());
-  const askJobs = async (command: string): Promise<any> => {
-    const request = { method: "POST", headers: { "content-type": "application/json" } };
-    const url = `http://127.0.0.1:${jobs.address.admin!.port}/ask`;
-    return (await fetch(url, { ...request, body: JSON.stringify({ command }) })).json();
-  };
+  const { node: jobs } = await started(appOf({ jobs: Jobs }), { name: "jobs", admin: anyPort });
+  const askJobs = async (command: string): Promise<any> =>
+    (await postAndRead(`http://127.0.0.1:${jobs.address.admin!.port}/ask`, { command })).body;
   const counted = async (): Promise<number> => (await askJobs("overview")).waiting.calls;
   const { start, wait } = jobs.client("jobs");
   void wait().catch(() => {});

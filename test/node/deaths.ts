@@ -7,6 +7,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { post } from "../lib/post.ts";
 
 type Side = "old" | "new";
 export type Death = readonly [dies: Side, step: string, isLeft: Side | undefined];
@@ -49,11 +50,7 @@ async function survive(
   const ask = async (method: string, ...args: unknown[]): Promise<unknown> => {
     const at = place;
     try {
-      const response = await fetch(`http://127.0.0.1:${ports[at]}/list/${method}`, {
-        method: "POST",
-        headers: { "content-type": "application/json" },
-        body: JSON.stringify(args),
-      });
+      const response = await post(`http://127.0.0.1:${ports[at]}/list/${method}`, args);
       if (!response.ok) throw new Error(await response.text());
       return await response.json();
     } catch (error) {

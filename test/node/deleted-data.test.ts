@@ -14,6 +14,7 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { Past } from "#maceken/node/operators/past.js";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Echo, Store } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 
 const folder = scratchDirectory("deleted");
 
@@ -95,13 +96,8 @@ for (const [name, more] of [
   test(`the backup of a node ${name} says whether there is a history`, async () => {
     const stores = app({ version: 1 }).keyed(() => new Store());
     for (const historyQuotaBytes of [undefined, 0]) {
-      await using node = await startNode({
-        ...more,
-        app: stores,
-        name: "shop",
-        data: join(folder, name),
-        historyQuotaBytes,
-      });
+      await using run = await started(stores, { ...more, name: "shop", data: join(folder, name), historyQuotaBytes });
+      const { node } = run;
       await node.client("customers").put("1", "Zebediah");
       const { stdout } = await backup(name, `${name} ${historyQuotaBytes}`, "--json");
       assert.equal(JSON.parse(stdout).history, historyQuotaBytes !== 0);

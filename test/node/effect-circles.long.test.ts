@@ -3,22 +3,21 @@
  * than there are places. Method: pages that render their parts in every way in which an effect can call its node.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import {
-  app,
   client,
   effect,
   Service,
-  startNode,
   type EffectContext,
   type EffectOptions,
   type MaceNode,
   type Messages,
 } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { postAndRead } from "../lib/post.ts";
+import { appOf } from "../lib/services.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 type Way = "client" | "node.client" | "fetch" | "two effects" | "another node";
@@ -51,9 +50,7 @@ async function pageOf(node: string, way: Way, depth: number): Promise<number> {
   if (way === "node.client")
     return (nodes.get(node)!.client("pages" as never) as unknown as Asked)[method]!(way, depth);
   if (way !== "fetch") return (client(`${urlOf(node)}/pages`) as unknown as Asked)[method]!(way, depth);
-  const body = JSON.stringify([way, depth]);
-  const headers = { "content-type": "application/json" };
-  return (await fetch(`${urlOf(node)}/pages/page`, { method: "POST", body, headers })).json() as Promise<number>;
+  return (await postAndRead(`${urlOf(node)}/pages/page`, [way, depth])).body;
 }
 
 const render = (here: string, options?: EffectOptions) =>
@@ -101,27 +98,14 @@ async function withNodes(
   options: EffectOptions | undefined,
   run: (pages: Asked, notes: Note[]) => Promise<void>,
 ): Promise<void> {
-  const folder = scratchDirectory("circles");
   const notes: Note[] = [];
-  try {
-    for (const name of ["a", "b"])
-      nodes.set(
-        name,
-        (await startNode({
-          app: app({ version: 1 })
-            .service("pages", () => new Pages())
-            .outside(effectsOf(name, options)),
-          name,
-          data: join(folder, name),
-          http: "127.0.0.1:0",
-          onNote: (note) => void notes.push(note),
-        })) as unknown as MaceNode<unknown>,
-      );
-    atWork.now = atWork.most = 0;
-    await run(nodes.get("a")!.client("pages" as never) as unknown as Asked, notes);
-  } finally {
-    for (const node of nodes.values()) await node.stop();
+  for (const name of ["a", "b"]) {
+    const pages = appOf({ pages: Pages }).outside(effectsOf(name, options));
+    const { node } = await started(pages, { name, http: anyPort, onNote: (note) => void notes.push(note) });
+    nodes.set(name, node as unknown as MaceNode<unknown>);
   }
+  atWork.now = atWork.most = 0;
+  await run(nodes.get("a")!.client("pages" as never) as unknown as Asked, notes);
 }
 
 test("twenty pages at once, whose parts need the same effect, are all rendered, at most sixteen at a time", () =>

@@ -5,13 +5,14 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { app, effect, list, type Messages, ref, Service, startNode } from "#maceken/index.js";
+import { app, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import { coreOf } from "#maceken/kernel/kernel-core.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { newestSnapshot } from "#maceken/log/reading/snapshot-reader.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 process.env["NODE_ENV"] = "development";
@@ -88,7 +89,7 @@ const club = app({ version: 1 })
 
 async function start(name: string) {
   const data = join(folder, name);
-  const node = await startNode({ app: club, name: "club", data, audit: "off", onNote() {} });
+  const { node } = await started(club, { name: "club", data, audit: "off" });
   const { kernel, driver, snapshot } = nodeInternals(node);
   const stored = (): string => {
     const disk = new NodeDisk();

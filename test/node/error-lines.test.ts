@@ -4,15 +4,16 @@
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { basename } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { app, effect, Rejection, Service, startNode, type Messages } from "#maceken/index.js";
+import { app, effect, Rejection, Service, type Messages } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { notePrinter } from "#maceken/observe/format/notes.js";
 import type { EffectReports } from "#maceken/observe/state/effects.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { post } from "../lib/post.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 const self = fileURLToPath(import.meta.url);
@@ -70,16 +71,8 @@ const printing = app({ version: 1 })
   .metrics({ pages: () => Number(bug({})) });
 
 test("each failed try has its line in the notes, the lists and the dead letter", async () => {
-  const folder = scratchDirectory("lines");
-  const notes: Note[] = [];
-  const start = () =>
-    startNode({
-      app: printing,
-      name: "a",
-      data: join(folder, "data"),
-      http: "127.0.0.1:0",
-      onNote: (note) => void notes.push(note),
-    });
+  const run = await started(printing, { http: anyPort });
+  const { notes } = run;
   const reports = async (node: object): Promise<EffectReports["effects"]> => {
     const commands = await nodeInternals(node).commands();
     return ((await commands({ command: "effects ls", after: 0 })) as EffectReports).effects;
@@ -89,48 +82,35 @@ test("each failed try has its line in the notes, the lists and the dead letter",
     notePrinter({ write: (some) => (printed += some), writableLength: 0 })(note!);
     return printed;
   };
-  let node = await start();
-  try {
-    const printer = node.client("printer");
-    for (const way of Object.keys(ways) as (keyof typeof ways)[]) await printer.print(way);
-    await printer.print("plain");
-    const url = `http://127.0.0.1:${node.address.http!.port}`;
-    await fetch(`${url}/printer/refuse`, {
-      method: "POST",
-      body: "[]",
-      headers: { "content-type": "application/json" },
-    });
-    await fetch(`${url}/metrics`);
-    await fetch(`${url}/printer/held`, {
-      method: "POST",
-      body: "[]",
-      headers: { "content-type": "application/json", "idempotency-key": "1" },
-    });
-    const failed = async () => (await reports(node)).filter(({ state }) => state === "failed");
-    await until("all but the plain one have failed", async () => (await failed()).length === 9);
-    const tried = () => notes.find(({ message }) => message.startsWith("effect plain failed"));
-    await until("the plain one was tried", tried);
-    assert.match(text(tried()), /\(try 1\): .* idempotencyKey=\S+\n/);
-    const [{ stack = [] }] = (await reports(node)).filter(({ effect }) => effect === "plain") as unknown as [
-      { stack?: string[] },
-    ];
-    for (const shown of [text(tried()), stack.join("\n")]) assert.ok(shown.includes(at("bug")), shown);
-    for (const [way, marks] of Object.entries(expected)) {
-      const note = text(notes.find(({ message }) => message.startsWith(`effect ${way} failed`)));
-      const letter = (await failed()).find(({ effect }) => effect === way)!;
-      for (const shown of [note, letter.stack?.join("\n") ?? ""])
-        for (const mark of marks) assert.ok(shown.includes(at(mark)), `${way}: ${mark} is not in\n${shown}`);
-    }
-    for (const callback of ["the metric pages", "`status` of app"]) {
-      const note = text(notes.find(({ message }) => message.startsWith(callback)));
-      assert.ok(note.includes(at("bug")), note);
-    }
-    await node.stop();
-    node = await start();
-    for (const { effect, stack } of await failed())
-      for (const mark of expected[effect as "bug"])
-        assert.ok(stack?.join("\n").includes(at(mark)), `${effect} after a restart: ${stack?.join("\n")}`);
-  } finally {
-    await node.stop();
+  let node = run.node;
+  const printer = node.client("printer");
+  for (const way of Object.keys(ways) as (keyof typeof ways)[]) await printer.print(way);
+  await printer.print("plain");
+  const url = `http://127.0.0.1:${node.address.http!.port}`;
+  await post(`${url}/printer/refuse`);
+  await fetch(`${url}/metrics`);
+  await post(`${url}/printer/held`, [], { "idempotency-key": "1" });
+  const failed = async () => (await reports(node)).filter(({ state }) => state === "failed");
+  await until("all but the plain one have failed", async () => (await failed()).length === 9);
+  const tried = () => notes.find(({ message }) => message.startsWith("effect plain failed"));
+  await until("the plain one was tried", tried);
+  assert.match(text(tried()), /\(try 1\): .* idempotencyKey=\S+\n/);
+  const [{ stack = [] }] = (await reports(node)).filter(({ effect }) => effect === "plain") as unknown as [
+    { stack?: string[] },
+  ];
+  for (const shown of [text(tried()), stack.join("\n")]) assert.ok(shown.includes(at("bug")), shown);
+  for (const [way, marks] of Object.entries(expected)) {
+    const note = text(notes.find(({ message }) => message.startsWith(`effect ${way} failed`)));
+    const letter = (await failed()).find(({ effect }) => effect === way)!;
+    for (const shown of [note, letter.stack?.join("\n") ?? ""])
+      for (const mark of marks) assert.ok(shown.includes(at(mark)), `${way}: ${mark} is not in\n${shown}`);
   }
+  for (const callback of ["the metric pages", "`status` of app"]) {
+    const note = text(notes.find(({ message }) => message.startsWith(callback)));
+    assert.ok(note.includes(at("bug")), note);
+  }
+  node = await run.restart();
+  for (const { effect, stack } of await failed())
+    for (const mark of expected[effect as "bug"])
+      assert.ok(stack?.join("\n").includes(at(mark)), `${effect} after a restart: ${stack?.join("\n")}`);
 });

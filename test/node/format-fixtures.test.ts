@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inspect, isDeepStrictEqual } from "node:util";
-import { app, startNode } from "#maceken/index.js";
+import { app } from "#maceken/index.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
@@ -18,6 +18,7 @@ import { type Release, releases, releasesSince, unpackData } from "../fixtures/r
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { Recorder } from "../lib/services.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 const root = scratchDirectory("fixtures");
@@ -175,13 +176,7 @@ for (const release of releases()) {
   test(`data of ${release.version}: started by the program that wrote it, twice, over a snapshot of its own`, async () => {
     const data = copyOf(release);
     for (const run of [1, 2]) {
-      const node = await startNode({
-        app: everythingApp,
-        name: "everything",
-        data,
-        peers: { peer: null },
-        keepAnswers,
-      });
+      const { node } = await started(everythingApp, { name: "everything", data, peers: { peer: null }, keepAnswers });
       const { submit, snapshot, kernel } = nodeInternals(node);
       const service = kernel.view.state.services.get("everything") as any;
       compare(service.values);
@@ -214,8 +209,7 @@ for (const release of releases()) {
     answer.of = async (what) => `${what} is there`;
     const [port] = (await freePorts(1)) as [number];
     const listen = `127.0.0.1:${port}`;
-    await using node = await startNode({
-      app: everythingApp,
+    const { node } = await started(everythingApp, {
       name: "everything",
       data: copyOf(release),
       keepAnswers,
@@ -246,13 +240,10 @@ for (const release of releases()) {
     assert.deepEqual(withoutTimers(everythingLog), ["effect"]);
 
     const shelf = new Recorder<string>();
-    await using absent = await startNode({
-      app: app({ version: 1 }).service("shelf", () => shelf),
-      name: "absent",
-      data: mkdtempSync(join(root, "absent-")),
-      peers: { everything: listen },
-      insecurePlaintext: true,
-    });
+    const { node: absent } = await started(
+      app({ version: 1 }).service("shelf", () => shelf),
+      { name: "absent", peers: { everything: listen }, insecurePlaintext: true },
+    );
     const { outbox } = kernel.view.channels.get("absent")!;
     await until("the outbox is empty", () => outbox.length === 0);
     assert.deepEqual(
@@ -267,16 +258,9 @@ for (const release of releases().filter(({ hasParts }) => hasParts))
   test(`data of ${release.version}: a node in parts opens whole, and its messages go on their way`, async () => {
     const folder = mkdtempSync(join(root, "parts-"));
     const data = unpackData(release.path("parts"), join(folder, "boxes"));
-    const common = { app: partsApp, onNote() {} };
-    await using third = await startNode({
-      ...common,
-      name: "third",
-      data: join(folder, "third"),
-      listen: "127.0.0.1:0",
-      accept: "any",
-    });
+    const { node: third } = await started(partsApp, { name: "third", listen: anyPort, accept: "any" });
     const peers = { third: `127.0.0.1:${third.address.listen!.port}` };
-    await using node = await startNode({ ...common, name: "boxes", parts: 2, data, peers, keepAnswers });
+    const { node } = await started(partsApp, { name: "boxes", parts: 2, data, peers, keepAnswers });
     assert.equal(await node.client("eve", { idempotencyKey: "first" }).put("apples"), 1);
     assert.equal(await node.client("eve", { idempotencyKey: "waits" }).ask("boxes/all", "kiwis"), "kiwis: 3");
     const lists = () => Promise.all([node.client("eve").list(), node.client("all").list(), third.client("all").list()]);

@@ -3,16 +3,15 @@
  * clients against the real HTTP server over made-up submits, and the choice of sessions on a made-up clock.
  */
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { browserClient } from "#maceken/browser/browser.js";
 import { backpressureOutcome } from "#maceken/kernel/contract/kernel-input.js";
 import { ClientSessions } from "#maceken/node/clients/client-sessions.js";
 import { client } from "#maceken/node/clients/client.js";
 import { client as pageClient } from "#maceken/node/clients/page-client.js";
+import { listening } from "../lib/listening.ts";
 import { until } from "../lib/until.ts";
 import { Raw, startEdge } from "./http-harness.ts";
 
@@ -21,10 +20,7 @@ const never = () => new Promise<never>(() => {});
 const minuteMs = 60_000;
 
 async function serve(listener: Parameters<typeof createServer>[1]): Promise<string> {
-  const server = createServer(listener).listen(0, "127.0.0.1");
-  await once(server, "listening");
-  after(() => server.close().closeAllConnections());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return `http://127.0.0.1:${await listening(createServer(listener))}`;
 }
 
 const callers: Record<string, (url: string, options: object) => Promise<unknown>> = {

@@ -9,33 +9,26 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { type MaceNode, type NodeOptions, startNode } from "#maceken/index.js";
 import { controlLine, controlPaths } from "#maceken/node/operators/control-socket.js";
 import { HandOver, reserve } from "#maceken/node/handover/old-process.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import type { RunningNode } from "#maceken/node/running/running-node.js";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Recorder } from "../lib/services.ts";
+import { started, type StartOptions } from "../lib/started-node.ts";
+import { until } from "../lib/until.ts";
 
 const root = scratchDirectory("hand-over");
 
-const start = (
-  data: string,
-  options: Partial<NodeOptions<{ notes: Recorder }>> = {},
-): Promise<MaceNode<{ notes: Recorder }>> =>
-  startNode({
-    app: appOf({ notes: Recorder }),
-    name: "notes",
-    data: join(root, data),
-    onNote: () => {},
-    onTakenOver: () => {},
-    ...options,
-  });
+async function start(data: string, options: StartOptions<{ notes: Recorder }> = {}) {
+  const usual = { name: "notes", data: join(root, data), onTakenOver() {} };
+  return (await started(appOf({ notes: Recorder }), { ...usual, ...options })).node;
+}
 
 describe("The old process of a hand-over", { skip: process.platform === "win32" }, () => {
   it("goes on if the new one is gone as soon as it has asked", async () => {
     const old = await start("gone");
-    while (controlPaths(join(root, "gone")).length === 0) await delay(5);
+    await until("the control socket is open", () => controlPaths(join(root, "gone")).length > 0);
     const socket = connect(controlPaths(join(root, "gone"))[0]!);
     socket.write(controlLine(join(root, "gone"), { command: "take over" }), () => socket.destroy());
     await new Promise((closed) => socket.once("close", closed));
@@ -43,7 +36,6 @@ describe("The old process of a hand-over", { skip: process.platform === "win32" 
     assert.equal(await old.client("notes").count(), 0);
     const next = await start("gone", { takeOver: true });
     assert.equal(await next.client("notes").count(), 0);
-    await next.stop();
   });
 
   it("gives up a snapshot, which would free what the new one reads, and takes the next one when it goes on", async () => {
@@ -59,7 +51,6 @@ describe("The old process of a hand-over", { skip: process.platform === "win32" 
     driver.keepsSegments = false;
     await snapshot();
     assert.equal(log!.counters.snapshots, 1);
-    await node.stop();
   });
 
   it("does not let the log grow for ever while the new one reads it", async () => {
@@ -79,10 +70,10 @@ describe("The old process of a hand-over", { skip: process.platform === "win32" 
     const node = { kernel, driver, takenOver: [], http: {}, options: { onNote: () => {} } } as unknown as RunningNode;
     reserve(node);
     void new HandOver(node, () => ({ channel, prepare: async () => {} }) as never);
-    while (said.length === 0) await delay(1);
+    await until("the old process answers", () => said.length > 0);
     assert.deepEqual([said, driver.keepsSegments], [["read"], true]);
     driver.logBytes = 2 ** 31;
-    while (driver.keepsSegments) await delay(10);
+    await until("the segments are released", () => !driver.keepsSegments);
     assert.deepEqual(said, ["read", "busy"]);
     reserve(node);
   });
@@ -108,10 +99,9 @@ describe("The old process of a hand-over", { skip: process.platform === "win32" 
         ),
       );
     await askAll();
-    const next = await start("connections", { ...ports, takeOver: true });
+    await start("connections", { ...ports, takeOver: true });
     await isLeft;
     await askAll();
     agent.destroy();
-    await next.stop();
   });
 });

@@ -157,7 +157,7 @@ test("F38: bodies of all requests together have a bound: 503 beyond it, and room
   );
   const body = (first: string): string => JSON.stringify([first, "x".repeat(40_000)]);
   const held = [post(edge, "/s/m", body("wait")), post(edge, "/s/m", body("wait"))];
-  while (waiting.length < 2) await delay(5);
+  await until("two requests wait", () => waiting.length >= 2);
   for (const chunked of [false, true]) {
     const raw = new Raw(edge.port).send(
       chunked
@@ -229,7 +229,7 @@ test("a client that goes away cancels nothing, and the answer to nobody hurts no
   let finish!: (outcome: Outcome<unknown>) => void;
   const edge = await startEdge(() => new Promise((resolve) => (finish = resolve)));
   const raw = new Raw(edge.port).send(message("[1]"));
-  while (edge.submitted.length === 0) await delay(5);
+  await until("the request arrives", () => edge.submitted.length > 0);
   raw.socket.destroy();
   await raw.closed;
   finish({ ok: true, value: "nobody hears" });
@@ -246,7 +246,7 @@ test("more connections than allowed are closed, the others served", async () => 
   const edge = await startEdge(undefined, { limits: { maxConnections: 3 } });
   const raws = Array.from({ length: 6 }, () => new Raw(edge.port));
   const open = (): Raw[] => raws.filter(({ socket }) => !socket.destroyed);
-  while (open().length > 3) await delay(5);
+  await until("at most three are open", () => open().length <= 3);
   for (const raw of open()) raw.send(message("[1]"));
   for (const raw of open()) assert.match(await raw.until("[1]"), /^HTTP\/1\.1 200/);
   assert.equal(open().length, 3);
@@ -259,7 +259,7 @@ test("closing: answers under way are given, new messages are 503, connections en
   const idle = new Raw(edge.port).send("GET /livez HTTP/1.1\r\nHost: x\r\n\r\n");
   await idle.until("ok");
   const busy = new Raw(edge.port).send(message("[1]"));
-  while (edge.submitted.length === 0) await delay(5);
+  await until("the request arrives", () => edge.submitted.length > 0);
   const closed = edge.server.close(5000);
   await idle.closed;
   busy.send(message("[2]"));
@@ -276,7 +276,7 @@ test("closing: answers under way are given, new messages are 503, connections en
 test("closing does not wait for an answer longer than it may", async () => {
   const edge = await startEdge(() => new Promise(() => {}));
   const raw = new Raw(edge.port).send(message("[1]"));
-  while (edge.submitted.length === 0) await delay(5);
+  await until("the request arrives", () => edge.submitted.length > 0);
   // The answer never comes.
   await edge.server.close(100);
   await raw.closed;

@@ -3,12 +3,9 @@
  * spelled. Method: the HTTP edge over a made-up submit; and a real node, into whose directory keys are put as that version did.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, test } from "node:test";
-import { startNode, type MaceNode } from "#maceken/index.js";
+import { test } from "node:test";
 import { nodeInternals } from "#maceken/node/node.js";
+import { anyPort, started } from "../lib/started-node.ts";
 import { json, post, Raw, startEdge } from "./http-harness.ts";
 import { appOf, Recorder } from "../lib/services.ts";
 
@@ -47,33 +44,14 @@ test("two header lines with a key are a 400, and run nothing", async () => {
 });
 
 test("keys that earlier versions kept with their quotes, or without, are recognised in either spelling", async () => {
-  const data = join(mkdtempSync(join(tmpdir(), "keys-")), "data");
-  after(() => rmSync(join(data, ".."), { recursive: true, force: true }));
-  const start = (): Promise<MaceNode<{ orders: Recorder }>> =>
-    startNode({
-      app: appOf({ orders: Recorder }),
-      name: "shop",
-      data,
-      http: "127.0.0.1:0",
-    });
-  const first = await start();
+  const run = await started(appOf({ orders: Recorder }), { name: "shop", http: anyPort });
   const placed: Record<string, unknown> = {};
   for (const key of ['"quoted"', "bare", '"both"', "both"]) {
-    const { submit } = nodeInternals(first);
+    const { submit } = nodeInternals(run.node);
     placed[key] = (await submit({ service: "orders", method: "put", args: ["book"], via: "http", key })).value;
   }
-  await first.stop();
-
-  const node = await start();
-  after(() => node.stop());
-  const place = async (key: string): Promise<unknown> => {
-    const response = await fetch(`http://127.0.0.1:${node.address.http!.port}/orders/put`, {
-      method: "POST",
-      headers: { ...json, "idempotency-key": key },
-      body: '["book"]',
-    });
-    return response.json();
-  };
+  await run.restart();
+  const place = async (key: string) => (await run.post("/orders/put", ["book"], { "idempotency-key": key })).body;
   assert.deepEqual([await place('"quoted"'), await place("quoted")], [placed['"quoted"'], placed['"quoted"']]);
   assert.deepEqual([await place('"bare"'), await place("bare")], [placed["bare"], placed["bare"]]);
   // It ran twice then; each spelling keeps its own answer.

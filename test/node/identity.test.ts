@@ -6,42 +6,27 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { connect as connectPlain } from "node:net";
 import { join } from "node:path";
-import { after, describe, it } from "node:test";
+import { describe, it } from "node:test";
 import { connect as connectTls } from "node:tls";
-import { startNode, type MaceNode, type NodeOptions } from "#maceken/index.js";
+import type { MaceNode } from "#maceken/index.js";
 import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { nodeKey } from "#maceken/cli/run/key.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { anyPort, started, type StartOptions } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 import { appOf, Recorder, Relay } from "../lib/services.ts";
 
 const root = scratchDirectory("node-identity");
-const running = new Set<MaceNode<unknown>>();
-after(async () => {
-  for (const node of running) await node.stop();
-});
 
 const echoApp = appOf({ recorder: Recorder, relay: Relay });
 const notes: Note[] = [];
 
-async function start(name: string, options: Partial<NodeOptions<{ recorder: Recorder; relay: Relay }>> = {}) {
-  const node = await startNode({
-    app: echoApp,
-    name,
-    data: join(root, name),
-    listen: "127.0.0.1:0",
-    onNote: (note) => void notes.push(note),
-    ...options,
-  } as NodeOptions<{ recorder: Recorder; relay: Relay }>);
-  running.add(node);
-  return node;
+async function start(name: string, options: StartOptions<{ recorder: Recorder; relay: Relay }> = {}) {
+  const usual = { name, data: join(root, name), listen: anyPort, onNote: (note: Note) => void notes.push(note) };
+  return (await started(echoApp, { ...usual, ...options })).node;
 }
-const stop = async (node: MaceNode<any>): Promise<void> => {
-  running.delete(node);
-  await node.stop();
-};
 const address = (node: MaceNode<any>): string => `127.0.0.1:${node.address.listen!.port}`;
 const channel = (node: MaceNode<any>, peer: string) => nodeInternals(node).kernel.view.channels.get(peer);
 const noted = (code: string): boolean => notes.some((note) => note.code === code);
@@ -61,18 +46,18 @@ describe("peers", () => {
       "loudly",
     );
     const keys = [bank.key, shop.key];
-    await stop(bank);
-    await stop(shop);
+    await bank.stop();
+    await shop.stop();
     bank = await start("bank", { peers: { shop: `#${shop.key}` } });
     shop = await start("shop", { peers: { bank: `${address(bank)}#${bank.key}` } });
     assert.deepEqual([bank.key, shop.key], keys);
     assert.equal(await shop.client("relay").forward("bank/recorder.echo", "two"), "two");
-    await stop(bank);
+    await bank.stop();
 
     // Another node at the same place.
     notes.length = 0;
     const thief = await start("bank", { data: join(root, "thief"), accept: "any" });
-    await stop(shop);
+    await shop.stop();
     shop = await start("shop", { peers: { bank: address(thief) } });
     const lost = shop.client("relay").forward("bank/recorder.echo", "three");
     await until("the other key is noticed", () => noted("MK_PEER_KEY_CHANGED"));
@@ -83,8 +68,6 @@ describe("peers", () => {
     await assert.rejects(lost, { code: "MK_PEER_LOST" });
     assert.equal(await shop.client("relay").forward("bank/recorder.echo", "four"), "four");
     assert.equal(channel(shop, "bank")!.key, thief.key);
-    await stop(shop);
-    await stop(thief);
   });
 
   it("can be given keys that were made before the first start; none is ever replaced", async () => {
@@ -103,8 +86,8 @@ describe("peers", () => {
       [],
     );
     assert.deepEqual(await nodeKey(anna), { key: made.key, isNew: false }, "also while the node runs");
-    await stop(second);
-    await stop(first);
+    await second.stop();
+    await first.stop();
 
     writeFileSync(join(root, "precious.txt"), "mine");
     await assert.rejects(nodeKey(root), { code: "MK_DIRECTORY_FOREIGN" });
@@ -127,7 +110,7 @@ describe("peers", () => {
       .catch((error: unknown) => error);
     await until("the wrong key is noticed", () => noted("MK_PEER_KEY_CHANGED"));
     assert.equal(channel(left, "right")!.key, "");
-    for (const node of [left, other, right]) await stop(node);
+    for (const node of [left, other, right]) await node.stop();
     assert.equal(((await asked) as { code: string }).code, "MK_CLIENT_STOPPED");
   });
 
@@ -151,11 +134,9 @@ describe("peers", () => {
       ),
       "as the option takes it",
     );
-    await stop(host);
-    const open = await start("host", { listen, peers: { guest: `#${guest.key}` } });
+    await host.stop();
+    await start("host", { listen, peers: { guest: `#${guest.key}` } });
     assert.equal(await asked, "x");
-    await stop(open);
-    await stop(guest);
   });
 
   it("that call each other by other names than they do themselves understand each other", async () => {
@@ -163,8 +144,6 @@ describe("peers", () => {
     const second = await start("second", { peers: { primus: address(first) } });
     assert.equal(await second.client("relay").forward("primus/recorder.echo", "salve"), "salve");
     assert.equal(channel(second, "primus")!.key, first.key);
-    await stop(first);
-    await stop(second);
   });
 });
 
@@ -201,8 +180,6 @@ describe("the port of a node", () => {
     assert.equal(nodeInternals(host).kernel.view.channels.size, 0);
     const guest = await start("visitor", { peers: { fort: address(host) } });
     assert.equal(await guest.client("relay").forward("fort/recorder.echo", "still here"), "still here");
-    await stop(guest);
-    await stop(host);
   });
 
   it("says nothing of those that connect and go away again, whenever they do", async () => {
@@ -238,7 +215,6 @@ describe("the port of a node", () => {
       notes.map(({ message }) => message),
       ["a connection is not TLS 1.3 between nodes: http request"],
     );
-    await stop(host);
   });
 
   it("says who is refused, and where it came from", async () => {
@@ -257,8 +233,6 @@ describe("the port of a node", () => {
     )!;
     assert.match(String((fields as { address?: unknown }).address), /^127\.0\.0\.1:\d+$/);
     assert.equal((fields as { connection?: unknown }).connection, undefined);
-    await stop(host);
-    await stop(guest);
   });
 
   it("takes plain text only where that was asked for, and then only on loopback", async () => {
@@ -269,7 +243,5 @@ describe("the port of a node", () => {
     const left = await start("plain-left", { accept: "any", insecurePlaintext: true });
     const right = await start("plain-right", { peers: { "plain-left": address(left) }, insecurePlaintext: true });
     assert.equal(await right.client("relay").forward("plain-left/recorder.echo", "in the clear"), "in the clear");
-    await stop(left);
-    await stop(right);
   });
 });

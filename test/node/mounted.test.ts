@@ -6,10 +6,11 @@ import assert from "node:assert/strict";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
-import { app, client, Rejection, Service, startNode, type MaceNode, type Messages } from "#maceken/index.js";
+import { test } from "node:test";
+import { app, client, Rejection, Service, startNode, type Messages } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { listening } from "../lib/listening.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 
 interface User {
   readonly id: string;
@@ -80,25 +81,15 @@ const shop = app({ version: 1 })
     status: ({ message }) => (message === "FORBIDDEN" ? 403 : message === "WRONG" ? 7 : 409),
   });
 
-const data = scratchDirectory("mounted");
-let node: MaceNode<{ orders: Orders }>;
+const onNote = ({ message }: { message: string }): number => notes.push(message);
+const { node, data } = await started(shop, { name: "shop", http: anyPort, admin: anyPort, keepAnswers: "7 d", onNote });
 const framework = createServer((request, response) => {
   // As Express does for `use("/api", …)`.
   Object.assign(request, { originalUrl: request.url, url: request.url!.replace(/^\/api/, "") });
   node.middleware(request, response, () => response.writeHead(404).end("a page of the framework"));
 });
 
-before(async () => {
-  const onNote = ({ message }: { message: string }): number => notes.push(message);
-  const at = "127.0.0.1:0";
-  node = await startNode({ app: shop, name: "shop", data, http: at, admin: at, keepAnswers: "7 d", onNote });
-  await new Promise<void>((listening) => void framework.listen(0, "127.0.0.1", listening));
-});
-after(async () => {
-  framework.close();
-  framework.closeAllConnections();
-  await node.stop();
-});
+await listening(framework);
 
 type Way = (path: string, init?: RequestInit) => Promise<Response>;
 const ways: Readonly<Record<string, Way>> = {
@@ -240,25 +231,20 @@ test("the middleware takes a body that was parsed before, and refuses numbers th
       node.middleware(request, response);
     });
   });
-  await new Promise<void>((listening) => void parsing.listen(0, "127.0.0.1", listening));
-  const way: Way = (path, init) => fetch(`http://127.0.0.1:${(parsing.address() as AddressInfo).port}${path}`, init);
+  const port = await listening(parsing);
+  const way: Way = (path, init) => fetch(`http://127.0.0.1:${port}${path}`, init);
   const send = async (body: string, parser: string): Promise<[number, any]> =>
     answerOf(await post(way, "/api/orders/refuse", body, { "x-parser": parser }));
-  try {
-    for (const parser of ["json", "text", "raw"]) assert.equal((await send('["LATE"]', parser))[0], 409);
-    for (const parser of ["json", "text", "raw"]) {
-      const [status, { message }] = await send('[{ "id": [9007199254740993] }]', parser);
-      assert.equal(status, 400);
-      assert.match(message, /arguments\[0\]\.id\[0\]: .* would arrive as 9007199254740992/);
-    }
-    assert.equal((await send('{"a":1}', "json"))[0], 400);
-    const [status, { message }] = await send("[]", "gone");
-    assert.equal(status, 500);
-    assert.match(message, /was read before the node got the request/);
-  } finally {
-    parsing.closeAllConnections();
-    parsing.close();
+  for (const parser of ["json", "text", "raw"]) assert.equal((await send('["LATE"]', parser))[0], 409);
+  for (const parser of ["json", "text", "raw"]) {
+    const [status, { message }] = await send('[{ "id": [9007199254740993] }]', parser);
+    assert.equal(status, 400);
+    assert.match(message, /arguments\[0\]\.id\[0\]: .* would arrive as 9007199254740992/);
   }
+  assert.equal((await send('{"a":1}', "json"))[0], 400);
+  const [status, { message }] = await send("[]", "gone");
+  assert.equal(status, 500);
+  assert.match(message, /was read before the node got the request/);
 });
 
 test("`authenticate` gets the user whom the framework has found, and the answer keeps the framework's headers", async () => {
@@ -274,27 +260,22 @@ test("`authenticate` gets the user whom the framework has found, and the answer 
     const reply = { raw: response, hijack: () => hijacked++, getHeaders: () => ({ "x-framework": "yes" }) };
     request.resume().on("end", () => node.middleware(wrapped, reply));
   });
-  await new Promise<void>((listening) => void server.listen(0, "127.0.0.1", listening));
-  const served: Way = (path, init) => fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`, init);
+  const port = await listening(server);
+  const served: Way = (path, init) => fetch(`http://127.0.0.1:${port}${path}`, init);
   const place = (way: Way, headers = {}): Promise<Response> =>
     post(way, "/api/orders/place", ["nuts"], { authorization: "framework", ...headers });
   const requestOf = (path: string, init?: RequestInit): Request =>
     Object.assign(new Request(`http://shop.example${path}`, init), { user });
-  try {
-    for (const headers of [{}, { "x-wrapped": "yes" }]) {
-      const response = await place(served, headers);
-      assert.deepEqual([(await answerOf(response))[1].by, response.headers.get("x-framework")], ["cy", "yes"]);
-    }
-    assert.equal(hijacked, 1);
-    const byFetch = async (...native: [unknown?]): Promise<string | undefined> =>
-      (await answerOf(await place((path, init) => node.fetch(requestOf(path, init), ...native))))[1].by;
-    assert.deepEqual([await byFetch(), await byFetch(undefined)], ["cy", undefined]);
-    assert.equal(await byFetch({ user: { id: "bob" } }), "bob");
-    assert.equal((await place(ways["its own port"]!)).status, 401);
-  } finally {
-    server.closeAllConnections();
-    server.close();
+  for (const headers of [{}, { "x-wrapped": "yes" }]) {
+    const response = await place(served, headers);
+    assert.deepEqual([(await answerOf(response))[1].by, response.headers.get("x-framework")], ["cy", "yes"]);
   }
+  assert.equal(hijacked, 1);
+  const byFetch = async (...native: [unknown?]): Promise<string | undefined> =>
+    (await answerOf(await place((path, init) => node.fetch(requestOf(path, init), ...native))))[1].by;
+  assert.deepEqual([await byFetch(), await byFetch(undefined)], ["cy", undefined]);
+  assert.equal(await byFetch({ user: { id: "bob" } }), "bob");
+  assert.equal((await place(ways["its own port"]!)).status, 401);
 });
 
 test("node.client and client() take the key of an event, a user and headers", async () => {
@@ -356,16 +337,12 @@ test("a program mounts the dashboard behind its own login", async () => {
 
 test("the dashboard is also a middleware, and is found where the framework leaves its path in the URL", async () => {
   const server = createServer((request, response) => node.admin(request, response, () => response.end("passed on")));
-  await new Promise<void>((listening) => void server.listen(0, "127.0.0.1", listening));
-  const way: Way = (path, init) => fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`, init);
-  try {
-    assert.match(await (await way("/")).text(), /^<!doctype html>/);
-    assert.equal((await answerOf(await post(way, "/ask", { command: "status" })))[1].name, "shop");
-    assert.equal(await (await way("/users")).text(), "passed on");
-  } finally {
-    server.closeAllConnections();
-    server.close();
-  }
+  const port = await listening(server);
+  const way: Way = (path, init) => fetch(`http://127.0.0.1:${port}${path}`, init);
+  assert.match(await (await way("/")).text(), /^<!doctype html>/);
+  assert.equal((await answerOf(await post(way, "/ask", { command: "status" })))[1].name, "shop");
+  assert.equal(await (await way("/users")).text(), "passed on");
+
   const statusAt = async (path: string, accept = "*/*"): Promise<number> =>
     (await node.admin(new Request(`http://shop.example${path}`, { headers: { accept } }))).status;
   assert.deepEqual(

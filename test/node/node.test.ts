@@ -12,6 +12,7 @@ import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Counter, Recorder, Relay } from "../lib/services.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 
 const root = scratchDirectory("node");
 
@@ -19,8 +20,8 @@ const bankApp = appOf({ bank: Recorder });
 const shopApp = appOf({ relay: Relay, sales: Counter });
 type BankNode = MaceNode<{ bank: Recorder }>;
 
-const startBank = (data: string, listen = "127.0.0.1:0"): Promise<BankNode> =>
-  startNode({ app: bankApp, name: "bank", data: join(root, data), listen, accept: "any" });
+const startBank = async (data: string, listen = "127.0.0.1:0"): Promise<BankNode> =>
+  (await started(bankApp, { name: "bank", data: join(root, data), listen, accept: "any" })).node;
 
 const totalOf = async (bank: BankNode): Promise<number> =>
   ((await bank.client("bank").all()) as [who: string, amount: number][]).reduce((sum, [, amount]) => sum + amount, 0);
@@ -45,31 +46,23 @@ describe("a node", () => {
 
   it("F24: is born, trades with another, restarts on another port, and goes on", async () => {
     let bank = await startBank("bank");
-    let shop = await startNode({
-      app: shopApp,
-      name: "shop",
-      data: join(root, "shop"),
-      peers: { bank: `127.0.0.1:${bank.address.listen!.port}` },
-    });
+    const startShop = async () => {
+      const peers = { bank: `127.0.0.1:${bank.address.listen!.port}` };
+      return (await started(shopApp, { name: "shop", data: join(root, "shop"), peers })).node;
+    };
+    let shop = await startShop();
     assert.equal(await shop.client("relay").forward("bank/bank.put", ["ann", 5]), 1);
     assert.equal(await shop.client("relay").forward("bank/bank.put", ["bob", 7]), 2);
     await shop.client("sales").add(2);
     await shop.stop();
     await bank.stop();
     bank = await startBank("bank");
-    shop = await startNode({
-      app: shopApp,
-      name: "shop",
-      data: join(root, "shop"),
-      peers: { bank: `127.0.0.1:${bank.address.listen!.port}` },
-    });
+    shop = await startShop();
     assert.equal(await shop.client("relay").forward("bank/bank.put", ["cid", 1]), 3);
     assert.equal(await totalOf(bank), 13);
     assert.equal(await shop.client("sales").add(), 3);
     const { log } = nodeInternals(bank);
     assert.ok(log!.counters.syncs > 0 && log!.counters.groups <= log!.counters.syncs, "every group was synced");
-    await shop.stop();
-    await bank.stop();
   });
 
   it("lets connections wait that come before it is born", async () => {
@@ -88,14 +81,8 @@ describe("a node", () => {
     };
     const knocking = [knock(), knock(), knock()];
     for (let i = 0; i < 5; i++) {
-      const node = await startNode({
-        app: bankApp,
-        name: "bank",
-        data: join(root, `early${i}`),
-        listen: `127.0.0.1:${port}`,
-        http: "127.0.0.1:0",
-        onFatal: (error) => assert.fail(String(error)),
-      });
+      const onFatal = (error: unknown) => assert.fail(String(error));
+      const { node } = await started(bankApp, { name: "bank", listen: `127.0.0.1:${port}`, http: anyPort, onFatal });
       assert.equal(await node.client("bank").put(["x", 1]), 1);
       await node.stop();
     }
@@ -122,7 +109,6 @@ describe("a node", () => {
     await assert.rejects(startNode({ app: bankApp, name: "a b", data: join(root, "x") }), { code: "MK_USAGE" });
     const again = await startBank("owned");
     assert.equal(await totalOf(again), 0);
-    await again.stop();
   });
 
   it("whose birth fails rejects, holds nothing, and can be born later", async () => {
@@ -132,7 +118,6 @@ describe("a node", () => {
     await assert.rejects(startNode({ app: broken, name: "bank", data: join(root, "stillborn") }), /not today/);
     const bank = await startBank("stillborn");
     assert.equal(await bank.client("bank").put(["x", 1]), 1);
-    await bank.stop();
   });
 
   it("whose log fails while it starts rejects with the log's error, and does not hang", async () => {
@@ -151,7 +136,6 @@ describe("a node", () => {
     }
     const bank = await startBank("sick");
     assert.equal(await bank.client("bank").put(["x", 1]), 1, "nothing was acknowledged, so it is born now");
-    await bank.stop();
   });
 
   it("survives garbage on its port", async () => {
@@ -178,7 +162,6 @@ describe("a node", () => {
       ),
     );
     assert.equal(await bank.client("bank").put(["x", 1]), 1);
-    await bank.stop();
   });
 
   it("takes snapshots while it works, and recovers from them", async () => {
@@ -193,6 +176,5 @@ describe("a node", () => {
       bank = await startBank("snapshots");
       assert.equal(await totalOf(bank), (round + 1) * 51);
     }
-    await bank.stop();
   });
 });

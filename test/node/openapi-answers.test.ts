@@ -3,15 +3,15 @@
  * gives each answer over HTTP, and a validator of JSON Schema checks the response against the document that the node serves.
  */
 import assert from "node:assert/strict";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { type } from "arktype";
 import * as v from "valibot";
 import { z } from "zod";
 import * as mini from "zod/mini";
-import { app, Service, startNode } from "#maceken/index.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { app, Service } from "#maceken/index.js";
+import { anyPort, started } from "../lib/started-node.ts";
 
 /** `wrong` is JSON that the document must refuse. An answer that JSON cannot carry gets 406, which the document describes too. */
 type Case = readonly [schema: StandardSchemaV1, answers: readonly unknown[], wrong: unknown];
@@ -189,14 +189,11 @@ class Answers extends Service {
 for (const [row, [, [, answers]]] of rows.entries())
   Object.assign(Answers.prototype, { [`get${row}`]: (index: number) => answers[index] });
 
-const data = scratchDirectory("answers");
 const served = app({ version: 1 })
   .service("answers", () => new Answers())
   .http({ openapi: true });
-const node = await startNode({ app: served, name: "shop", data, http: "127.0.0.1:0", onNote() {} });
-after(() => node.stop());
+const { url: origin } = await started(served, { name: "shop", http: anyPort });
 
-const origin = `http://127.0.0.1:${node.address.http!.port}`;
 const text = await (await fetch(`${origin}/openapi.json`)).text();
 const ajv = new Ajv2020({ strict: false, validateFormats: false }).addSchema(JSON.parse(text), "document");
 const content = "content/application~1json/schema";

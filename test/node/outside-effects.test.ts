@@ -1,15 +1,15 @@
 /** Policies of outside effects. Method: the part that runs them, with effects that hang, fail or take long. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
-import { app, effect, Service, startNode, type EffectContext, type Messages } from "#maceken/index.js";
+import { effect, Service, type EffectContext, type Messages } from "#maceken/index.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { waitingCalls } from "#maceken/turn/state/waiting-calls.js";
 import { type EffectOptions, hookEffect, policyOf } from "#maceken/service/effect.js";
-import { join } from "node:path";
 import { runnerOf } from "../effects/runner.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { appOf } from "../lib/services.ts";
+import { anyPort, started } from "../lib/started-node.ts";
+import { until } from "../lib/until.ts";
 
 test("effects that hang hold up no other effect", async () => {
   const { runner: outside, outcomes, advance } = runnerOf({ hang: () => new Promise(() => {}), quick: () => "done" });
@@ -108,19 +108,8 @@ class Greeter extends Service<typeof effects> {
 }
 
 test("both forms of effects stand in one object, with the types of their own parameters", async () => {
-  const folder = scratchDirectory("effects");
-  const node = await startNode({
-    app: app({ version: 1 })
-      .service("greeter", () => new Greeter())
-      .outside(effects),
-    name: "a",
-    data: join(folder, "data"),
-  });
-  try {
-    assert.deepEqual(await node.client("greeter").greet("ann"), ["Hello, ann", "Bye, ann", "plain ann"]);
-  } finally {
-    await node.stop();
-  }
+  const { node } = await started(appOf({ greeter: Greeter }).outside(effects));
+  assert.deepEqual(await node.client("greeter").greet("ann"), ["Hello, ann", "Bye, ann", "plain ann"]);
 });
 
 test("an effect ends when its call is cancelled or has waited long enough; a plain one goes on", async () => {
@@ -154,41 +143,26 @@ test("an effect ends when its call is cancelled or has waited long enough; a pla
       return this.turn.outside("hang", "returned");
     }
   }
-  const folder = scratchDirectory("effects");
-  const node = await startNode({
-    app: app({ version: 1 })
-      .service("waiter", () => new Waiter())
-      .outside(hanging),
-    name: "a",
-    data: join(folder, "data"),
-    http: "127.0.0.1:0", // keeps the process alive
-  });
-  const until = async (list: readonly string[], length: number): Promise<void> => {
-    for (let waited = 0; list.length < length && waited < 5_000; waited += 5) await delay(5);
-  };
-  try {
-    const waiter = node.client("waiter");
-    // Long enough for the disk, which has to have the call before its effect begins.
-    const limited = await Promise.all([waiter.limited("hang"), waiter.limited("plain")]);
-    assert.deepEqual(limited, ["MK_TIMED_OUT", "MK_TIMED_OUT"]);
-    await until(ended, 1);
-    assert.deepEqual([ended, keys], [["limited hang MK_CANCELLED"], ["order 17", "order 17"]]);
-    const { kernel, driver } = nodeInternals(node);
-    for (const method of ["cancelled", "returned"] as const) {
-      const begun = keys.length;
-      const cancelled = assert.rejects(async () => waiter[method](), { code: "MK_CANCELLED" });
-      await until(keys, begun + 1);
-      const [{ promise }] = waitingCalls(kernel.view.state) as unknown as [{ promise: object }];
-      await new Promise((resolve) => driver.operate({ kind: "cancelCall", id: idOf(promise) }, resolve));
-      await cancelled;
-      await until(ended, begun);
-      assert.equal(ended.at(-1), `${method} MK_CANCELLED`);
-    }
-    assert.equal(ended.length, 3);
-    assert.equal(kernel.view.state.effects.size, 1, "the plain one");
-  } finally {
-    await node.stop();
+  const { node } = await started(appOf({ waiter: Waiter }).outside(hanging), { http: anyPort });
+  const waiter = node.client("waiter");
+  // Long enough for the disk, which has to have the call before its effect begins.
+  const limited = await Promise.all([waiter.limited("hang"), waiter.limited("plain")]);
+  assert.deepEqual(limited, ["MK_TIMED_OUT", "MK_TIMED_OUT"]);
+  await until("the first effect ends", () => ended.length >= 1);
+  assert.deepEqual([ended, keys], [["limited hang MK_CANCELLED"], ["order 17", "order 17"]]);
+  const { kernel, driver } = nodeInternals(node);
+  for (const method of ["cancelled", "returned"] as const) {
+    const begun = keys.length;
+    const cancelled = assert.rejects(async () => waiter[method](), { code: "MK_CANCELLED" });
+    await until("the effect begins", () => keys.length >= begun + 1);
+    const [{ promise }] = waitingCalls(kernel.view.state) as unknown as [{ promise: object }];
+    await new Promise((resolve) => driver.operate({ kind: "cancelCall", id: idOf(promise) }, resolve));
+    await cancelled;
+    await until("the effect ends", () => ended.length >= begun);
+    assert.equal(ended.at(-1), `${method} MK_CANCELLED`);
   }
+  assert.equal(ended.length, 3);
+  assert.equal(kernel.view.state.effects.size, 1, "the plain one");
 });
 
 test("an effect that has got past an outage does not count as failing, however long it runs", async () => {

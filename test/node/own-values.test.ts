@@ -3,22 +3,19 @@
  * Method: programs that change everything they are given, and everything that they gave.
  */
 import assert from "node:assert/strict";
-import { join } from "node:path";
 import { test } from "node:test";
 import {
   app,
   effect,
   Rejection,
   Service,
-  startNode,
   type EffectContext,
   type MaceNode,
   type Messages,
   type Outcome,
 } from "#maceken/index.js";
-import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { startSystem } from "#maceken/testing/testing.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 interface Order {
@@ -163,26 +160,14 @@ const paid = (id: string): Order => {
   return order;
 };
 
-async function withNode(run: (node: MaceNode<unknown>, notes: Note[]) => Promise<void>): Promise<void> {
-  const folder = scratchDirectory("own");
-  const notes: Note[] = [];
-  const node = await startNode({
-    app: shopApp,
-    name: "a",
-    data: join(folder, "data"),
-    http: "127.0.0.1:0",
+const startShop = () =>
+  started(shopApp, {
+    http: anyPort,
     onNote: (note) => {
-      notes.push(note);
       const { order } = (note.fields ?? {}) as { order?: { card?: string } };
       delete order?.card;
     },
   });
-  try {
-    await run(node as never, notes);
-  } finally {
-    await node.stop();
-  }
-}
 
 type Client = Record<string, (...args: unknown[]) => Promise<any>>;
 const clientOf = (node: Pick<MaceNode<unknown>, "client">, options?: object): Client =>
@@ -210,12 +195,12 @@ async function paysOnce(shop: Client, timePasses?: () => Promise<unknown>): Prom
   assert.deepEqual(await shop.refused("figs"), [{ asked: ["pears"] }, { asked: ["pears", "figs"] }]);
 }
 
-test("effects may change their arguments, their results and what they have thrown", () =>
-  withNode(async (node) => {
-    const shop = clientOf(node);
-    await paysOnce(shop);
-    assert.equal(await shop.empty(), 2);
-  }));
+test("effects may change their arguments, their results and what they have thrown", async () => {
+  const { node } = await startShop();
+  const shop = clientOf(node);
+  await paysOnce(shop);
+  assert.equal(await shop.empty(), 2);
+});
 
 test("so may fakes", async () => {
   const fakes = { charge, plain: charge, refuse, empty: () => 0, unsendable: () => 0 };
@@ -224,44 +209,44 @@ test("so may fakes", async () => {
   await system.stop();
 });
 
-test("an effect whose result cannot be sent is not repeated: its work is done", () =>
-  withNode(async (node) => {
-    charges = 0;
-    await assert.rejects(clientOf(node).unsendable(), /failed 1 time: no total/);
-    assert.equal(charges, 1);
-  }));
+test("an effect whose result cannot be sent is not repeated: its work is done", async () => {
+  const { node } = await startShop();
+  charges = 0;
+  await assert.rejects(clientOf(node).unsendable(), /failed 1 time: no total/);
+  assert.equal(charges, 1);
+});
 
-test("a continuation that is tried again gets the result as it was", () =>
-  withNode(async (node) => {
-    const shop = clientOf(node);
-    failsNext = true;
-    await shop.later();
-    await until("the order", async () => ((await shop.all()) as unknown[]).length > 0);
-    assert.equal(((await shop.all()) as Order[])[0]!.id, "late once");
-  }));
+test("a continuation that is tried again gets the result as it was", async () => {
+  const { node } = await startShop();
+  const shop = clientOf(node);
+  failsNext = true;
+  await shop.later();
+  await until("the order", async () => ((await shop.all()) as unknown[]).length > 0);
+  assert.equal(((await shop.all()) as Order[])[0]!.id, "late once");
+});
 
-test("callers may change what they got, also for a key, and the user whom they gave", () =>
-  withNode(async (node) => {
-    const keyed = clientOf(node, { idempotencyKey: "k" });
-    const first = await keyed.pay("plain", "x");
-    first.lines.clear();
-    first.id = "changed";
-    assert.deepEqual(await keyed.pay("plain", "x"), paid("x"));
-    const refused = clientOf(node, { idempotencyKey: "l" });
-    for (let i = 0; i < 2; i++)
-      await assert.rejects(refused.fail(), (error: Rejection<{ list: number[] }>) => {
-        assert.deepEqual(error.details, { list: [1] });
-        return error.details.list.push(2) === 2;
-      });
-    const asAnn = clientOf(node, { user: { id: "ann" } });
-    assert.deepEqual([await asAnn.visit(), await asAnn.visit()], [1, 1]);
-  }));
+test("callers may change what they got, also for a key, and the user whom they gave", async () => {
+  const { node } = await startShop();
+  const keyed = clientOf(node, { idempotencyKey: "k" });
+  const first = await keyed.pay("plain", "x");
+  first.lines.clear();
+  first.id = "changed";
+  assert.deepEqual(await keyed.pay("plain", "x"), paid("x"));
+  const refused = clientOf(node, { idempotencyKey: "l" });
+  for (let i = 0; i < 2; i++)
+    await assert.rejects(refused.fail(), (error: Rejection<{ list: number[] }>) => {
+      assert.deepEqual(error.details, { list: [1] });
+      return error.details.list.push(2) === 2;
+    });
+  const asAnn = clientOf(node, { user: { id: "ann" } });
+  assert.deepEqual([await asAnn.visit(), await asAnn.visit()], [1, 1]);
+});
 
-test("a note has its fields as they were, and may be changed", () =>
-  withNode(async (node, notes) => {
-    const shop = clientOf(node);
-    await shop.log();
-    const { fields } = notes.find(({ message }) => message === "ordered")!;
-    assert.deepEqual(fields, { order: { id: "logged" } });
-    assert.deepEqual(await shop.all(), []);
-  }));
+test("a note has its fields as they were, and may be changed", async () => {
+  const { node, notes } = await startShop();
+  const shop = clientOf(node);
+  await shop.log();
+  const { fields } = notes.find(({ message }) => message === "ordered")!;
+  assert.deepEqual(fields, { order: { id: "logged" } });
+  assert.deepEqual(await shop.all(), []);
+});

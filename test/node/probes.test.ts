@@ -4,17 +4,15 @@
  */
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import { type AddressInfo, createServer as createNetServer, type Server } from "node:net";
-import { join } from "node:path";
+import { createServer as createNetServer } from "node:net";
 import { test } from "node:test";
-import { Service, startNode, type Messages } from "#maceken/index.js";
+import { Service, type Messages } from "#maceken/index.js";
 import { handleOf } from "#maceken/node/server/socket-internals.js";
 import { refusingServer } from "#maceken/node/server/refusing-server.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { listening } from "../lib/listening.ts";
 import { appOf } from "../lib/services.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { Raw, startEdge } from "./http-harness.ts";
-
-const root = scratchDirectory("probes");
 
 const oddHeads = ["", "Host:\r\n", "Host: /run/shop.sock\r\n", "Host: ::1:8080\r\n", "Host: a\r\nHost: b\r\n"];
 
@@ -41,15 +39,10 @@ async function assertProbesAnswer(port: number, prefix = ""): Promise<void> {
       await assertStatus(port, `${method} ${prefix}/${page}`, 200);
 }
 
-async function portOf(server: Server): Promise<number> {
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve).unref());
-  return (server.address() as AddressInfo).port;
-}
-
-const options = { app: appOf({ shop: Shop }), name: "shop", onNote: () => {} };
+const shop = appOf({ shop: Shop });
 
 test("on the port of the services, where a message with the name of a probe still needs a Host", async () => {
-  await using node = await startNode({ ...options, data: join(root, "services"), http: "127.0.0.1:0" });
+  const { node } = await started(shop, { http: anyPort });
   const { port } = node.address.http!;
   await assertProbesAnswer(port);
   await assertStatus(port, "GET /shop/metrics", 400);
@@ -57,13 +50,13 @@ test("on the port of the services, where a message with the name of a probe stil
 });
 
 test("on the port for operators, also below a proxy's path, and where a program has mounted them", async () => {
-  await using node = await startNode({ ...options, data: join(root, "operators"), admin: "127.0.0.1:0" });
+  const { node } = await started(shop, { admin: anyPort });
   const { port } = node.address.admin!;
   await assertProbesAnswer(port);
   await assertProbesAnswer(port, "/shop");
   await assertStatus(port, "GET /", 400);
   await assertStatus(port, "POST /ask", 400);
-  await assertProbesAnswer(await portOf(createServer({ requireHostHeader: false }, node.admin)));
+  await assertProbesAnswer(await listening(createServer({ requireHostHeader: false }, node.admin)));
 });
 
 test("in a process that is not ready, and in one that passes its messages on", async () => {
@@ -81,7 +74,7 @@ test("in the parent of parts that run elsewhere", async () => {
     () => "this machine is a standby",
     () => true,
   );
-  const port = await portOf(
+  const port = await listening(
     createNetServer({ pauseOnConnect: true }, (socket) => accept("services", handleOf(socket)!)),
   );
   await assertStatus(port, "GET /livez", 200);

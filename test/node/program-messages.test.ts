@@ -1,11 +1,11 @@
 /** Goal: a message with `from: "program"` admits the node's own program, and nobody else. Method: each way in which a call can arrive. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, client, direct, type Messages, ref, Service, startNode } from "maceken";
+import { app, client, direct, type Messages, ref, Service } from "maceken";
 import { always, call, check, world } from "maceken/check";
 import { simulate } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 
 class Safe extends Service {
   static readonly messages: Messages<Safe> = {
@@ -43,9 +43,7 @@ const vault = app({ version: 1, defaults: "0.7" }).keyed("safes/:id", Safe).http
 
 for (const parts of [undefined, 2])
   test(`no request over HTTP reaches it or its kept answer, in ${parts ?? "no"} parts`, async () => {
-    const data = scratchDirectory("program-messages");
-    await using node = await startNode({ app: vault, name: "vault", data, parts, http: "127.0.0.1:0" });
-    const base = `http://127.0.0.1:${node.address.http!.port}`;
+    const { node, url: base } = await started(vault, { name: "vault", parts, http: anyPort });
     for (const id of ["a", "b", "c", "d"]) {
       assert.equal(await node.client("safes", { idempotencyKey: id })(id).fill(), 1);
       const variants: Record<string, string>[] = [{}, { "idempotency-key": id }, { "maceken-session": "c1 1 0" }];

@@ -1,16 +1,15 @@
 /** Goal: every client waits as long as `Retry-After` says, in each of its forms. Method: a proxy that refuses until a set time. */
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { Readable } from "node:stream";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { BoundedRequest } from "#maceken/archive/s3-client.js";
 import { browserClient } from "#maceken/browser/browser.js";
 import { parseRetryAfterMs } from "#maceken/codec/retry-after.js";
 import { client, retryAfterMs, Throttled } from "#maceken/index.js";
 import { client as pageClient } from "#maceken/node/clients/page-client.js";
 import { valueMediaType } from "#maceken/node/http/http-protocol.js";
+import { listening } from "../lib/listening.ts";
 
 test("seconds, Unix times, repeated headers and the three forms of a date are read, in any time zone", (t) => {
   const zone = process.env["TZ"];
@@ -34,7 +33,7 @@ const clients: readonly ((url: string, deadlineMs: number) => any)[] = [
 ];
 
 /** Refuses the first request. `times` has the times of all requests. */
-async function proxy(t: TestContext, status: number, header: string): Promise<{ url: string; times: number[] }> {
+async function proxy(status: number, header: string): Promise<{ url: string; times: number[] }> {
   const times: number[] = [];
   const server = createServer((request, response) => {
     request.resume();
@@ -43,16 +42,14 @@ async function proxy(t: TestContext, status: number, header: string): Promise<{ 
     else if (request.headers["content-type"] !== valueMediaType) response.end("null");
     else response.writeHead(200, { "content-type": valueMediaType }).end(Buffer.from([1, 1]));
   });
-  t.after(() => server.close().closeAllConnections());
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, times };
+  return { url: `http://127.0.0.1:${await listening(server)}`, times };
 }
 
-test("clients wait for the date after a proxy's 429 or 503", async (t) => {
+test("clients wait for the date after a proxy's 429 or 503", async () => {
   const date = new Date(Date.now() + 2_000).toUTCString();
   const calls = clients.flatMap((open) =>
     [429, 503].map(async (status) => {
-      const { url, times } = await proxy(t, status, date);
+      const { url, times } = await proxy(status, date);
       assert.equal(await open(url, 60_000).count(), null);
       assert.ok(times[1]! >= Date.parse(date) - 100, `${status}: ${open}`);
     }),
@@ -60,7 +57,7 @@ test("clients wait for the date after a proxy's 429 or 503", async (t) => {
   await Promise.all(calls);
 });
 
-test("a 503 or a date that asks for more than the deadline leaves a call most of its time", async (t) => {
+test("a 503 or a date that asks for more than the deadline leaves a call most of its time", async () => {
   const date = new Date(Date.now() + 3_600_000).toUTCString();
   const refusals = [
     [503, "3600"],
@@ -70,7 +67,7 @@ test("a 503 or a date that asks for more than the deadline leaves a call most of
   ] as const;
   const calls = clients.flatMap((open) =>
     refusals.map(async ([status, header]) => {
-      const { url, times } = await proxy(t, status, header);
+      const { url, times } = await proxy(status, header);
       assert.equal(await open(url, 60_000).count(), null);
       assert.ok(times[1]! - times[0]! < 30_000, `${status} ${header}: ${open}`);
     }),

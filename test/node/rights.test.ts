@@ -5,12 +5,12 @@
 import assert from "node:assert/strict";
 import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { test } from "node:test";
 import { runInNewContext } from "node:vm";
-import { app, Service, startNode, type AskedMessage, type MaceNode, type Messages } from "#maceken/index.js";
+import { app, Service, type AskedMessage, type Messages } from "#maceken/index.js";
 import { missingArgumentNote } from "#maceken/node/http/authenticate-arguments.js";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { listening } from "../lib/listening.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { Raw } from "./http-harness.ts";
 
 interface Seen {
@@ -53,9 +53,8 @@ const carts = app({ version: 1 })
   .keyed((customer) => new Cart(customer))
   .http({ authenticate });
 
-const data = scratchDirectory("rights");
-let node: MaceNode<{ orders: Orders }>;
-let cartNode: MaceNode<{ [key: string]: Cart }>;
+const { node } = await started(shop, { name: "shop", http: anyPort });
+const { node: cartNode } = await started(carts, { name: "carts", http: anyPort });
 /** Removes its path as Express does: also in capital letters, and behind the host of an absolute target. */
 const framework = createServer((request: IncomingMessage & { originalUrl?: string }, response) => {
   request.originalUrl = request.url!;
@@ -63,18 +62,7 @@ const framework = createServer((request: IncomingMessage & { originalUrl?: strin
   node.middleware(request, response, () => response.writeHead(404, { "content-length": 0 }).end());
 });
 
-before(async () => {
-  const http = "127.0.0.1:0";
-  node = await startNode({ app: shop, name: "shop", data: join(data, "shop"), http });
-  cartNode = await startNode({ app: carts, name: "carts", data: join(data, "carts"), http });
-  await new Promise<void>((listening) => void framework.listen(0, "127.0.0.1", listening));
-});
-after(async () => {
-  framework.closeAllConnections();
-  framework.close();
-  await node.stop();
-  await cartNode.stop();
-});
+await listening(framework);
 
 /** `headers`: each with its end of line. `isOdd`: so that Node's parser reads it. */
 async function send(
@@ -242,13 +230,11 @@ test("the node warns at its start of an `authenticate` that reads a second argum
   assert.equal(noteFor(withoutKeys, "(request, secret = 1) => secret"), undefined);
 
   const warnings: string[] = [];
-  const started = await startNode({
-    app: withKeys.http({ authenticate: runInNewContext(missing[0]!) }),
+  const { node: warns } = await started(withKeys.http({ authenticate: runInNewContext(missing[0]!) }), {
     name: "warns",
-    data: join(data, "warns"),
     onNote: ({ level, message }) => void (level === "warn" && warnings.push(message)),
   });
-  await started.stop();
+  await warns.stop();
   assert.equal(warnings.filter((message) => message.startsWith("`authenticate` gets only the request")).length, 1);
 });
 
@@ -257,7 +243,7 @@ test("an `authenticate` of an earlier version whose second parameter has a defau
   const old = app({ version: 1 })
     .service("orders", () => new Orders())
     .http({ authenticate } as never);
-  const other = await startNode({ app: old, name: "old", data: join(data, "old") });
+  const { node: other } = await started(old, { name: "old" });
   const request = new Request("http://h/orders/place", {
     method: "POST",
     headers: { "content-type": "application/json" },
@@ -265,5 +251,4 @@ test("an `authenticate` of an earlier version whose second parameter has a defau
   });
   const [, user] = (await (await other.fetch(request)).json()) as [string, { trusted: string }];
   assert.equal(user.trusted, "as before");
-  await other.stop();
 });

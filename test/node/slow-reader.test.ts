@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { app, type Messages, Service, startNode } from "#maceken/index.js";
+import { app, type Messages, Service } from "#maceken/index.js";
 import { readBesideNode } from "#maceken/cli/command/beside-node.js";
 import { readManifest } from "#maceken/log/disk/data-directory.js";
 import { FreezingDisk } from "#maceken/log/disk/freezing-disk-node.js";
@@ -14,6 +14,7 @@ import { verifyLog } from "#maceken/log/reading/verify.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { callControl } from "#maceken/node/operators/control-socket.js";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 const folder = scratchDirectory("slow-reader");
@@ -30,8 +31,7 @@ class Feed extends Service {
 test("a reader beside a busy node", async (t) => {
   const data = join(folder, "data");
   const feeds = app({ version: 1 }).service("feed", () => new Feed());
-  const node = await startNode({ app: feeds, name: "feed", data, audit: "off", historyQuotaBytes: 0, onNote() {} });
-  t.after(() => node.stop());
+  const { node } = await started(feeds, { name: "feed", data, audit: "off", historyQuotaBytes: 0 });
   await until("the node takes commands", () => callControl(data, { command: "status" }));
   const fillSegment = async (): Promise<void> => {
     for (let turn = 0; turn < 3; turn++) await node.client("feed").refresh();

@@ -2,10 +2,9 @@
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import { test } from "node:test";
-import { app, direct, durable, ref, Rejection, Service, startNode, type Messages } from "#maceken/index.js";
-import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
-import { scratch } from "../cluster/carts.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { app, direct, durable, ref, Rejection, Service, type Messages } from "#maceken/index.js";
+import { appOf } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 
 let timesBusy = 0;
 const busy = (): void => {
@@ -57,48 +56,36 @@ class Shop extends Service {
 }
 
 test("a slow turn is named by its handler, also that of a call that nobody awaits", async () => {
-  const data = scratchDirectory("slow-turns");
   const notes = new EventEmitter();
-  const node = await startNode({
-    app: app({ version: 1 }).service("shop", () => new Shop()),
+  const { node } = await started(appOf({ shop: Shop }), {
     name: "n",
-    data,
     slowTurnMs: 5,
     onNote: ({ code, message }) => void (code === "MK_TURN_SLOW" && notes.emit("slow", message)),
   });
-  try {
-    for (const [method, name] of [
-      ["pay", "shop.fulfil"],
-      ["help", "durable1"],
-      ["wait", "shop.wait"],
-    ] as const) {
-      const slow = new Promise<string>((found) => {
-        notes.on("slow", (message: string) => void (message.startsWith(`${name} ran `) && found(message)));
-      });
-      await (node.client("shop") as unknown as Shop)[method]();
-      assert.match(await slow, / ran for \d+ ms and blocked everything else$/);
-    }
-  } finally {
-    await node.stop();
+  for (const [method, name] of [
+    ["pay", "shop.fulfil"],
+    ["help", "durable1"],
+    ["wait", "shop.wait"],
+  ] as const) {
+    const slow = new Promise<string>((found) => {
+      notes.on("slow", (message: string) => void (message.startsWith(`${name} ran `) && found(message)));
+    });
+    await (node.client("shop") as unknown as Shop)[method]();
+    assert.match(await slow, / ran for \d+ ms and blocked everything else$/);
   }
 });
 
 test("requests are answered while hundreds of other turns are ready that each take long", async () => {
-  const data = scratchDirectory("many-turns");
-  const node = await startNode({ app: app({ version: 1 }).service("shop", () => new Shop()), name: "n", data });
-  try {
-    const shop = node.client("shop") as unknown as Shop;
-    const begun = timesBusy;
-    void shop.begin(200);
-    const waited: number[] = [];
-    while (timesBusy < begun + 200) {
-      const asked = timesBusy;
-      waited.push(begun + (await shop.done()) - asked);
-    }
-    assert.ok(waited.length > 1 && Math.max(...waited) < 50, `after ${waited.join(", ")} of 200 parts`);
-  } finally {
-    await node.stop();
+  const { node } = await started(appOf({ shop: Shop }), { name: "n" });
+  const shop = node.client("shop") as unknown as Shop;
+  const begun = timesBusy;
+  void shop.begin(200);
+  const waited: number[] = [];
+  while (timesBusy < begun + 200) {
+    const asked = timesBusy;
+    waited.push(begun + (await shop.done()) - asked);
   }
+  assert.ok(waited.length > 1 && Math.max(...waited) < 50, `after ${waited.join(", ")} of 200 parts`);
 });
 
 class Shelf extends Service {
@@ -124,13 +111,9 @@ class Shelf extends Service {
   }
 }
 
-test("the runs of a repeated turn count as one turn, which takes their sum", async (t) => {
-  const { data, keep } = scratch(t);
-  const notes: Note[] = [];
+test("the runs of a repeated turn count as one turn, which takes their sum", async () => {
   const shelves = app({ version: 1, parts: false }).keyed("shelves/:id", Shelf);
-  const node = keep(
-    await startNode({ app: shelves, name: "n", data, slowTurnMs: 15, onNote: (note) => void notes.push(note) }),
-  );
+  const { node, notes } = await started(shelves, { name: "n", slowTurnMs: 15 });
   const before = timesBusy;
   await node.client("shelves")("0").fill();
   const runs = timesBusy - before;

@@ -1,11 +1,11 @@
 /** Goal: a node can be taken over while requests wait for a list. Method: two nodes in this process, and a rebuild that makes no progress. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startNode } from "#maceken/index.js";
 import { ListPass } from "#maceken/keys/pass/list-pass.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
 import { programVersion } from "../lib/program-version.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 const program = (group: string): string => `const { app, list, Service } = require("maceken");
@@ -25,12 +25,8 @@ const program = (group: string): string => `const { app, list, Service } = requi
 
 test("waiting readers and writers are asked to retry, and stored work goes on in the new process", async (t) => {
   const data = scratchDirectory("take-over");
-  const nodes: any[] = [];
-  t.after(() => Promise.all(nodes.map((node) => node.stop())));
-  const start = async (app: unknown): Promise<any> => {
-    nodes.push(await startNode({ app, name: "shop", data, takeOver: true, onTakenOver() {}, onNote() {} } as never));
-    return nodes.at(-1);
-  };
+  const start = async (app: any): Promise<any> =>
+    (await started(app, { name: "shop", data, takeOver: true, onTakenOver() {} })).node;
   const first = await start(programVersion(program("a")));
   await first.client("orders")("1").make();
   await first.stop();

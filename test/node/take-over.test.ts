@@ -10,29 +10,23 @@ import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { app, startNode, type MaceNode, type NodeOptions } from "#maceken/index.js";
+import { app } from "#maceken/index.js";
 import { beginHandOver } from "#maceken/node/handover/old-same-machine.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { anyPort, started, type StartOptions } from "../lib/started-node.ts";
+import { until } from "../lib/until.ts";
 import { UpgradedCounter, upgrade } from "./upgraded-counter.ts";
 
 const root = scratchDirectory("take-over");
 
 const version = (number: number) => app({ version: number }).service("counter", () => new UpgradedCounter());
-type CounterNode = MaceNode<{ counter: UpgradedCounter }>;
 
-async function start(data: string, number: number, options: Partial<NodeOptions<unknown>> = {}) {
+async function start(data: string, number: number, options: StartOptions<unknown> = {}, app = version(number)) {
   let left!: () => void;
   const taken = new Promise<void>((resolve) => (left = resolve));
-  const node = (await startNode({
-    app: version(number),
-    name: "counter",
-    data: join(root, data),
-    http: "127.0.0.1:0",
-    onTakenOver: left,
-    onNote: () => {},
-    ...options,
-  } as never)) as CounterNode;
+  const usual = { name: "counter", data: join(root, data), http: anyPort, onTakenOver: left };
+  const { node } = await started(app, { ...usual, ...options });
   return { node, taken, port: node.address.http!.port };
 }
 
@@ -128,7 +122,7 @@ describe("A node that another process takes over", { skip: process.platform === 
       };
       await assert.rejects(start("broken", 2, { takeOver: true }), { code: "MK_UPGRADE_FAILED" });
       const { length } = clients.answers;
-      while (clients.answers.length < length + 20) await delay(5);
+      await until("twenty more answers", () => clients.answers.length >= length + 20);
     }
     upgrade.does = () => {};
     const next = await start("broken", 2, { takeOver: true });
@@ -168,7 +162,7 @@ describe("A node that another process takes over", { skip: process.platform === 
       await next.node.stop();
       return String(await node.client("counter").add());
     };
-    const { node } = await start("login", 1, { app: version(1).http({ authenticate }) as never });
+    const { node } = await start("login", 1, {}, version(1).http({ authenticate }) as never);
     const response = await node.fetch(new Request("http://localhost/counter/add", { method: "POST" }));
     assert.equal(response.status, 503);
     assert.match(await response.text(), /MK_HELD_BACK/);
@@ -177,7 +171,6 @@ describe("A node that another process takes over", { skip: process.platform === 
   it("starts as usual if no process runs it", async () => {
     const { node } = await start("alone", 1, { takeOver: true });
     assert.equal(await node.client("counter").add(), 1);
-    await node.stop();
   });
 
   it("refuses the eleventh hand-over within a minute", () => {
@@ -187,9 +180,8 @@ describe("A node that another process takes over", { skip: process.platform === 
     beginHandOver(handed([now - 61_000, ...new Array<number>(9).fill(now)]));
   });
 
-  it("refuses a version that has made requests wait ten times, and failed each time", async (context) => {
-    const { node } = await start("failing", 1);
-    context.after(() => node.stop());
+  it("refuses a version that has made requests wait ten times, and failed each time", async () => {
+    await start("failing", 1);
     upgrade.runs = 0;
     upgrade.does = (run) => {
       if (run % 2 === 0) throw new Error("not again");

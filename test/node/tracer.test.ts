@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { context, createTraceState, type Span, SpanStatusCode, trace } from "@opentelemetry/api";
@@ -19,11 +18,14 @@ import {
 } from "@opentelemetry/sdk-trace-base";
 import { deskApp } from "../keys/desk.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { listening } from "../lib/listening.ts";
+import { post } from "../lib/post.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Counter, script, Scripted } from "../lib/services.ts";
+import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 import { nodeInternals } from "#maceken/node/node.js";
-import { app, type Messages, ref, Rejection, Service, startNode } from "#maceken/index.js";
+import { app, type Messages, ref, Rejection, Service } from "#maceken/index.js";
 
 const exporter = new InMemorySpanExporter();
 trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));
@@ -74,16 +76,10 @@ const apps = {
 
 const [shopPort, stockPort, carrierPort] = await freePorts(3);
 const at = (port = 0): string => `127.0.0.1:${port}`;
-const start = (name: keyof typeof apps, port: number | undefined, peers: Record<string, string>) =>
-  startNode({
-    app: apps[name] as never,
-    name,
-    data: join(directory, name),
-    listen: at(port),
-    accept: "any",
-    peers,
-    http: at(),
-  });
+async function start(name: keyof typeof apps, port: number | undefined, peers: Record<string, string>) {
+  const options = { name, data: join(directory, name), listen: at(port), accept: "any", peers, http: anyPort } as const;
+  return (await started(apps[name] as never, options)).node;
+}
 const startShop = () => start("shop", shopPort, { stock: at(stockPort) });
 
 /** The span's name below those that caused it, from the outside in. */
@@ -118,8 +114,8 @@ test("a trace follows an order over three nodes and a restart", async () => {
   ];
   assert.equal(await order(nodes[2]!), "sent: a van for a piano");
   const traceparent = `00-${"12".repeat(16)}-${"34".repeat(8)}-01`;
-  const headers = { traceparent, tracestate: "a=1, b=2", "content-type": "application/json" };
-  await fetch(`http://${at(nodes[2]!.address.http!.port)}/shop/forget`, { method: "POST", headers, body: "[]" });
+  const headers = { traceparent, tracestate: "a=1, b=2" };
+  await post(`http://${at(nodes[2]!.address.http!.port)}/shop/forget`, [], headers);
   await finished("stock.run");
   for (const node of nodes) await node.stop();
   const all = exporter.getFinishedSpans();
@@ -180,9 +176,7 @@ test("requests do not belong to the span in which the program has started the no
 
 test("a name that a caller has invented is no name of a span", async () => {
   const node = await start("carrier", undefined, {});
-  const headers = { "content-type": "application/json" };
-  for (const path of ["carrier/fly", "plane/run"])
-    await fetch(`http://${at(node.address.http!.port)}/${path}`, { method: "POST", headers, body: "[]" });
+  for (const path of ["carrier/fly", "plane/run"]) await post(`http://${at(node.address.http!.port)}/${path}`);
   await node.stop();
   const names = exporter.getFinishedSpans().map(({ name }) => name);
   assert.ok(names.includes("unknown message"));
@@ -203,11 +197,7 @@ const posted = (path: string, origin = "http://shop.example"): Request =>
   new Request(origin + path, { method: "POST", headers: { "content-type": "application/json" }, body: `[${book}]` });
 
 test("a request is named by its route, and a caller cannot invent routes", async () => {
-  const node = await startNode({
-    app: apps.carrier.http({ basePath: "/api" }),
-    name: "routes",
-    data: join(directory, "routes"),
-  });
+  const { node } = await started(apps.carrier.http({ basePath: "/api" }), { name: "routes" });
   const cut = createServer(async (request, response) => {
     // As Express does for `use("/:tenant", …)`.
     Object.assign(request, { originalUrl: request.url, url: request.url!.replace(/^\/[^/]*/, "") });
@@ -215,32 +205,25 @@ test("a request is named by its route, and a caller cannot invent routes", async
     routes.push(routeOf(handle, request.headers["x-route"] as string | undefined));
   });
   const routes: Promise<string | undefined>[] = [];
-  await once(cut.listen(0, "127.0.0.1"), "listening");
-  const origin = `http://${at((cut.address() as AddressInfo).port)}`;
-  try {
-    assert.equal(await routeOf(() => node.fetch(posted("/api/carrier/r%75n?a=1"))), "/api/carrier/run");
-    assert.equal(await routeOf(() => node.fetch(posted("/carrier/run"))), "/carrier/run");
-    assert.equal(await routeOf(() => node.fetch(posted("/api/carrier/fly"))), "/api/{service}/{message}");
-    assert.equal(await routeOf(() => node.fetch(posted("/a/b/c/d"))), undefined);
-    // Hono has removed the path of the mount; a route of the program makes a request of its own.
-    const run = (): Promise<Response> => node.fetch(posted("/carrier/run"));
-    assert.equal(await routeOf(run, undefined, "/api/carrier/run"), "/api/carrier/run");
-    assert.equal(await routeOf(run, "/hooks/:id", "/hooks/7"), "/hooks/:id");
-    assert.equal(await routeOf(() => node.admin(new Request("http://shop.example/admin/metrics"))), "/admin/metrics");
-    await fetch(posted("/ann/carrier/run", origin), { headers: { "x-route": "/:tenant" } });
-    for (let i = 0; i < 20; i++) await fetch(posted(`/t${i}/carrier/run`, origin));
-    const prefixes = (await Promise.all(routes)).map((route) => route!.replace("/carrier/run", ""));
-    assert.deepEqual([...new Set(prefixes)], ["/:tenant", "/t0", "/t1", "/t2", "/t3", "/*"]);
-  } finally {
-    cut.closeAllConnections();
-    cut.close();
-    await node.stop();
-  }
+  const origin = `http://${at(await listening(cut))}`;
+  assert.equal(await routeOf(() => node.fetch(posted("/api/carrier/r%75n?a=1"))), "/api/carrier/run");
+  assert.equal(await routeOf(() => node.fetch(posted("/carrier/run"))), "/carrier/run");
+  assert.equal(await routeOf(() => node.fetch(posted("/api/carrier/fly"))), "/api/{service}/{message}");
+  assert.equal(await routeOf(() => node.fetch(posted("/a/b/c/d"))), undefined);
+  // Hono has removed the path of the mount; a route of the program makes a request of its own.
+  const run = (): Promise<Response> => node.fetch(posted("/carrier/run"));
+  assert.equal(await routeOf(run, undefined, "/api/carrier/run"), "/api/carrier/run");
+  assert.equal(await routeOf(run, "/hooks/:id", "/hooks/7"), "/hooks/:id");
+  assert.equal(await routeOf(() => node.admin(new Request("http://shop.example/admin/metrics"))), "/admin/metrics");
+  await fetch(posted("/ann/carrier/run", origin), { headers: { "x-route": "/:tenant" } });
+  for (let i = 0; i < 20; i++) await fetch(posted(`/t${i}/carrier/run`, origin));
+  const prefixes = (await Promise.all(routes)).map((route) => route!.replace("/carrier/run", ""));
+  assert.deepEqual([...new Set(prefixes)], ["/:tenant", "/t0", "/t1", "/t2", "/t3", "/*"]);
 });
 
 test("a key is an attribute, and no part of a route or of the name of a span", async () => {
   const keyed = app({ version: 1 }).keyed(() => new Counter());
-  const node = await startNode({ app: keyed, name: "by-key", data: join(directory, "keyed") });
+  const { node } = await started(keyed, { name: "by-key" });
   await node.client("ann@example.org").addLater(1);
   assert.equal(await routeOf(() => node.fetch(posted("/bob/add"))), "/{key}/add");
   assert.equal(await routeOf(() => node.fetch(posted("/bob/fly"))), "/{key}/{message}");
@@ -253,7 +236,7 @@ test("a key is an attribute, and no part of a route or of the name of a span", a
 });
 
 test("spans and routes name the kind of a key, and its parameters are attributes", async () => {
-  const node = await startNode({ app: deskApp(), name: "by-kind", data: join(directory, "kinds") });
+  const { node } = await started(deskApp(), { name: "by-kind" });
   const routes = {
     "/orgs/acme/tickets/1/create": "/orgs/{org}/tickets/{id}/create",
     "/tickets/acme/1/set": "/tickets/{org}/{id}/set",
@@ -287,13 +270,7 @@ test("a message that wakes its key has one span and one time under its name, and
     }
   }
   const tallies = app({ version: 1 }).keyed("tallies/:id", Tally);
-  await using node = await startNode({
-    app: tallies,
-    name: "tallies",
-    data: join(directory, "tallies"),
-    admin: at(),
-    onNote() {},
-  });
+  const { node } = await started(tallies, { name: "tallies", admin: at() });
   const { kernel } = nodeInternals(node);
   await node.client("tallies")("a").add();
   await until("the key sleeps", () => kernel.view.state.keyed!.size === 0);
@@ -313,7 +290,7 @@ const errorsOfSpans = (): string[] =>
     .map(({ name, attributes }) => `${name} ${attributes["error.type"]}`);
 
 test("a turn that waits for an erasure is no error", async () => {
-  await using node = await startNode({ app: deskApp(), name: "desk", data: join(directory, "erasure"), onNote() {} });
+  const { node } = await started(deskApp(), { name: "desk" });
   const acme = node.client("orgs")("acme");
   await acme.signUp();
   await acme.openMany(600);
@@ -344,8 +321,7 @@ test("the turn in which an async call fails is an error, unless the call refuses
       } catch {}
     }
   }
-  const data = join(directory, "late");
-  await using node = await startNode({ app: appOf({ late: Late }), name: "late", data, onNote() {} });
+  const { node } = await started(appOf({ late: Late }), { name: "late" });
   const late = node.client("late");
   exporter.reset();
   await assert.rejects(late.throws());

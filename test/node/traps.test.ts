@@ -3,15 +3,13 @@
  * URL, and likely mistakes are named when they are made. Method: real nodes in this process, in development, so that idle keys sleep.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync } from "node:fs";
-import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { browserClient } from "#maceken/browser/browser.js";
-import { app, type Deferred, list, type Messages, Service, startNode, watch } from "#maceken/index.js";
+import { app, type Deferred, list, type Messages, Service, watch } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { remainingJobsNote } from "#maceken/observe/state/remaining-jobs.js";
-import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { anyPort, started, urlOf } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 process.env["NODE_ENV"] = "development";
@@ -90,29 +88,22 @@ const desk = (version = 1) =>
     .keyed("orgs/:org/tickets/:id", Ticket);
 type DeskApp = ReturnType<typeof desk>;
 
-const root = scratchDirectory("traps");
-const newDirectory = (): string => mkdtempSync(join(root, "data-"));
-
-async function start(t: TestContext, program: DeskApp, more: object = {}) {
+async function start(program: DeskApp, more: object = {}) {
   const warnings: string[] = [];
-  const [port] = await freePorts(1);
-  const node = await startNode({
-    app: program,
+  const { node } = await started(program, {
     name: "desk",
-    data: newDirectory(),
-    http: `127.0.0.1:${port}`,
+    http: anyPort,
     followEdits: false,
     onNote: ({ level, message }) => void (level === "warn" && warnings.push(message)),
     ...more,
   });
-  t.after(() => node.stop());
   const { view } = nodeInternals(node).kernel;
   const sleep = (): Promise<void> => until("all keys sleep", () => view.keys.count().awake === 0);
-  return { node, view, warnings, sleep, url: `http://127.0.0.1:${port}` };
+  return { node, view, warnings, sleep, url: urlOf(node) };
 }
 
-test("a job that awaits an event is found, awake and asleep, until the program drops the event", async (t) => {
-  const { node, view, sleep } = await start(t, desk());
+test("a job that awaits an event is found, awake and asleep, until the program drops the event", async () => {
+  const { node, view, sleep } = await start(desk());
   assert.equal(remainingJobsNote(view), undefined);
   await node.client("inbox").file();
   await node.client("tickets")("acme", "1").file();
@@ -128,14 +119,14 @@ test("a job that awaits an event is found, awake and asleep, until the program d
   assert.equal(remainingJobsNote(view), undefined);
 });
 
-test("metrics count sleeping keys and their rows, and one that lists keys gets one warning", async (t) => {
+test("metrics count sleeping keys and their rows, and one that lists keys gets one warning", async () => {
   const program = desk().metrics({
     tickets: (_, counts) => counts.keys("tickets"),
     asking: (_, counts) => counts.rows("tickets.asking"),
     listed: (services) => Object.keys(services).length,
     own: (_, factor: unknown = 7) => factor as number,
   });
-  const { node, warnings, sleep, url } = await start(t, program);
+  const { node, warnings, sleep, url } = await start(program);
   const metrics = async (): Promise<string> => (await fetch(`${url}/metrics`)).text();
   await node.client("tickets")("acme", "1").file();
   await node.client("tickets")("rival", "2").tag();
@@ -146,8 +137,8 @@ test("metrics count sleeping keys and their rows, and one that lists keys gets o
   assert.match(warnings.at(-1)!, /^the metric listed reads keys/);
 });
 
-test("each likely mistake is named once, and the turn goes on", async (t) => {
-  const { node, warnings } = await start(t, desk(), { slowTurnMs: 0 });
+test("each likely mistake is named once, and the turn goes on", async () => {
+  const { node, warnings } = await start(desk(), { slowTurnMs: 0 });
   for (const id of ["1", "2"])
     for (const message of ["tag", "remind", "bill", "remove"] as const)
       await node.client("tickets")("acme", id)[message]();
@@ -161,10 +152,10 @@ test("each likely mistake is named once, and the turn goes on", async (t) => {
   for (const [at, pattern] of expected.entries()) assert.match(warnings[at]!, pattern);
 });
 
-test("takeBackFrom undoes only its version, and a takeBack with nothing to undo is reported", async (t) => {
-  const data = newDirectory();
+test("takeBackFrom undoes only its version, and a takeBack with nothing to undo is reported", async () => {
+  const data = scratchDirectory("traps");
   async function run(version: number, options: object = {}): Promise<string> {
-    const { node, warnings } = await start(t, desk(version), { data, ...options });
+    const { node, warnings } = await start(desk(version), { data, ...options });
     await node.stop();
     return warnings.join("\n");
   }
@@ -180,7 +171,7 @@ test("takeBackFrom undoes only its version, and a takeBack with nothing to undo 
 });
 
 test("with exactPaths a message has one URL, which the browser client learns or is given", async (t) => {
-  const { url } = await start(t, desk().http({ exactPaths: true, basePath: "/api" }));
+  const { url } = await start(desk().http({ exactPaths: true, basePath: "/api" }));
   const statuses = {
     "/api/orgs/acme/tickets/1/read": 200,
     "/api/orgs/a%40b/tickets/1/read": 200,

@@ -4,9 +4,10 @@ import { execFile, execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { app, effect, Service, startNode, type EffectContext, type Messages } from "maceken";
+import { app, effect, Service, type EffectContext, type Messages } from "maceken";
 import { repository } from "../lib/consumer-project.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
+import { appOf } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
 const command = join(repository, "dist/bundle/maceken.js");
@@ -38,10 +39,8 @@ class Job extends Service<typeof effects> {
 }
 
 test("the commands name the key of a job and its values, and no internal object", async () => {
-  const folder = scratchDirectory("jobs");
-  const data = join(folder, "data");
   const jobs = app({ version: 1 }).keyed("jobs/:id", Job).outside(effects);
-  const node = await startNode({ app: jobs, name: "a", data, onNote() {} });
+  const { node, data } = await started(jobs);
   const job = node.client("jobs")("north");
   await job.start();
   await until("the values have arrived", async () => (await job.progress()) === 3);
@@ -56,7 +55,7 @@ test("the commands name the key of a job and its values, and no internal object"
   assert.doesNotMatch(log, /EffectState|YieldedValues|\.promise/);
 });
 
-test("`log --last` shows no more turns than were asked for, although a job keeps adding turns", async (t) => {
+test("`log --last` shows no more turns than were asked for, although a job keeps adding turns", async () => {
   class Clock extends Service {
     ticks = 0;
     born(): void {
@@ -66,15 +65,7 @@ test("`log --last` shows no more turns than were asked for, although a job keeps
       this.ticks++;
     }
   }
-  const folder = scratchDirectory("jobs");
-  const data = join(folder, "data");
-  const node = await startNode({
-    app: app({ version: 1 }).service("clock", () => new Clock()),
-    name: "a",
-    data,
-    onNote() {},
-  });
-  t.after(() => node.stop());
+  const { data } = await started(appOf({ clock: Clock }));
   const { stdout } = await promisify(execFile)(process.execPath, [command, "log", data, "--last", "1", "--json"]);
   assert.equal(stdout.trim().split("\n").length, 1);
 });

@@ -1,12 +1,12 @@
 /** Goal: a slow reader of a running node's turns gets each of them, or is told which are gone. Method: a real node that takes a snapshot in mid-read. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, type Messages, Service, startNode } from "#maceken/index.js";
+import { app, type Messages, Service } from "#maceken/index.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { requireDirectory } from "#maceken/observe/log/read-directory.js";
 import { streamTurns } from "#maceken/observe/log/read-turns.js";
-import { removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { started } from "../lib/started-node.ts";
 
 class Board extends Service {
   static readonly messages: Messages<Board> = { write: true };
@@ -18,10 +18,8 @@ class Board extends Service {
 const office = app({ version: 1 }).service("board", () => new Board());
 
 for (const historyQuotaBytes of [0, 2 ** 30])
-  test(`a snapshot replaces the turns that are being read, with ${historyQuotaBytes} bytes of history`, async (t) => {
-    const data = temporaryDirectory("stream");
-    const node = await startNode({ app: office, name: "a", data, audit: "off", historyQuotaBytes });
-    t.after(() => node.stop().then(() => removeDirectory(data)));
+  test(`a snapshot replaces the turns that are being read, with ${historyQuotaBytes} bytes of history`, async () => {
+    const { node, data } = await started(office, { audit: "off", historyQuotaBytes });
     const { driver, kernel } = nodeInternals(node);
     const write = async (count: number): Promise<void> => {
       for (let i = 0; i < count; i++) await node.client("board").write(i);

@@ -4,6 +4,7 @@ import { spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { repository, writeFiles } from "../lib/consumer-project.ts";
+import { post as postTo } from "../lib/post.ts";
 import { Started } from "../lib/started.ts";
 import { until } from "../lib/until.ts";
 import { type PackageManager, Project } from "./package-managers.ts";
@@ -124,6 +125,5 @@ function asLocked(name: string): string {
 }
 
 export function post(port: number, path: string, body: unknown): Promise<Response> {
-  const headers = { "content-type": "application/json" };
-  return fetch(`http://127.0.0.1:${port}/${path}`, { method: "POST", headers, body: JSON.stringify(body) });
+  return postTo(`http://127.0.0.1:${port}/${path}`, body);
 }

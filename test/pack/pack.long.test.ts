@@ -18,6 +18,7 @@ import {
   type Tarball,
 } from "../lib/consumer-project.ts";
 import { codeBlocks, links, modules } from "../lib/markdown.ts";
+import { post } from "../lib/post.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const startMs = 90_000;
@@ -223,8 +224,6 @@ describe("the tutorial's services, installed", () => {
     const options = ["--name", "shown", "--data", "data/shown", "--http", "127.0.0.1:0", "--admin", "127.0.0.1:0"];
     process.env["NODE_OPTIONS"] = "--import ./tracing.mjs";
     const cards = await run("cards.ts", ...options).finally(() => delete process.env["NODE_OPTIONS"]);
-    const post = (url: string, body: string): Promise<Response> =>
-      fetch(url, { method: "POST", headers: { "content-type": "application/json" }, body });
     await post(`http://127.0.0.1:${cards.http.port}/cards/load`, '["anna", 100]');
     const admin = `http://127.0.0.1:${cards.admin!.port}`;
     assert.match(await (await fetch(admin)).text(), /^<!doctype html>[^]*MaceKen/i);

@@ -92,8 +92,8 @@ test("the limit of waiting requests refuses only the owner that has filled it, a
   );
 });
 
-test("the answer to a small tenant leaves before the next scan begins", async (t) => {
-  const { node } = await run(t, scanned("0.7"));
+test("the answer to a small tenant leaves before the next scan begins", async () => {
+  const { node } = await run(scanned("0.7"));
   const orgs = node.client("orgs");
   const scans = range(8).map(() => orgs("big").scan("big", 15));
   await scans[1];
@@ -104,7 +104,7 @@ test("the answer to a small tenant leaves before the next scan begins", async (t
 });
 
 test("a tenant's first live answer waits for none of another tenant's slow queries", async (t) => {
-  const { url } = await run(t, scanned("0.6"));
+  const { url } = await run(scanned("0.6"));
   const listen = (tenant: string, id: number, ms: number) =>
     events(t, `${url}/orgs/${tenant}/seats/${id}/scan?args=["${tenant}",${ms}]`);
   await hears(await listen("big", 0, 500), "big");

@@ -12,7 +12,7 @@ import { readMessageValue } from "#maceken/codec/message-reader.js";
 import { writeMessageValue } from "#maceken/codec/message-writer.js";
 import { Reader } from "#maceken/codec/reader.js";
 import { Writer } from "#maceken/codec/writer.js";
-import { app, client, effect, type Messages, peer, Service, startNode } from "#maceken/index.js";
+import { app, client, effect, type Messages, peer, Service } from "#maceken/index.js";
 import { always, call, simulate, world } from "#maceken/sim/sim.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { valueInCode } from "#maceken/testing/value-in-code.js";
@@ -21,6 +21,7 @@ import type { Temporal as Types } from "temporal-polyfill";
 import { HeapHarness } from "../lib/heap-harness.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Relay, script, Scripted } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 import { TestWorld } from "../lib/test-world.ts";
 import { watchKernels } from "../keys/sleep/watched-kernels.ts";
 import { describeAll, needsTemporal, samples, Temporal } from "./samples.ts";
@@ -119,7 +120,7 @@ test("the clients of a real node send and receive them", needsTemporal, async ()
   const data = scratchDirectory("temporal");
   const minute = Temporal.Duration.from({ minutes: 1 });
   const options = { name: "b", data, http: "127.0.0.1:0", slowTurnMs: minute, keepAnswers: minute };
-  await using node = await startNode({ app: appOf({ echo: Echo }), ...options });
+  const { node } = await started(appOf({ echo: Echo }), options);
   const overHttp = client<Echo>(`http://127.0.0.1:${node.address.http!.port}/echo`, { deadlineMs: minute });
   for (const echo of [node.client("echo"), overHttp])
     assert.deepEqual(describeAll(await echo.echo(samples())), describeAll(samples()));

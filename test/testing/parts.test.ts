@@ -6,11 +6,12 @@ import assert from "node:assert/strict";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import { app, partOf, ref, Service, startNode, type Messages } from "maceken";
+import { app, partOf, ref, Service, type Messages } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { Store } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 
 const effects = { mail: async ([_to]: [string]): Promise<void> => {} };
 
@@ -269,7 +270,7 @@ describe("only with parts", () => {
 
   test("the data of production bring their parts", async () => {
     const data = join(folder, "carts");
-    const node = await startNode({ app: carts, name: "carts", data, parts: 2 });
+    const { node } = await started(carts, { name: "carts", data, parts: 2 });
     await node.client(near).give(far, "apples");
     await node.stop();
     await using system = await startSystem({ carts }, { from: { carts: data } });
@@ -283,7 +284,7 @@ describe("only with parts", () => {
   test("data whose parts end at different moments are refused", async () => {
     const [data, older] = [join(folder, "uneven"), join(folder, "older")];
     for (const item of ["apples", "pears"]) {
-      const node = await startNode({ app: carts, name: "carts", data, parts: 2 });
+      const { node } = await started(carts, { name: "carts", data, parts: 2 });
       await node.client(near).give(far, item);
       await node.stop();
       if (item === "apples") cpSync(data, older, { recursive: true });

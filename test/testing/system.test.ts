@@ -10,6 +10,7 @@ import { app, effect, startNode, type MaceKenError } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { started } from "../lib/started-node.ts";
 import { halls, hallWith } from "./hall.ts";
 import hallBefore, { halls as hallsBefore } from "./hall.v1.ts";
 import { ann as user, carts, orders, ordersOf, stock } from "./shop.ts";
@@ -79,7 +80,7 @@ describe("a shop", () => {
 
   test("an order placed under version 1 expires under version 2, with stock of production", async () => {
     const data = join(folder, "monday");
-    const node = await startNode({ app: stock, name: "stock", data });
+    const { node } = await started(stock, { name: "stock", data });
     await node.client("stock").add(5);
     await node.stop();
     await using before = await startSystem({ orders, stock }, { from: { stock: data } });

@@ -6,12 +6,11 @@ import assert from "node:assert/strict";
 import { connect, createServer, type Server } from "node:net";
 import { after, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { startNode } from "#maceken/index.js";
 import { BodyMemory } from "#maceken/node/http/http-body.js";
 import { defaultHttpLimits } from "#maceken/node/http/http-limits.js";
 import { startHttpServer, type HttpServer } from "#maceken/node/server/http-server.js";
-import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Idle } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
 
 /** Two addresses of this machine, where there is no IPv6 as well. */
 const two = ["127.0.0.1", "127.0.0.2"];
@@ -62,14 +61,7 @@ test("a node that listens on a name is reached at both of its addresses, by peer
   skip,
 }, async (t) => {
   serveName(t, two);
-  const data = scratchDirectory("listen");
-  const node = await startNode({
-    app: appOf({ idle: Idle }),
-    name: "here",
-    data,
-    listen: "here.test:0",
-    http: "here.test:0",
-  });
+  const { node } = await started(appOf({ idle: Idle }), { name: "here", listen: "here.test:0", http: "here.test:0" });
   const { listen, http } = node.address;
   assert.deepEqual([listen!.host, http!.host], ["here.test", two[0]]);
   const reached = (): Promise<boolean[]> =>

@@ -7,15 +7,15 @@ import assert from "node:assert/strict";
 import type { LookupAddress } from "node:dns";
 import { createServer } from "node:http";
 import { isIP } from "node:net";
-import { join } from "node:path";
 import { after, test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { client, startNode } from "#maceken/index.js";
+import { client } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { freePorts } from "../lib/free-ports.ts";
 import { failureText, rememberingLookup } from "#maceken/transport/host-lookup.js";
-import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Idle } from "../lib/services.ts";
+import { started } from "../lib/started-node.ts";
+import { until } from "../lib/until.ts";
 
 interface Names {
   asked: number;
@@ -123,7 +123,6 @@ test("a client gives up a name that nobody knows after two seconds, whatever its
 });
 
 test("a node that dials a peer which is away asks for its name now and then, and says why it cannot be reached", async (t) => {
-  const data = scratchDirectory("names");
   const [unused] = await freePorts(1);
   for (const [addresses, reason] of [
     [[], /getaddrinfo ENOTFOUND stock\.test/],
@@ -132,14 +131,12 @@ test("a node that dials a peer which is away asks for its name now and then, and
     const names = serveNames(t, [...addresses]);
     const notes: string[] = [];
     const begunMs = performance.now();
-    const node = await startNode({
-      app: appOf({ idle: Idle }),
+    const { node } = await started(appOf({ idle: Idle }), {
       name: "orders",
-      data: join(data, String(addresses.length)),
       peers: { stock: `stock.test:${unused}` },
       onNote: ({ message }) => notes.push(message),
     });
-    while (!notes.some((note) => note.startsWith("stock cannot be reached"))) await delay(20);
+    await until("the note", () => notes.some((note) => note.startsWith("stock cannot be reached")));
     const reach = nodeInternals(node).kernel.view.peers.reachOf("stock");
     await node.stop();
     assert.match(notes.find((note) => note.startsWith("stock cannot be reached"))!, reason);

@@ -8,7 +8,7 @@ import { request } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { call, type Started } from "../../lib/harness.ts";
+import { call, type Started, runArgs } from "../../lib/harness.ts";
 import { about, Adders, countersApp } from "../../cli/run-parts.ts";
 import { until } from "../../lib/until.ts";
 import { keys, runs, storedKey, Versions } from "./app.ts";
@@ -224,18 +224,7 @@ test("a part refuses another version that comes from a file which is not kept", 
   const read = 'Number(process.getBuiltinModule("node:fs").readFileSync("version", "utf8"))';
   folder.write("1/counters.ts", countersApp(1).replace("{ version: 1 }", `{ version: ${read} }`));
   folder.write("version", "1");
-  const parent = folder.start([
-    "run",
-    "1/counters.ts",
-    "--name",
-    "counters",
-    "--data",
-    "data",
-    "--parts",
-    "2",
-    "--http",
-    "0",
-  ]);
+  const parent = folder.start(runArgs("1/counters.ts", "counters", "data", "--parts", "2"));
   const url = await parent.url();
   const { pid } = await about(url, keys[1]!);
   folder.write("version", "2");

@@ -10,6 +10,7 @@ import { partOf, ref, startNode } from "maceken";
 import { manifestName, unfinishedName } from "#maceken/log/disk/manifest.js";
 import { call } from "../../lib/harness.ts";
 import { freePorts } from "../../lib/free-ports.ts";
+import { post } from "../../lib/post.ts";
 import { findPostgres, PostgresServer } from "../../lib/postgres.ts";
 import { appOf, script, Scripted } from "../../lib/services.ts";
 import { until } from "../../lib/until.ts";
@@ -43,12 +44,9 @@ test("named services, sessions of clients and peers go on", async (t) => {
   const [port] = await freePorts(1);
   const options = { listen: `127.0.0.1:${port}`, peers: { caller: "" }, http: "127.0.0.1:0" };
   const inSession = async (node: Accounts, key: string, number: number): Promise<unknown> => {
-    const headers = {
-      "content-type": "application/json",
-      "maceken-session": `session ${number} ${number === 1 ? 0 : 1}`,
-    };
+    const headers = { "maceken-session": `session ${number} ${number === 1 ? 0 : 1}` };
     const url = `http://127.0.0.1:${node.address.http!.port}/${encodeURIComponent(key)}/add`;
-    const body = await (await fetch(url, { method: "POST", headers, body: "[10]" })).json();
+    const body = await (await post(url, [10], headers)).json();
     return typeof body === "number" ? body : /MK_\w+/.exec(JSON.stringify(body))?.[0];
   };
   const services = [...keys, "total"];

@@ -2,7 +2,7 @@
  * The kept sources of a release (test/fixtures/make-sources.ts), laid over a packed package. To its tests this looks like their repository after a
  * build, but `maceken`, `#maceken/…` and the command all lead to the published files of that package.
  */
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -11,6 +11,7 @@ import { type Ended, Started } from "../../lib/harness.ts";
 import type { Plan, Release, Verdict } from "../../fixtures/releases.ts";
 import { repository } from "../../lib/consumer-project.ts";
 import { seed } from "../../lib/seed.ts";
+import { spawnPiped } from "../../lib/started.ts";
 
 const preload = new URL("preload.mjs", import.meta.url).href;
 const entry = fileURLToPath(new URL("entry.mjs", import.meta.url));
@@ -125,14 +126,9 @@ export class SourceTree {
 
   #node(args: readonly string[], moreEnv: Record<string, string> = {}): Promise<Ended> {
     // The tests report to us and not to the runner of this process, and they search with their usual effort.
-    const { NODE_TEST_CONTEXT: _context, MACEKEN_EFFORT: _effort, ...env } = process.env;
-    const child = spawn(process.execPath, ["--single-threaded-gc", ...args], {
-      cwd: this.directory,
-      env: { ...env, ...moreEnv },
-      stdio: ["ignore", "pipe", "pipe"],
-      timeout: timeoutMs,
-    });
-    return new Started(child).ended;
+    const env = { NODE_TEST_CONTEXT: undefined, MACEKEN_EFFORT: undefined, ...moreEnv };
+    const command = [process.execPath, "--single-threaded-gc", ...args];
+    return new Started(spawnPiped(command, { cwd: this.directory, env, timeout: timeoutMs })).ended;
   }
 
   #readJson(file: string): any {

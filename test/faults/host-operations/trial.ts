@@ -2,7 +2,6 @@
  * One trial: a real node on a real directory, told to enter lines, through two runs of which one has a disk that fails at one operation;
  * then a third run without faults, in which everything that was ever answered must be there, once and in its place.
  */
-import { spawn } from "node:child_process";
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,6 +9,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { Started } from "../../lib/harness.ts";
+import { post } from "../../lib/post.ts";
+import { spawnPiped } from "../../lib/started.ts";
 import { mayStop } from "./outcomes.ts";
 import { faultyFileSystemVariable, type FaultReport, type FaultyFileSystem } from "../../lib/faulty-file-system.ts";
 
@@ -95,30 +96,10 @@ export async function runTrial(
 }
 
 export function start(data: string, faults: FaultyFileSystem, prefix: readonly string[] = []): Started {
-  const command = [
-    ...prefix,
-    process.execPath,
-    "--import",
-    "maceken/register",
-    "--import",
-    preload,
-    main,
-    "run",
-    appFile,
-    "--name",
-    "ledger",
-    "--data",
-    data,
-    "--http",
-    "0",
-  ];
-  return new Started(
-    spawn(command[0]!, command.slice(1), {
-      cwd: root,
-      stdio: ["ignore", "pipe", "pipe"],
-      env: { ...process.env, [faultyFileSystemVariable]: JSON.stringify(faults) },
-    }),
-  );
+  const program = [process.execPath, "--import", "maceken/register", "--import", preload, main];
+  const args = ["run", appFile, "--name", "ledger", "--data", data, "--http", "0"];
+  const env = { [faultyFileSystemVariable]: JSON.stringify(faults) };
+  return new Started(spawnPiped([...prefix, ...program, ...args], { cwd: root, env }));
 }
 
 async function urlOf(node: Started, withinMs = 30_000): Promise<string | undefined> {
@@ -162,13 +143,8 @@ async function load(
 
 export async function enter(url: string, line: string, withinMs = patienceMs): Promise<number | undefined> {
   try {
-    const headers = { "content-type": "application/json", "idempotency-key": line, connection: "close" };
-    const response = await fetch(`${url}/ledger/enter`, {
-      method: "POST",
-      headers,
-      body: JSON.stringify([line, filler]),
-      signal: AbortSignal.timeout(withinMs),
-    });
+    const headers = { "idempotency-key": line, connection: "close" };
+    const response = await post(`${url}/ledger/enter`, [line, filler], headers, withinMs);
     const body: unknown = await response.json();
     return response.status === 200 ? (body as number) : undefined;
   } catch {
@@ -225,11 +201,7 @@ async function check(
 
 async function entries(url: string): Promise<{ lines: string[]; posted: number }> {
   for (;;) {
-    const response = await fetch(`${url}/ledger/entries`, {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: "[]",
-    });
+    const response = await post(`${url}/ledger/entries`);
     const state = (await response.json()) as { lines: string[]; posted: number };
     if (state.posted === state.lines.length) return state;
     await delay(10);

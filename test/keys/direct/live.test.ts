@@ -61,7 +61,7 @@ const blog = app({ version: 1, parts: false })
 
 for (const tags of ["a", ["a", "b"]])
   test(`stacked live pages lose and repeat no row, in ${typeof tags === "string" ? "one group" : "several groups"}`, async (t) => {
-    const { node, url } = await run(t, blog);
+    const { node, url } = await run(blog);
     const posts = node.client("posts");
     const add = (...ids: number[]) => Promise.all(ids.map((id, at) => posts(`${id}`).set(tags[at % tags.length]!)));
     await add(20, 40, 60, 80, 100);
@@ -81,7 +81,7 @@ for (const tags of ["a", ["a", "b"]])
   });
 
 test("a live join follows the lists that its callees have read", async (t) => {
-  const { node, url } = await run(t, blog);
+  const { node, url } = await run(blog);
   const count = listened(t, browserClient<typeof blog>(url).site.show.live("1", true));
   await shows(count, "unknown");
   await node.client("posts")("1").set("a");
@@ -103,9 +103,9 @@ function standbyOf(definition: unknown, data: string, key: string) {
   return { reads, follower };
 }
 
-test("a standby gives no answer to a join, even if the handler catches the error, so that its caller gets 503", async (t) => {
+test("a standby gives no answer to a join, even if the handler catches the error, so that its caller gets 503", async () => {
   const data = dataFolder();
-  const { node } = await run(t, blog, data);
+  const { node } = await run(blog, data);
   await node.client("posts")("1").set("a");
   const { reads } = standbyOf(blog, data, node.key);
   const show = (service: string, ...args: unknown[]) =>
@@ -136,10 +136,10 @@ class Wallet extends Service {
   }
 }
 
-test("each read of a standby sees volatile fields on which `restarted()` has run once", async (t) => {
+test("each read of a standby sees volatile fields on which `restarted()` has run once", async () => {
   const wallets = app({ version: 1 }).keyed("wallets/:id", Wallet, { sleep: false });
   const data = dataFolder();
-  const { node } = await run(t, wallets, data);
+  const { node } = await run(wallets, data);
   const ids = ["quiet", "storing"];
   const add = () => Promise.all(ids.map((id) => node.client("wallets")(id).add(100)));
   await add();

@@ -1,19 +1,18 @@
 /** Goal: direct calls work with live queries, traces and peers. Method: real nodes in this process, and the simulator. */
 import assert from "node:assert/strict";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { context, SpanStatusCode, trace } from "@opentelemetry/api";
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-base";
-import { app, direct, type Messages, ref, Rejection, Service, startNode } from "#maceken/index.js";
+import { app, direct, type Messages, ref, Rejection, Service } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
-import { scratch } from "../../cluster/carts.ts";
+import { started } from "../../lib/started-node.ts";
 import { type Box, boxes, codeOf, Item, item, numberOf, owner } from "./boxes.ts";
 
-async function startReal(t: TestContext) {
-  const { data, keep } = scratch(t);
-  const node = keep(await startNode({ app: boxes({ parts: false }), name: "n", data, onNote() {} }));
+async function startReal() {
+  const { node } = await started(boxes({ parts: false }), { name: "n" });
   const run = (code: () => unknown) => node.client("desk").run(numberOf(code));
   await run(() => [owner().make(), ...["1", "2", "3"].map((id) => item(id).make())]);
   return { node, run };
@@ -24,8 +23,8 @@ const fail = (box: Box) => {
   throw new Rejection("no");
 };
 
-test("a live join runs again when a key changes that it has called, and for no other", async (t) => {
-  const { node, run } = await startReal(t);
+test("a live join runs again when a key changes that it has called, and for no other", async () => {
+  const { node, run } = await startReal();
   await run(() => owner("b").make());
   const join = numberOf(() => [item("1").read((box) => box.count), codeOf(() => item("missing").read(() => 0))]);
   const notifies = async (change: () => unknown) => {
@@ -46,7 +45,7 @@ test("a trace has one span for each writing call, however often the turn has run
   trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));
   context.setGlobalContextManager(new AsyncLocalStorageContextManager());
   t.after(() => [trace.disable(), context.disable()]);
-  const { run } = await startReal(t);
+  const { run } = await startReal();
   exporter.reset();
   await run(() => {
     item("1").run(() => [direct(Item, "a", "2").add(1), item("3").read(() => 0)]);

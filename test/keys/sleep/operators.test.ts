@@ -3,8 +3,7 @@
  * development mode, whose keys sleep whenever it is idle, is asked as the dashboard asks it.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Spool } from "#maceken/cli/operate/spool.js";
@@ -16,12 +15,13 @@ import { findAsleep } from "#maceken/node/operators/find-stored.js";
 import { Hits } from "#maceken/observe/state/hits.js";
 import { call } from "../../lib/harness.ts";
 import { scratchDirectory } from "../../lib/scratch.ts";
+import { started } from "../../lib/started-node.ts";
 import { until } from "../../lib/until.ts";
 import { Order, shopOfVersion } from "./operated-app.ts";
 import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
 
 process.env["NODE_ENV"] = "development";
-const data = mkdtempSync(join(tmpdir(), "maceken-sleep-"));
+const data = scratchDirectory("sleep");
 const start = (version: number) =>
   startNode({
     app: shopOfVersion(version),
@@ -69,10 +69,7 @@ describe("a node whose keys sleep", () => {
     for (const id of [2, 3, 4]) await post(`/orders/${id}/remind`, 30);
     await untilAwake(0);
   });
-  after(async () => {
-    await node.stop();
-    rmSync(data, { recursive: true });
-  });
+  after(() => node.stop());
 
   test("the released gauges and the overview count the work of sleeping keys", async () => {
     const names = ['keys{kind="orders"}', "keys_asleep", "keys_awake", "timers", "suspended_calls"];
@@ -179,8 +176,7 @@ describe("a node whose keys sleep", () => {
   });
 
   test("the keys of a kind share one notice for a slow handler, and one for stuck calls", async () => {
-    const folder = scratchDirectory("sleep");
-    await using other = await startNode({ app: shopOfVersion(1), name: "shop", data: folder, onNote() {} });
+    const { node: other } = await started(shopOfVersion(1), { name: "shop" });
     const { view } = nodeInternals(other).kernel;
     for (let id = 1; id <= 25; id++) {
       await other.client("orders")(`${id}`).place("bolts", id);

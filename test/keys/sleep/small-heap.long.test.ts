@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { call, Folder, type Started } from "../../lib/harness.ts";
+import { call, Folder, type Started, runArgs } from "../../lib/harness.ts";
 import { until } from "../../lib/until.ts";
 
 /** The objects of the module leave the state and come back much later, so a reader must not drop them in between. */
@@ -53,21 +53,7 @@ for (const parts of [1, 2])
     folder.write("shop.ts", program);
     const up = (data: string, ...options: string[]): Started =>
       folder.start(
-        [
-          "run",
-          "shop.ts",
-          "--name",
-          "shop",
-          "--data",
-          data,
-          "--http",
-          "0",
-          "--parts",
-          String(parts),
-          "--audit",
-          "rolling",
-          ...options,
-        ],
+        runArgs("shop.ts", "shop", data, "--parts", String(parts), "--audit", "rolling", ...options),
         smallHeap,
       );
     const output = async (...args: string[]): Promise<string> => {

@@ -1,36 +1,31 @@
 /** Goal: `defaults` holds over HTTP, in parts and across a deployment, and the dry run lists what it changes. Method: real nodes in this process. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { browserClient } from "#maceken/browser/browser.js";
 import { changedDefaultRows } from "#maceken/cli/upgrade/changed-defaults.js";
 import { mergeTrials } from "#maceken/cli/upgrade/merge-trials.js";
 import { tryUpgrade } from "#maceken/cli/upgrade/try-upgrade.js";
-import { client, startNode } from "#maceken/index.js";
+import { client } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { scratchDirectory } from "../../lib/scratch.ts";
+import { anyPort, started } from "../../lib/started-node.ts";
 import { until } from "../../lib/until.ts";
 import { shopWith, signals, type Till } from "./shop.ts";
-
-const root = scratchDirectory("defaults");
 
 type Shop = ReturnType<typeof shopWith>;
 const [old, now] = [shopWith(undefined), shopWith("0.6")];
 
 async function start(app: Shop, options: { data?: string; parts?: number; awakeMemoryBytes?: number } = {}) {
-  const { data = mkdtempSync(join(root, "data-")) } = options;
-  const node = await startNode({ app, name: "shop", http: "127.0.0.1:0", onNote() {}, ...options, data });
-  const url = `http://127.0.0.1:${node.address.http!.port}`;
+  const run = await started(app, { name: "shop", http: anyPort, ...options });
   /** Returns the answer, or the status of an error. */
   const post = async (path: string, args: unknown[] = [], more: object = {}): Promise<unknown> => {
-    const headers = { "content-type": "application/json", ...more };
-    const response = await fetch(`${url}/${path}`, { method: "POST", headers, body: JSON.stringify(args) });
-    const answer: unknown = await response.json();
-    return response.ok ? answer : response.status;
+    const { status, body } = await run.post(`/${path}`, args, more);
+    return status === 200 ? body : status;
   };
-  const { view } = nodeInternals(node).kernel;
-  return { url, data, post, view, page: browserClient<Shop>(url), [Symbol.asyncDispose]: () => node.stop() };
+  const { view } = nodeInternals(run.node).kernel;
+  return { ...run, post, view, page: browserClient<Shop>(run.url) };
 }
 
 test("paths are exact, an unfit answer is undone, and a plain effect is cancelled", async () => {
@@ -117,7 +112,7 @@ test("an argument that a page skips gets its default, in calls and live queries 
 });
 
 test("a request is recognised when an old or a new page repeats it after the setting has changed", async () => {
-  const data = mkdtempSync(join(root, "data-"));
+  const data = scratchDirectory("defaults");
   const answers = ["null tea", "1 tea", "null tea"];
   for (const [round, shop] of [old, now, old].entries()) {
     await using node = await start(shop, { data });
@@ -130,7 +125,7 @@ test("a request is recognised when an old or a new page repeats it after the set
 });
 
 test("the dry run lists what the setting changes for this app, in both directions", async () => {
-  const data = mkdtempSync(join(root, "data-"));
+  const data = scratchDirectory("defaults");
   const run = async (shop: Shop) => (await start(shop, { data, parts: 2 }))[Symbol.asyncDispose]();
   const tryOut = (shop: Shop) =>
     mergeTrials(["part-0", "part-1"].map((part) => tryUpgrade(join(data, part), shop as never, { takesBack: false })))
