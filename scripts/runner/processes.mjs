@@ -25,8 +25,15 @@ const slowest = [
   "test/kernel-checking/crashpoints.long.test.ts",
   "test/database/postgres.long.test.ts",
 ];
-// The first measures the memory of its own process.
-const isAlone = (file) => file === "test/node/http-hostile.test.ts" || isLong(file);
+const alone = [
+  // It measures the memory of its own process.
+  "test/node/http-hostile.test.ts",
+  // These set NODE_ENV while they load, which would put the keys of other files' nodes to sleep.
+  "test/keys/sleep/operators.test.ts",
+  "test/node/erased-names.test.ts",
+  "test/node/traps.test.ts",
+];
+const isAlone = (file) => alone.includes(file) || isLong(file);
 
 /** Returns the files of each process, in the order in which the processes begin. */
 export function groupsOf(files) {
