@@ -54,3 +54,13 @@ export function firstItems<T>(
   for (const item of items) if (counts(item)) found.add(item);
   return { first: found.first, count: found.count };
 }
+
+/** The first `max` items, in their order. It reads no further one. `max` is at least 1. */
+export function takeFirst<T>(items: Iterable<T>, max: number): T[] {
+  const first: T[] = [];
+  for (const item of items) {
+    first.push(item);
+    if (first.length === max) break;
+  }
+  return first;
+}

@@ -16,11 +16,18 @@ import { isYielding } from "../service/effect.ts";
 import { AspectWatcher } from "../turn/running/aspects.ts";
 import { causeOf, type LostCalls } from "../turn/running/async-turn.ts";
 import { wakeOnTrial, type WakingTrial } from "./start/waking-trial.ts";
-import { contextOfInput, handlerOf, requestOf, traceOfInput, type TurnInput } from "../turn/contract/turn-input.ts";
+import {
+  contextOfInput,
+  handlerOf,
+  requestOf,
+  traceOfInput,
+  type TurnInput,
+  type SystemInput,
+} from "../turn/contract/turn-input.ts";
 import { InputRunner } from "./input-runner.ts";
 import { KeyedServices } from "../keys/life/keyed-services.ts";
 import { AdvanceIndexes } from "./start/advance-indexes.ts";
-import { finishKeys } from "./start/keys-at-start.ts";
+import { finishKeys, declareHistories } from "./start/keys-at-start.ts";
 import { GroupCensus } from "../lists/group-census.ts";
 import type { SleeperCopy } from "../lists/lists.ts";
 import { findDuplicate, finishEntered } from "../keys/life/finishing.ts";
@@ -50,6 +57,9 @@ import { InputConsumer } from "./input-consumer.ts";
 import { TurnLifecycle } from "./lifecycle.ts";
 import type { ParkOptions, TurnOptions } from "../turn/contract/turn-options.ts";
 import { type AssertionFailure, assertionPolicy } from "../base/assert.ts";
+import { HistoryRecorder } from "./history-recorder.ts";
+import { storedKinds } from "../keys/view/key-view.ts";
+import { indexServiceNames } from "../turn/state/service-table.ts";
 
 /** `lost`: the suspended calls that have failed, and must end before the input can be consumed. */
 type TriedTurn = TurnResult & { readonly lost?: LostCalls | undefined };
@@ -76,6 +86,8 @@ export class TurnExecutor {
   readonly sorted: SortedStore;
   #sleepersWithoutApp: Sleepers | undefined;
   readonly facts: InputFacts;
+  /** Undefined if no kind keeps histories. */
+  readonly histories: HistoryRecorder | undefined;
   readonly #turns: TurnLifecycle;
   readonly #inputs: InputRunner;
   readonly #consumer: InputConsumer;
@@ -106,6 +118,8 @@ export class TurnExecutor {
         this.replies.to(call) !== undefined || (this.state.sleep !== undefined && this.sleepers.mayWaitFor(call)),
     };
     this.facts = new InputFacts(this.#host, app, this.#keyed, this.replies, () => this.sleepers);
+    this.histories =
+      app.kinds.hasHistories && ports.recordsHistories ? new HistoryRecorder(this, app.kinds) : undefined;
     this.#turns = new TurnLifecycle(this.#host, this.#aspects, this.#keyed, this.replies);
     this.#inputs = new InputRunner(heap, ports, this.replies, this.#keyed, this.facts, app);
     this.#consumer = new InputConsumer(this, this.#turns, this.#inputs, this.#keyed);
@@ -231,7 +245,7 @@ export class TurnExecutor {
     const { input, clock, runs } = job;
     for (;;) {
       const turn = this.#turns.begin(this.state, this.facts.senderOf(input), clock, lost, runs);
-      const result = this.#runOnce(turn, job, lost !== undefined);
+      const result = this.#runOnce(turn, job, lost);
       if (result?.kind === "committed" || result?.kind === "read") return result;
       runs.prepareNextRun(!turn.isRepeatable);
       if (result !== undefined) return result;
@@ -239,12 +253,19 @@ export class TurnExecutor {
   }
 
   /** Undefined if the turn was undone, and has to run again at once. */
-  #runOnce(turn: ActiveTurn, { input, writer, clock, options }: Job, hasLostCalls: boolean): TriedTurn | undefined {
+  #runOnce(
+    turn: ActiveTurn,
+    { input, writer, clock, options }: Job,
+    lost: LostCalls | undefined,
+  ): TriedTurn | undefined {
     if (this.#host.isFair) turn.code.runFor(this.facts.serviceFor(input));
     const settledCall = this.replies.callSettledBy(input);
     if (input.kind !== "system") this.#heap.growth.room = this.#room;
     try {
-      if (hasLostCalls) turn.work.endLost();
+      this.histories?.begin(turn, input, lost);
+      const lacksRoom = turn.history !== undefined && input.kind !== "system" && this.sorted.bufferUse >= 1;
+      if (lacksRoom) this.#keyed!.opener.requireRoom(turn);
+      if (lost !== undefined) turn.work.endLost();
       const failure = this.#inputs.run(turn, input, settledCall);
       throwIfAborted();
       if (turn.runs.runsAgain) return this.#undone(turn, input, undefined);
@@ -259,6 +280,7 @@ export class TurnExecutor {
       if (leftPromises().length > 0) endObsoleteEffects(turn, this.#app);
       settleWork(turn, this.#keyed?.indexes);
       if (this.#keyed !== undefined) finishEntered(turn, this.#keyed.indexes, this.#heap);
+      this.histories?.finish(turn);
       return this.#turns.commit(turn, writer, options.mustRecord, settledCall);
     } catch (thrown) {
       return this.#undone(turn, input, thrown);
@@ -312,12 +334,16 @@ export class TurnExecutor {
   }
 
   /** A system turn of a node that does not run: no code of the program is loaded. */
-  runStopped(run: () => void, writer: Writer, clock: TurnClock): DoneTurn {
+  runStopped(input: SystemInput, writer: Writer, clock: TurnClock): DoneTurn {
+    const histories = input.action && this.state.keyHistories && new HistoryRecorder(this, storedKinds(this.state));
+    if (histories !== undefined) indexServiceNames(this.state);
     const turn = this.#turns.begin(this.state, { kind: "self" }, clock);
     try {
-      run();
+      histories?.begin(turn, input);
+      input.run();
       if (hasAsyncWork()) resumeAfterStart(turn);
       settleWork(turn);
+      histories?.finish(turn);
       return this.#turns.commit(turn, writer, false);
     } finally {
       this.#turns.end();
@@ -371,6 +397,7 @@ export class TurnExecutor {
     const turn = this.#turns.begin(state, { kind: "birth" }, clock);
     try {
       run(turn);
+      if (this.#ports.recordsHistories) declareHistories(state, this.#app.kinds, turn.now);
       if (hasAsyncWork()) {
         turn.work.run();
         turn.work.requireCaught();

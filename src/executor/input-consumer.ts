@@ -34,12 +34,14 @@ import type { TurnLifecycle } from "./lifecycle.ts";
 import type { InputFacts } from "./input-facts.ts";
 import type { ParkOptions } from "../turn/contract/turn-options.ts";
 import { asThrown } from "../turn/state/payload.ts";
+import type { HistoryRecorder } from "./history-recorder.ts";
 
 interface ConsumingNode {
   readonly state: NodeState;
   readonly replies: WaitingReplies;
   readonly facts: InputFacts;
   readonly sleepers: Sleepers;
+  readonly histories: HistoryRecorder | undefined;
 }
 
 export class InputConsumer {
@@ -61,7 +63,7 @@ export class InputConsumer {
    */
   park(input: TurnInput, outcome: Outcome<unknown>, writer: Writer, clock: TurnClock, options: ParkOptions): DoneTurn {
     const { letter } = options;
-    const { state, replies, facts } = this.#node;
+    const { state, replies, facts, histories } = this.#node;
     const settledCall = replies.callSettledBy(input);
     const reply = replies.to(settledCall);
     const awaited = promiseEndedBy(replies.promiseSettledBy(input));
@@ -76,8 +78,10 @@ export class InputConsumer {
             undone: undefined,
             hasLetter: letter !== undefined,
           };
+    const beginHistory = histories?.prepareParking(input, outcome, options);
     const turn = this.#turns.begin(state, facts.senderOf(input), clock, lost);
     try {
+      beginHistory?.(turn);
       if (turn.host.isFair) turn.code.runFor(facts.serviceFor(input));
       if (owner !== undefined && !isNamed(state, owner)) turn.entered.enter(owner);
       const kept =
@@ -102,9 +106,10 @@ export class InputConsumer {
         const told = letter !== undefined && isFinalCall(request.origin) ? settledOutcome(outcome) : outcome;
         sendOutcome(turn, request.origin, told, `${request.service}.${request.method}`);
       } else if (reply !== undefined && reply.forward !== null)
-        sendOutcome(turn, reply.forward, mayHaveRun(outcome), reply.what);
+        sendOutcome(turn, reply.forward, mayHaveRun(outcome), reply.what, reply.handler);
       turn.settleSends();
       if (this.#keyed !== undefined) settleEndedKeys(turn, this.#keyed.indexes);
+      histories?.finish(turn);
       return this.#turns.commit(turn, writer, options.mustRecord, settledCall);
     } finally {
       this.#turns.end();

@@ -362,6 +362,8 @@ export class InputRunner {
     }
     if (value instanceof ReplyState) {
       claim(value, { forward: origin });
+      turn.history?.noteWait(value);
+      turn.history?.noteLateAnswer(value);
       if (isPart) touch(value).isPart = true;
       else if (isFinalCall(origin)) turn.makeFinal(value);
       if (value.outcome !== null) turn.addLocal({ call: value.call, outcome: value.outcome });
@@ -402,7 +404,13 @@ export class InputRunner {
       return undefined;
     }
     if (reply.forward !== null) {
-      sendOutcome(turn, reply.forward, reply.isPart === true ? mayHaveRun(outcome) : outcome, reply.what);
+      sendOutcome(
+        turn,
+        reply.forward,
+        reply.isPart === true ? mayHaveRun(outcome) : outcome,
+        reply.what,
+        reply.handler,
+      );
       return undefined;
     }
     const service = reply.service!;

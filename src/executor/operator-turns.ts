@@ -5,7 +5,7 @@
 import { touch } from "../heap/changes/barrier.ts";
 import type { SortedFileInfo } from "../base/sorted-files.ts";
 import { dropExpiredFromBuffer, forgetSleeper, listOnly } from "../keys/sleep/stored-upkeep.ts";
-import type { TurnInput } from "../turn/contract/turn-input.ts";
+import type { SystemInput } from "../turn/contract/turn-input.ts";
 import { deleteExpiredPauses, type NodeState } from "../turn/state/node-state.ts";
 import { dropEffect, pauseEffect, pauseEffectOf } from "../turn/work/failed-effects.ts";
 import { dropLetter, retryLetter } from "../turn/work/letter-operations.ts";
@@ -20,6 +20,9 @@ import { findWaitingCall } from "../turn/state/waiting-calls.ts";
 import { absentServiceOf } from "../turn/work/letter-view.ts";
 import { effectEntryKey, type EffectOfSleeper, findEffectOfSleeper } from "../turn/sorted/effect-entries.ts";
 import { sendUpkeep } from "../turn/running/upkeep-messages.ts";
+import { keyOfWork, serviceOfCall, type Work } from "../turn/work/key-of-work.ts";
+import { storedKinds } from "../keys/view/key-view.ts";
+import { lastNameOf } from "../turn/state/service-table.ts";
 
 export { anyEffectName } from "../turn/work/failed-effects.ts";
 export { flushedEntries } from "../keys/sleep/stored-upkeep.ts";
@@ -48,7 +51,45 @@ export interface OperatedState {
   readonly sleepers: Sleepers;
 }
 
-export function operatorTurn(node: OperatedState, operation: StateOperation): Extract<TurnInput, { kind: "system" }> {
+export function operatorTurn(node: OperatedState, operation: StateOperation): SystemInput {
+  return { ...turnFor(node, operation), action: actionOf(node, operation) };
+}
+
+/** What the history of a key shows of the operation; undefined if that is not about the work of one key. */
+function actionOf(node: OperatedState, operation: StateOperation): SystemInput["action"] {
+  switch (operation.kind) {
+    case "retryDeadLetter":
+      return { name: "dead retry", findKey: () => keyOf(node, node.state.dead.get(operation.id)) };
+    case "dropDeadLetter":
+      return { name: "dead drop", findKey: () => keyOf(node, node.state.dead.get(operation.id)) };
+    case "hurryEffect":
+      return { name: "effects retry", findKey: () => keyOfEffect(node, operation) };
+    case "dropEffect":
+      return { name: "effects drop", findKey: () => keyOfEffect(node, operation) };
+    case "cancelCall":
+      return { name: "calls cancel", findKey: () => keyOfCall(node.state, operation.id) };
+    case "cancelCallOfKey":
+      return { name: "calls cancel", findKey: () => operation.name };
+    default:
+      return undefined;
+  }
+}
+
+function keyOf({ state, keyIndexes }: OperatedState, work: Work | undefined): string | undefined {
+  return work && keyOfWork(state, keyIndexes?.kinds ?? storedKinds(state), work);
+}
+
+function keyOfEffect(node: OperatedState, meant: MeantEffect): string | undefined {
+  return findAsleep(node, node.sleepers, meant)?.name ?? keyOf(node, node.state.effects.get(meant.key));
+}
+
+function keyOfCall(state: NodeState, id: number): string | undefined {
+  const found = findWaitingCall(state, id);
+  const service = found && serviceOfCall(state, found.promise);
+  return service && lastNameOf(service);
+}
+
+function turnFor(node: OperatedState, operation: StateOperation): SystemInput {
   switch (operation.kind) {
     case "forgetKey": {
       const { name, entries } = operation;
@@ -154,7 +195,11 @@ interface MeantEffect {
   readonly id?: number;
 }
 
-function findAsleep({ state }: ActiveTurn, { store }: Sleepers, { key, id }: MeantEffect): EffectOfSleeper | undefined {
+function findAsleep(
+  { state }: Pick<OperatedState, "state">,
+  { store }: Sleepers,
+  { key, id }: MeantEffect,
+): EffectOfSleeper | undefined {
   return id === undefined || state.effects.has(key) ? undefined : findEffectOfSleeper(store, id);
 }
 

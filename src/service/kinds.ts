@@ -17,12 +17,14 @@ import { definitionOfList, type ListDefinition } from "./list.ts";
 import type { ServiceClass } from "./messages.ts";
 import { type Defaults, firstDefaults } from "./defaults.ts";
 import { validateEntries } from "./message-table.ts";
+import { type DurationLike, durationRemedy, isTemporalDuration, millisecondsOf } from "../base/duration.ts";
 
 /**
  * Options of a kind of keys.
  * @example
  * app({ version: 2 }).keyed("carts/:customer", Cart, { wasUnnamed: true });
  * app({ version: 3 }).keyed("baskets/:customer", Cart, { was: "carts/:customer" });
+ * app({ version: 1 }).keyed("carts/:customer", Cart, { history: { keep: "30 d", hide: ["iban"] } });
  */
 export interface KindOptions {
   /**
@@ -40,6 +42,16 @@ export interface KindOptions {
    * `defaults`.
    */
   readonly needsOwner?: boolean | undefined;
+  /**
+   * Records what happens to each key, for `maceken history`. A history is deleted once its last entry is older than this
+   * duration, or `keep`, and its key has no waiting work. `hide` names messages, effects and properties whose values are
+   * stored as "[hidden]". Names that contain `password`, `secret` or `token` are always hidden. Releases before 0.8.0
+   * cannot open data with histories.
+   */
+  readonly history?:
+    | DurationLike
+    | { readonly keep: DurationLike; readonly hide?: readonly string[] | undefined }
+    | undefined;
 }
 
 export type KindClass = ServiceClass & (new (...params: string[]) => object);
@@ -60,6 +72,7 @@ export interface KindDefinition {
   readonly wasUnnamed: boolean;
   readonly sleeps: boolean;
   readonly needsOwner: boolean;
+  readonly history: { readonly keepMs: number; readonly hide: readonly string[] } | undefined;
   /** The options as the program has written them. */
   readonly given: KindOptions;
   readonly lists: readonly DeclaredList[];
@@ -93,6 +106,7 @@ export class Kinds {
   readonly unnamed: KindDefinition | undefined;
   readonly lists: ReadonlyMap<string, DeclaredList>;
   readonly hasUniqueLists: boolean;
+  readonly hasHistories: boolean;
   /** By their present and their earlier names. */
   readonly #byAnyName: ReadonlyMap<string, KindDefinition>;
   readonly #byClass = new Map<object, KindDefinition>();
@@ -110,6 +124,7 @@ export class Kinds {
     this.#byAnyName = new Map(kinds.flatMap((kind) => kind.names.map((name) => [name, kind])));
     this.unnamed = kinds.find(({ wasUnnamed }) => wasUnnamed);
     this.lists = new Map(kinds.flatMap(({ lists }) => lists.map((list) => [list.id, list])));
+    this.hasHistories = kinds.some(({ history }) => history !== undefined);
     this.hasUniqueLists = [...this.lists.values()].some(({ definition }) => definition.isUnique);
   }
 
@@ -367,11 +382,12 @@ function readOptions(
   options: KindOptions,
   defaults: Defaults,
   hasOwner: boolean,
-): Pick<KindDefinition, "wasUnnamed" | "sleeps" | "needsOwner" | "given"> {
+): Pick<KindDefinition, "wasUnnamed" | "sleeps" | "needsOwner" | "history" | "given"> {
   const {
     wasUnnamed,
     sleep = wasUnnamed !== true || defaults.unnamedKeysSleep,
     needsOwner = hasOwner && defaults.needsOwner,
+    history,
     was: _,
     ...others
   } = options;
@@ -379,7 +395,27 @@ function readOptions(
   if (other !== undefined) throw invalid(path, `has no option ${JSON.stringify(other)}`);
   if (typeof sleep !== "boolean") throw invalid(path, "was given a `sleep` that is neither true nor false");
   if (typeof needsOwner !== "boolean") throw invalid(path, "was given a `needsOwner` that is neither true nor false");
-  return { wasUnnamed: wasUnnamed === true, sleeps: sleep, needsOwner, given: options };
+  return {
+    wasUnnamed: wasUnnamed === true,
+    sleeps: sleep,
+    needsOwner,
+    history: readHistoryOption(path, history),
+    given: options,
+  };
+}
+
+function readHistoryOption(path: string, given: KindOptions["history"]): KindDefinition["history"] {
+  if (given === undefined) return undefined;
+  const isLongForm = typeof given === "object" && given !== null && !isTemporalDuration(given);
+  const { keep, hide = [], ...others } = isLongForm ? given : { keep: given };
+  const [other] = Object.keys(others);
+  if (other !== undefined) throw invalid(path, `has no option ${JSON.stringify(other)} in its \`history\``);
+  const keepMs = millisecondsOf(keep);
+  if (!(keepMs > 0 && keepMs < Infinity))
+    throw invalid(path, 'needs a duration above 0 for its `history`, as in "30 d" or { keep: "30 d" }', durationRemedy);
+  if (!Array.isArray(hide) || hide.some((name) => typeof name !== "string"))
+    throw invalid(path, "was given a `history` whose `hide` is not a list of names");
+  return { keepMs, hide: [...hide] };
 }
 
 function invalid(path: string, why: string, remedy = "Correct the arguments of `keyed`."): MaceKenError {

@@ -14,6 +14,7 @@ import { raiseFormat } from "../../turn/state/formats.ts";
 import { scheduleErasure, scheduleListPass, scheduleUpgrade } from "../../keys/life/upkeep.ts";
 import { adoptPromises } from "../../turn/work/key-of-work.ts";
 import { requireVolatiles } from "../../turn/state/postponed-volatiles.ts";
+import { spacesOf } from "../../turn/sorted/all-key-names.ts";
 
 /** Before any code of the program runs. `changesOf` is absent at birth. */
 export function beginKeys(
@@ -46,6 +47,20 @@ function storeKinds(state: NodeState, { all }: Kinds): void {
   if (JSON.stringify([...now]) === JSON.stringify([...(state.kinds ?? [])])) return;
   if (now.size === 0) delete touch(state).kinds;
   else touch(state).kinds = now;
+}
+
+/** Stores the option `history`. A kind that has lost its option keeps its last `keep`. */
+export function declareHistories(state: NodeState, kinds: Kinds, now: number): void {
+  const declared = new Map<string, number>();
+  for (const kind of kinds.all.values())
+    if (kind.history !== undefined) for (const space of spacesOf(kind)) declared.set(space, kind.history.keepMs);
+  for (const [space, stored] of state.keyHistories ?? [])
+    if (!declared.has(space)) state.keyHistories!.set(space, { ...stored, recordedSince: undefined });
+  for (const [space, keepMs] of declared) {
+    touch(state).keyHistories ??= new Map();
+    const { recordedSince = now, trimmedAt } = state.keyHistories!.get(space) ?? {};
+    state.keyHistories!.set(space, { keepMs, recordedSince, trimmedAt });
+  }
 }
 
 /** Call it before the first turn continues stored work of a key, so that the turn's end writes the key's rows. */

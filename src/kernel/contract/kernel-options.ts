@@ -244,6 +244,8 @@ export interface KernelLimits {
   readonly sleepingEffectLanes: number;
   /** False in a simulated world, where effects have no tries and may end in any order: each starts at once, whatever its options. */
   readonly limitsEffects: boolean;
+  /** How many turns of histories one batch of an erasure deletes. */
+  readonly maxErasedTurns: number;
 }
 
 export const defaultLimits: KernelLimits = {
@@ -280,6 +282,7 @@ export const defaultLimits: KernelLimits = {
   maxWaitingRequests: 100_000,
   sleepingEffectLanes: 4_096,
   limitsEffects: true,
+  maxErasedTurns: 2_000,
 };
 
 /** Counts since the start of the process; for metrics and tests. */

@@ -29,6 +29,7 @@ import { beginningOfMarks, type LogAtStart, mayHaveRunBefore, PendingMarks, turn
 import type { EffectQueuePorts } from "./queue-ports.ts";
 import { Throttling } from "./throttling.ts";
 import { BusyRuns } from "./busy-runs.ts";
+import { lastTryIn } from "../../turn/work/failed-effects.ts";
 
 /**
  * After this many releases the event loop gets a round. Effects that never wait would otherwise start each other until their
@@ -320,6 +321,8 @@ export class EffectQueues implements QueuedEffectsView {
   done({ key, outcome, goesOn }: EffectDone, mustWait: boolean): void {
     this.#isReport = true;
     if (!this.#kernel.state.effects.has(key)) return;
+    const lastTry = outcome.ok ? undefined : lastTryIn(outcome.error);
+    if (lastTry !== undefined) this.#kernel.turns.recordFailure(this.#runs.get(key)!.effect, lastTry);
     this.#noteOutcome(key, goesOn === true);
     if (mustWait) this.#kernel.queue.keepEffectOutcome(key, outcome);
     else this.#kernel.queue.addEffectOutcome(key, outcome);
@@ -359,6 +362,10 @@ export class EffectQueues implements QueuedEffectsView {
     const isThrottled = cause === "throttled" || cause === "throttledKey";
     const throttled = isThrottled ? this.#throttling.throttled(queue, run, failure) : undefined;
     run.history = { tries, error, stack, outages, throttled: throttled?.streak };
+    this.#kernel.turns.recordFailure(run.effect, {
+      error,
+      count: tries + ((outages ?? throttled?.streak)?.count ?? 0),
+    });
     this.#setSender(run, keepsValues);
     if (outages !== undefined)
       return queue.rest(run, now + Math.min(queue.policy.pauseAfter(outages.count), maxOutageBackoffMs));

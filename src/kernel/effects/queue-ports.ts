@@ -1,5 +1,5 @@
 /** What the queues of effects need of their kernel. Only types. */
-import type { NodeState } from "../../turn/state/node-state.ts";
+import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import type { KernelEffect, Note } from "../contract/kernel-effect.ts";
@@ -8,6 +8,7 @@ import type { RunLedger } from "../records/run-ledger.ts";
 import type { MemoryUse } from "../waiting/memory-use.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import type { NeedPorts } from "../waiting/work-on-disk.ts";
+import type { ThrownTry } from "../../turn/contract/turn-options.ts";
 
 export interface EffectQueuePorts {
   readonly state: NodeState;
@@ -26,7 +27,10 @@ export interface EffectQueuePorts {
   readonly sleep: object | undefined;
   /** False while turns wait for the disk, and after the last record. */
   readonly mayRunTurns: boolean;
-  readonly turns: NeedPorts & { runNow(input: SystemInput): void };
+  readonly turns: NeedPorts & {
+    runNow(input: SystemInput): void;
+    recordFailure(effect: EffectState, failure: ThrownTry): void;
+  };
   emit(effect: KernelEffect): void;
   note(note: Note): void;
 }

@@ -38,7 +38,9 @@ export const kindsRecordFormat = 5;
  * sleeper. Older versions would wake such a key without its work, and would not read the write buffer. Only it has `earlierImages`.
  */
 export const workRecordFormat = 6;
-const newestFormat = workRecordFormat;
+/** The format of a node in which a key has had a history. The bytes are the same, but older versions would not erase it. */
+export const historyRecordFormat = 7;
+const newestFormat = historyRecordFormat;
 /** The format of the first release. It never rises: what a release has written stays readable. */
 const oldestFormat = 2;
 

@@ -21,6 +21,7 @@ import { pathOfShared } from "./stuck-notes.ts";
 import type { StuckKeys } from "../../keys/sleep/falling-asleep.ts";
 import { HeapSweeper } from "./sweeper.ts";
 import type { Operation } from "../contract/kernel-input.ts";
+import { HistoryPass } from "./history-pass.ts";
 
 /** When a turn has to wait for the disk, the keys of this many inputs behind it are read too. */
 const readAhead = 64;
@@ -28,6 +29,8 @@ const readAhead = 64;
 export class KernelSleep {
   readonly files: SortedFileList;
   readonly sweeper: HeapSweeper;
+  /** Undefined if no kind has ever had the option `history`. */
+  readonly histories: HistoryPass | undefined;
   /** How many keys have woken in a turn of their own. */
   #wakingCount = 0;
   readonly #ports: SleepPorts;
@@ -42,7 +45,8 @@ export class KernelSleep {
   /** Undefined if the kernel needs none at its start. It may need one later, for its idempotency keys. */
   static atStart(ports: SleepPorts): KernelSleep | undefined {
     const { sorted, durable, app } = ports.options;
-    const isNeeded = sorted !== undefined && durable && (app.hasSleepingKeys || ports.state.sorted !== undefined);
+    const usesFiles = app.hasSleepingKeys || app.kinds.hasHistories || ports.state.sorted !== undefined;
+    const isNeeded = sorted !== undefined && durable && usesFiles;
     return isNeeded ? new KernelSleep(ports) : undefined;
   }
 
@@ -51,6 +55,7 @@ export class KernelSleep {
     this.#beginsAfter = ports.executed;
     this.#ports = ports;
     this.#timers = new SleepingTimers(ports.executor.sorted, (error) => this.#noteDamagedTimers(error));
+    this.histories = ports.state.keyHistories && new HistoryPass(ports);
     this.files = new SortedFileList(ports);
     this.sweeper = new HeapSweeper(ports, this.files, () => this.#firstTimerEntry());
   }
@@ -73,7 +78,7 @@ export class KernelSleep {
     this.#beginsAfter = 0;
     if (clock.now >= this.files.dueAt) this.files.advance();
     this.sweeper.considerSweep();
-    return Math.min(this.files.dueAt, this.sweeper.dueAt);
+    return Math.min(this.files.dueAt, this.sweeper.dueAt, this.histories?.dueAt ?? Infinity);
   }
 
   /** Returns false if the operation is not about sorted files. */

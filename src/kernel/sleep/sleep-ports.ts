@@ -8,13 +8,15 @@ import type { IdempotencyMemory } from "../requests/idempotency-memory.ts";
 import type { MemoryUse } from "../waiting/memory-use.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import type { EffectQueues } from "../effects/effect-queues.ts";
+import type { SystemInput } from "../../turn/contract/turn-input.ts";
 
 export interface SleepPorts {
+  readonly turns: { readonly mayRunNow: boolean; runNow(input: SystemInput): void };
   readonly options: KernelOptions;
   readonly limits: KernelLimits;
   readonly heap: Heap;
   readonly state: NodeState;
-  readonly clock: { readonly now: number };
+  readonly clock: { readonly now: number; certainlyBefore(ms: number): number };
   readonly executed: number;
   readonly durable: number;
   readonly executor: TurnExecutor;

@@ -45,6 +45,7 @@ import { type NodeState, type Origin, ReplyState } from "../../turn/state/node-s
 import { afterAll } from "../../turn/state/sorted-texts.ts";
 import { type DivisionPlan, heirOf, type Server } from "./work-owners.ts";
 import { effectEntryKey } from "../../turn/sorted/effect-entries.ts";
+import { nameInHistoryKey } from "../../turn/sorted/history-entries.ts";
 
 /** The live entries of an old part. It refers to no object of that part's heap, so it can be kept while another part is loaded. */
 export class OldEntries {
@@ -211,6 +212,7 @@ export class EntryDivider {
       c: (key, value) => this.#divideCall(key, value, routes),
       d: followKey,
       e: (key, value) => this.#divideEffect(key, value),
+      h: (key, value) => this.#files.add(this.#old.heirOf(nameInHistoryKey(key)), key, value),
       i: divideRequest,
       k: (key, value) => this.#divideSleeper(key, value, routes),
       // Part 0 asks the new parts for their rows (lists/rows/global-rows.ts).

@@ -79,8 +79,14 @@ export class DirectCalls {
     const { tracer, onDirectCall } = turn.ports;
     onDirectCall?.(what);
     if (isReadOnly) tracer?.countRead();
-    if (isReadOnly || tracer === undefined) return this.#attempt(call);
-    return tracer.call(what, () => this.#attempt(call));
+    if (isReadOnly) return this.#attempt(call);
+    return tracer === undefined ? this.#write(call) : tracer.call(what, () => this.#write(call));
+  }
+
+  #write(call: Call): unknown {
+    const { history } = this.#turn;
+    if (history === undefined) return this.#attempt(call);
+    return history.aroundDirectCall(call.request, () => this.#attempt(call));
   }
 
   tryUpgrade(sleeper: Sleeper): boolean {

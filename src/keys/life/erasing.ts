@@ -46,6 +46,7 @@ import { requireRestorable, restoreKey } from "../sleep/waking.ts";
 import { mayHaveWork } from "../sleep/sleeper-work.ts";
 import { keyOfInput, serviceOfInput } from "../../turn/work/key-of-work.ts";
 import { hasWaitingCaller, sendOutcome } from "../../turn/current/answers.ts";
+import { eraseHistories } from "./history-trimming.ts";
 
 /** Searching this many objects of a key takes as long as removing one entry from a table. */
 const objectsPerEntry = 4;
@@ -100,7 +101,7 @@ export function eraseKey(turn: ActiveTurn, indexes: KeyIndexes, name: string, ro
   new KeyErasure(turn, indexes, name, root).run();
 }
 
-/** Erases some of the keys below `root`, and of the answers that they and `root` have on disk. Returns whether nothing is left. */
+/** Erases some of the keys below `root`, and of the answers and histories that they and `root` have on disk. Returns whether nothing is left. */
 function eraseBatch(turn: ActiveTurn, indexes: KeyIndexes, root: string): boolean {
   const { kinds, work, sleepers } = indexes;
   let damage: MaceKenError | undefined;
@@ -132,7 +133,7 @@ function eraseBatch(turn: ActiveTurn, indexes: KeyIndexes, root: string): boolea
     if (cost >= batchCost) return false;
     cost += eraseAnswersOnDisk(turn, sleepers.store, erasureRangeBelow(prefix), batchCost - cost, damaged);
   }
-  if (cost >= batchCost) return false;
+  if (cost >= batchCost || !eraseHistories(turn, indexes, root, damaged)) return false;
   setErasedUpTo(turn.state, root, undefined);
   if (damage !== undefined) stall(turn, root, damage);
   return damage === undefined;

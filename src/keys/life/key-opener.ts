@@ -152,6 +152,7 @@ export class KeyOpener {
     const construct = (): object => turn.code.within("constructing", name, () => this.#construct(name));
     const key = turn.entered.construct(construct, isOwn);
     admit(key);
+    turn.history?.watch(key.service);
     callHook(key.service, "born");
     return key;
   }
@@ -168,6 +169,7 @@ export class KeyOpener {
 
   /** Notes what the key's lists and aspects compare their values with. */
   prepare(turn: ActiveTurn, key: EnteredKey): void {
+    turn.history?.watch(key.service);
     if (key.isPrepared) return;
     this.#ports.indexes().lists.enter(turn, key);
     key.prepare(watchedBy, turn.ports);

@@ -145,6 +145,7 @@ export class KeyedServices implements TurnKeys<ActiveTurn> {
     const key = turn.entered.enter(service);
     requireVolatiles(service);
     if (nameOfService(turn.state, service) !== undefined) this.own.prepare(turn, key);
+    else turn.history?.watch(service);
   }
 
   resumeCall(turn: ActiveTurn, call: DurablePromise): boolean {

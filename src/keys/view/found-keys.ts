@@ -7,10 +7,12 @@ import { isFrameTag } from "../../turn/sorted/code-tags.ts";
 import { type Sleeper, workTag, lettersOfSleeper } from "../../turn/sorted/sleeper-format.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { noteKeyed } from "../../turn/state/service-table.ts";
-import { nameOfLetter, serviceOfWork } from "../../turn/work/key-of-work.ts";
+import { nameOfLetter, serviceOfWork, keyOfWork, reachableFrom, type Work } from "../../turn/work/key-of-work.ts";
 import type { KeySource } from "./key-source.ts";
 import type { FoundKey, FoundSleeper, KeyContent, KeyReadOptions, WorkOfKey, WorkSort } from "./key-view.ts";
 import { ExclusiveLock } from "../../turn/running/exclusive.ts";
+import type { KeyWork } from "../../turn/work/key-work.ts";
+import type { Kinds } from "../../service/kinds.ts";
 
 export class AwakeKey implements FoundKey {
   readonly name: string;
@@ -128,6 +130,30 @@ export function workOfKey(node: NodeState, { name, service, state }: KeyContent)
     ),
     dead: only(node.dead, (letter) => nameOfLetter(letter) === name),
   };
+}
+
+export interface WaitingWork {
+  readonly tables: Required<Pick<NodeState, "timers" | "calls" | "suspended" | "dead">>;
+  /** All that the key and its work reach. */
+  readonly objects: readonly object[];
+}
+
+/** Without an index, it scans the tables of `state`. */
+export function findWaitingWork(state: NodeState, kinds: Kinds, name: string, index: KeyWork | undefined): WaitingWork {
+  const ended = index?.ended.of(name) ?? [...(state.ended ?? [])].filter(([, key]) => key.name === name);
+  const services = [state.keyed?.get(name), ...ended.map(([service]) => service)].filter((each) => each !== undefined);
+  for (const service of services) noteKeyed(service, name);
+  const isOwn = (work: Work): boolean => keyOfWork(state, kinds, work) === name;
+  const tables = {
+    timers: new Map(index?.timers.of(name) ?? only(state.timers, isOwn)),
+    calls: new Map(index?.calls.of(name) ?? only(state.calls, isOwn)),
+    dead: new Map(index?.dead.of(name) ?? only(state.dead, isOwn)),
+    suspended: new Set(index?.suspended.of(name).map(([call]) => call) ?? [...(state.suspended ?? [])].filter(isOwn)),
+  };
+  // The reply of an effect that a handler has returned does not name its key.
+  for (const [, { call }] of index?.effects.of(name) ?? only(state.effects, isOwn))
+    if (state.calls.has(call)) tables.calls.set(call, state.calls.get(call)!);
+  return { tables, objects: services.flatMap((service) => [...reachableFrom(state, [service, tables], service)]) };
 }
 
 function only<K, V>(table: ReadonlyMap<K, V>, isOwn: (value: V) => boolean): Map<K, V> {

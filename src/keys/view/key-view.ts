@@ -16,13 +16,14 @@ import type { NodeState, DeadLetter } from "../../turn/state/node-state.ts";
 import type { WaitingCall } from "../../turn/state/waiting-calls.ts";
 import { DamageView } from "./damage-view.ts";
 import { mergeSorted } from "../../turn/state/sorted-texts.ts";
-import { AwakeKey, awakeKeys, SleepingKey, workOfKey } from "./found-keys.ts";
+import { AwakeKey, awakeKeys, SleepingKey, workOfKey, findWaitingWork, type WaitingWork } from "./found-keys.ts";
 import type { KeySource, NameQuery, ViewPage } from "./key-source.ts";
 import { firstNames } from "./name-pages.ts";
 import { countStoredRows, firstRows, type FoundRow, type RowQuery } from "./row-pages.ts";
 import { SleeperScans } from "./sleeper-scans.ts";
 import { absentServiceOf } from "../../turn/work/letter-view.ts";
 import { SleepingEffects, type UnreadEffect } from "./sleeping-effects.ts";
+import type { KeyRange } from "../../base/sorted-files.ts";
 
 export type { FoundRow, NameQuery, RowQuery, UnreadEffect };
 
@@ -280,6 +281,18 @@ export class KeyView {
     return workOfKey(this.#source.state, key);
   }
 
+  /** The waiting work of a key, also if it has ended. In a running node, it costs only what that key has. */
+  waitingWorkOf(name: string): WaitingWork {
+    const { state } = this.#source;
+    const own = this.read(name)?.state ?? state;
+    return findWaitingWork(own, this.kinds, name, own === state ? this.#indexes?.work : undefined);
+  }
+
+  /** The entries in a range of histories (turn/sorted/history-entries.ts). */
+  scanHistories(range: KeyRange): Iterable<[key: string, value: Uint8Array]> {
+    return this.#source.sleepers.store.scan(range);
+  }
+
   /** A page of the rows that this part's own keys have in a stored list, across owners and groups. Errors: MK_USAGE. */
   rows(query: RowQuery, scan: Scan): Promise<ViewPage<FoundRow>> {
     return firstRows(this.#source, this.#indexes?.lists.stored, this.kinds, query, scan);
@@ -303,10 +316,18 @@ export class KeyView {
 class UnknownClass {}
 
 /** The kinds that the app declared at its last start. They translate names, and have neither classes nor lists. */
-export function storedKinds({ kinds, services }: Pick<NodeState, "kinds" | "services">): Kinds {
+export function storedKinds({
+  kinds,
+  services,
+  keyHistories,
+}: Pick<NodeState, "kinds" | "services" | "keyHistories">): Kinds {
   let all = new Kinds([], services.keys());
-  for (const { path, wasUnnamed, renamed } of kinds?.values() ?? [])
-    all = all.with(renamed?.path ?? path, UnknownClass, { wasUnnamed: wasUnnamed || undefined, was: renamed?.was });
+  for (const [storedAs, { path, wasUnnamed, renamed }] of kinds ?? []) {
+    const { recordedSince, keepMs } = keyHistories?.get(storedAs) ?? {};
+    const history = recordedSince === undefined ? undefined : keepMs;
+    const options = { wasUnnamed: wasUnnamed || undefined, was: renamed?.was, history };
+    all = all.with(renamed?.path ?? path, UnknownClass, options);
+  }
   return all;
 }
 

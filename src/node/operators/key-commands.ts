@@ -7,9 +7,11 @@ import { compareRows, requireList, requireSearched, rowPage } from "../../observ
 import type { Sortable } from "../../service/list.ts";
 import { type Check, exactly, listOf, naturalNumber, optional, reads, text, writes } from "./command-row.ts";
 import { inSlices } from "../process/slices.ts";
+import { defaultHistoryTurns, readHistory } from "../../observe/state/history.ts";
 
 /** The limit for one page. A row has up to 4 KB, and a running node runs no turns while it decodes them. */
 const maxPageEntries = 500;
+const maxHistoryTurns = 1_000;
 
 const pageLimit: Check<number> = {
   accepts: (value): value is number => naturalNumber.accepts(value) && value >= 1,
@@ -28,6 +30,17 @@ export const keyCommands = {
       const { entries, more } = mergePages(pages, limit, (a, b) => compareTexts(a.service, b.service));
       return { keys: entries, more };
     },
+  }),
+
+  history: reads({
+    arguments: { key: text, limit: optional(pageLimit), before: optional(text), from: optional(naturalNumber) },
+    answer: ({ kernel, process }, { limit = defaultHistoryTurns, ...query }) =>
+      readHistory(kernel, { ...query, limit: process === undefined ? limit : Math.min(limit, maxHistoryTurns) }),
+    // All parts but that of the key answer as for an unknown key.
+    merge: (answers) =>
+      answersIn(answers).find(
+        ({ entries, waiting, isWhole, next }) => entries.length + waiting.length > 0 || !isWhole || next !== null,
+      ) ?? answers[0]!.answer,
   }),
 
   "lists ls": reads({

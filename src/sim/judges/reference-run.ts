@@ -182,6 +182,7 @@ class ReferenceNode {
       outboxRoomBytes: () => Infinity,
       watch: undefined,
       awake: this.#awake,
+      recordsHistories: true,
     });
     return [heap, executor];
   }

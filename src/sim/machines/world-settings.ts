@@ -66,6 +66,8 @@ export function drawSettings(choices: ChoiceSource, horizonMs: number | undefine
       turnsPerStep: oneOf(choices, [1, 5, 250], what),
       watchedInputs: oneOf(choices, [0, 3, 100], what),
       limitsEffects: false,
+      // The reference run stores no histories, and its erasures must take as many turns.
+      maxErasedTurns: Infinity,
     },
     areKeysKnown: choices.choose(2, what) === 0,
     audit: choices.choose(4, what) === 0 ? "full" : "off",

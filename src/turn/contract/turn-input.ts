@@ -37,6 +37,8 @@ export interface SystemInput {
   readonly kind: "system";
   readonly what: string;
   run(): void;
+  /** Given if the turn acts on the work of one key. `name` is the operator's command, for the key's history. */
+  readonly action?: { readonly name: string | undefined; findKey(): string | undefined } | undefined;
   /** The turn runs no code of the program, and the kernel depends on it. A failure is a bug, and ends the node. */
   readonly cannotFail?: true;
   /** Given if all that `run` does is this change, so that a simulation can repeat the turn on another state. */

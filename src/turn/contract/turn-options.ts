@@ -6,9 +6,17 @@ export interface TurnOptions {
   readonly mustRecord: boolean;
 }
 
+/** A try of a handler or an effect that has thrown. `count` is 1 for the first try. */
+export interface ThrownTry {
+  readonly error: unknown;
+  readonly count: number;
+}
+
 export interface ParkOptions extends TurnOptions {
   /** A handler that is declared `readOnly` has refused the input. */
   readonly onlyReads?: boolean;
+  /** The last try, for the history of its key. */
+  readonly failure?: ThrownTry;
   /** A dead letter to keep. */
   readonly letter?: {
     readonly error: string;

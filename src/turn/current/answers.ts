@@ -15,14 +15,21 @@ export interface AnsweringTurn extends TurnBase {
 
 /**
  * Throws MK_VALUE_NOT_SENDABLE before anything is sent. If earlier turns of the request have changed something, pass the outcome
- * through `mayHaveRun`, so that its key stays taken.
+ * through `mayHaveRun`, so that its key stays taken. `handler` names the message for the history, if `what` does not.
  */
-export function sendOutcome(turn: AnsweringTurn, origin: Origin, outcome: Outcome<unknown>, what: string): void {
+export function sendOutcome(
+  turn: AnsweringTurn,
+  origin: Origin,
+  outcome: Outcome<unknown>,
+  what: string,
+  handler = what,
+): void {
   if (origin === turn.request.origin) turn.request.noteOutcome(outcome);
   if (origin.kind === "node") answerPeer(turn, origin, outcome, what);
   else if (origin.kind === "external") answerOutside(turn, origin, outcome, what);
   else if (hasWaitingCaller(turn, origin)) turn.addLocal({ call: origin.call, outcome: copyOutcome(outcome, what) });
   else if (!outcome.ok) noteUnheard(turn.outputs, what, outcome.error);
+  turn.history?.noteAnswer(handler, origin, outcome);
 }
 
 /** Whether somebody gets the answer to a request with this origin. */

@@ -6,6 +6,7 @@ import type { LocalMessage, NodeState, ReplyState } from "../state/node-state.ts
 import type { EnteredKeys } from "./entered-keys.ts";
 import type { TurnHost } from "./turn-host.ts";
 import type { TurnRequest } from "./turn-request.ts";
+import type { HistoryDraft } from "../history/history-draft.ts";
 
 export interface TurnBase {
   readonly host: TurnHost<TurnBase>;
@@ -17,6 +18,7 @@ export interface TurnBase {
   readonly outputs: TurnOutputs;
   readonly entered: Readonly<EnteredKeys>;
   readonly request: Readonly<TurnRequest>;
+  readonly history: HistoryDraft | undefined;
   /** The reply of a new call to this node or another one. */
   newReply(node: string, what: string): ReplyState;
   /** Adds a call, timer or effect that the turn starts to the turn's trace. */

@@ -128,6 +128,7 @@ export class TurnSends {
       by: isLocal ? turn.sendingOwner(service) : undefined,
       callee: turn.entered.calleeName,
     });
+    turn.history?.noteRequest(reply, args);
     return reply as unknown as Reply<unknown>;
   }
 
@@ -156,6 +157,7 @@ export class TurnSends {
       by: turn.sendingOwner(name),
       callee: turn.entered.calleeName,
     });
+    turn.history?.noteRequest(reply, args);
     return reply as unknown as Reply<unknown>;
   }
 
@@ -219,6 +221,7 @@ export class TurnSends {
     if (givenKey !== undefined) state.givenKey = givenKey;
     if (turn.state.effects.size < maxWithContext) keepContext(state, contextToKeep());
     this.addEffect({ state, reply });
+    turn.history?.noteRequest(reply, copy);
     return (yields ? new YieldedValues(state, reply) : reply) as unknown as Reply<unknown>;
   }
 
@@ -265,7 +268,7 @@ export class TurnSends {
       origin: { kind: "local", call: send.reply.call },
       sender: send.own ? { kind: "self", name: send.service } : { kind: "self" },
     };
-    const message = withTrace(request, turn.ports.tracer?.current);
+    const message = withTrace(turn.history?.withSender(request, send.callee) ?? request, turn.ports.tracer?.current);
     keepContext(message, send.context);
     turn.addLocal({ request: message, ...turn.host.keys?.describeSender(turn, send) }, send.by);
   }

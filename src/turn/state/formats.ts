@@ -6,7 +6,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 
 /** The fields of `NodeState` that decide. */
 interface FormatFields {
-  minFormat?: "kinds";
+  minFormat?: "kinds" | "histories";
   usesFormatsOf?: "0.4.0";
 }
 
@@ -30,4 +30,14 @@ export function raiseFormat(state: FormatFields): boolean {
   if (isFormatRaised(state)) return false;
   touch(state).minFormat = "kinds";
   return true;
+}
+
+/** Whether a key has ever had a history. Releases before 0.8.0 would keep it when they erase the key. */
+export function hasHadHistories(state: FormatFields): boolean {
+  return state.minFormat === "histories";
+}
+
+/** Closes the data to releases before 0.8.0. Call it in a turn. */
+export function raiseFormatForHistories(state: FormatFields): void {
+  if (!hasHadHistories(state)) touch(state).minFormat = "histories";
 }

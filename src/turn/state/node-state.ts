@@ -24,7 +24,15 @@ import type { KeptAnswers } from "./kept-answers.ts";
 import type { FirstFiring, Planned, Timetable } from "./timetable.ts";
 import { allServices } from "./service-table.ts";
 import type { SuspendedCall } from "./suspended-call.ts";
-import type { EndedKey, IdempotencyState, SleepState, SortedState, StoredKind, StoredList } from "./key-tables.ts";
+import type {
+  EndedKey,
+  IdempotencyState,
+  SleepState,
+  SortedState,
+  StoredHistories,
+  StoredKind,
+  StoredList,
+} from "./key-tables.ts";
 import { mayUseNewFormats } from "./formats.ts";
 
 export class NodeState {
@@ -50,6 +58,8 @@ export class NodeState {
   declare keyed?: Map<string, object>;
   /** The kinds of keys, by name. Absent if the app has none. */
   declare kinds?: ReadonlyMap<string, StoredKind>;
+  /** By the space of their keys: the kinds that keep histories, or once did (turn/history/). Absent if there are none. */
+  declare keyHistories?: Map<string, StoredHistories>;
   /** The app of the last start had keys and `parts: false`, so a restore must not divide the node. Absent otherwise. */
   declare isUndivided?: true;
   /** The services of keys that have ended, while calls go on in them (keys/life/ending.ts). Absent until there is one. */
@@ -68,8 +78,8 @@ export class NodeState {
   declare sleep?: SleepState;
   /** Facts about the idempotency keys in those files (sorted/idempotency-counts.ts). Absent until one has moved there. */
   declare idempotency?: IdempotencyState;
-  /** Given once releases before 0.4.0 must not open the state (formats.ts). */
-  declare minFormat?: "kinds";
+  /** Given once releases before 0.4.0, or before 0.8.0, must not open the state (formats.ts). */
+  declare minFormat?: "kinds" | "histories";
   /** Which part of the node this is. Absent in a node in one piece. */
   declare part?: { readonly index: number; readonly count: number };
   /** In a part that a restore has made (dividing.ts). */
@@ -249,6 +259,9 @@ export class ReplyState {
   declare promise?: DurablePromise | undefined;
   /** The iterator that takes the outcomes of an effect that yields (yielded-values.ts). Absent in other replies. */
   declare reader?: BatchReader;
+  /** Only for keys with a history: the key that has made the call, and the handler that has returned the reply. */
+  declare sentBy?: string;
+  declare handler?: string;
   /** The trace of the turn that made the call (TurnTracer). Absent unless the program is traced. */
   declare trace?: string;
   /** The node time at which the call was made, or the event was first awaited. Releases before 0.8.0 do not set it. */
@@ -321,6 +334,8 @@ export class DeferredState {
   settled = false;
   /** The keyed service that has deferred the reply, as `owner` of a promise. */
   declare owner?: object | null;
+  /** Only in a key with a history: the handler whose answer this is. */
+  declare handler?: string;
 
   constructor(origin: Origin) {
     this.origin = origin;
@@ -401,6 +416,8 @@ export interface RequestMessage {
   readonly args: readonly unknown[];
   readonly origin: Origin;
   readonly sender: Sender;
+  /** The service of this node that has sent it. Only given for a key with a history. */
+  readonly from?: string;
   /** Why the arguments were refused, if they were. Then `args` does not contain them. */
   readonly refused?: string;
   /** The bytes of the refused arguments, which a dead letter keeps. */
@@ -578,6 +595,7 @@ export interface StateTurn {
   readonly state: NodeState;
   readonly now: number;
   readonly work: { ended(call: SuspendedCall, ok: boolean, value: unknown): void };
+  readonly history: { noteAborted(effect: EffectState, outcome: Outcome<unknown>): void } | undefined;
   readonly outputs: { dropEffect(effect: EffectState): void };
   readonly sends: { addEffect(effect: PendingEffect): void; removeEffect(effect: EffectState): void };
   startTimer(service: object, method: string, args: readonly unknown[], dueAt: number, periodMs: number): TimerState;

@@ -98,6 +98,7 @@ export class YieldedValues {
     turn.state.effects.delete(effect.key);
     turn.state.calls.delete(effect.call);
     turn.outputs.dropEffect(effect);
+    turn.history?.noteAborted(effect, { ok: true, value: effect.yielded });
     if (reply.promise === undefined) touch(reply).outcome = { ok: true, value: undefined };
     else settle(reply.promise, true, this.take());
     return this.take();

@@ -11,10 +11,18 @@ import { requireRoomForLetter } from "../state/dead-letters.ts";
 import type { EffectState, NodeState } from "../state/node-state.ts";
 import { triesOf } from "./letter-view.ts";
 import { sendOutcome } from "../current/answers.ts";
+import type { ThrownTry } from "../contract/turn-options.ts";
 
 /** A rejection is an answer, and no failure. */
 export function hasFailed(outcome: Outcome<unknown>): boolean {
   return !outcome.ok && !(outcome.error instanceof Rejection);
+}
+
+/** The last try of an effect that has failed at every try; undefined for any other error. */
+export function lastTryIn(error: Rejection | MaceKenError): ThrownTry | undefined {
+  if (!(error instanceof MaceKenError) || error.code !== "MK_OUTSIDE_FAILED") return undefined;
+  const { message = error.message } = (error.details ?? {}) as { readonly message?: string };
+  return { error: message, count: triesOf(error) };
 }
 
 /** Makes a dead letter of a failed effect for which nobody waits. Errors: MK_DEAD_LETTERS_FULL; then the outcome must come again. */

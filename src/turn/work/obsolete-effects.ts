@@ -50,7 +50,9 @@ function end(turn: ActiveTurn, app: AppDefinition, promise: DurablePromise, call
     outputs.dropEffect(effect);
   } else turn.sends.removeEffect(effect);
   const message = `the effect ${effect.name} was ended, because nobody waited for it`;
-  settle(promise, false, new MaceKenError("MK_CANCELLED", message));
+  const error = new MaceKenError("MK_CANCELLED", message);
+  turn.history?.noteAborted(effect, { ok: false, error });
+  settle(promise, false, error);
   noteHandled(promise);
 }
 

@@ -1,0 +1,272 @@
+/**
+ * Records turns in the histories of their keys. It notes the input before any code runs, and puts the turn's draft
+ * (turn/history/) into the write buffer before the commit, so that an entry is in its turn's record.
+ */
+import { DurablePromise, pending } from "../async/durable-promise.ts";
+import { MaceKenError } from "../base/error.ts";
+import { type Outcome, Rejection } from "../base/rejection.ts";
+import { splitHandler } from "../base/service-key.ts";
+import { touch } from "../heap/changes/barrier.ts";
+import { entryOf } from "../service/message-table.ts";
+import type { Kinds } from "../service/kinds.ts";
+import { handlerOf, requestOf, type SystemInput, taskOf, type TurnInput } from "../turn/contract/turn-input.ts";
+import type { ThrownTry, ParkOptions } from "../turn/contract/turn-options.ts";
+import {
+  callNumberOf,
+  HistoryDraft,
+  type HistoryStep,
+  type KeyDraft,
+  stepOfReply,
+} from "../turn/history/history-draft.ts";
+import { encodeTurn } from "../turn/history/history-rows.ts";
+import { historyRange, positionOfTurn } from "../turn/sorted/history-entries.ts";
+import { HistoryRules, isRecordedTry } from "../turn/history/history-rules.ts";
+import { errorInHistory } from "../turn/history/history-values.ts";
+import { type ActiveTurn, activeTurn } from "../turn/running/active-turn.ts";
+import type { LostCalls } from "../turn/running/async-turn.ts";
+import { isUpkeep, keyToWake } from "../turn/running/upkeep-messages.ts";
+import type { WaitingReplies } from "../turn/running/waiting-replies.ts";
+import { spaceOf } from "../turn/sorted/sleeper-format.ts";
+import type { Sleepers } from "../turn/sorted/sleepers.ts";
+import { erasureOf } from "../turn/state/erasures.ts";
+import { raiseFormatForHistories } from "../turn/state/formats.ts";
+import { type EffectState, type NodeState, ReplyState, TimerState } from "../turn/state/node-state.ts";
+import { callsAbove } from "../turn/state/suspended-call.ts";
+import { Deadline, TimedPromise } from "../turn/state/timed-promises.ts";
+import type { Batch } from "../turn/state/yielded-values.ts";
+import { keyOfWork, receiverOfInput } from "../turn/work/key-of-work.ts";
+
+interface RecordedNode {
+  readonly state: NodeState;
+  readonly replies: WaitingReplies;
+  readonly sleepers: Sleepers;
+}
+
+export class HistoryRecorder {
+  readonly #node: RecordedNode;
+  readonly #kinds: Kinds;
+  readonly #rules: HistoryRules;
+
+  constructor(node: RecordedNode, kinds: Kinds) {
+    this.#node = node;
+    this.#kinds = kinds;
+    this.#rules = new HistoryRules(kinds);
+  }
+
+  /** Call it before the input is consumed. `lost` has the calls that have failed in an earlier run of this turn. */
+  begin(turn: ActiveTurn, input: TurnInput, lost?: LostCalls): void {
+    if (this.#onlyReads(input)) return;
+    const key = this.#open(turn, input, this.#receiverOf(input));
+    if (key === undefined || lost === undefined) return;
+    for (const error of new Set(lost.errors.values())) this.#failureOf(input, { error, count: 1 })?.(key);
+  }
+
+  /**
+   * For an input that is consumed without running: returns what takes the place of `begin`. Call it between turns,
+   * because it may read from the disk, and such a turn cannot wait.
+   */
+  prepareParking(
+    input: TurnInput,
+    { error }: Outcome<unknown>,
+    { letter, failure }: ParkOptions,
+  ): ((turn: ActiveTurn) => void) | undefined {
+    const isPutOff =
+      (letter ?? failure) === undefined && error instanceof MaceKenError && error.code === "MK_HELD_BACK";
+    const name = isPutOff || input.kind === "system" ? undefined : this.#recordedKeyOf(input);
+    if (name === undefined) return undefined;
+    const isUnborn = this.#isUnborn(input, name);
+    // A first message that is kept for an operator may still make its key. Any other has found no key.
+    if (isUnborn && (letter === undefined || letter.refused !== undefined)) return undefined;
+    return (turn) => {
+      const key = this.#open(turn, input, name);
+      if (key === undefined) return;
+      key.isBirth = isUnborn;
+      if (failure !== undefined) this.#failureOf(input, failure)?.(key);
+    };
+  }
+
+  /** The turn that records the failure of a handler that will be tried again; undefined if none is due. */
+  failedHandler(input: TurnInput, failure: ThrownTry): SystemInput | undefined {
+    const name = this.#recordedKeyOf(input);
+    const addFailure = name === undefined ? undefined : this.#failureOf(input, failure);
+    if (name === undefined || addFailure === undefined) return undefined;
+    const isUnborn = this.#isUnborn(input, name);
+    return failureTurn(name, (key) => {
+      key.isBirth = isUnborn;
+      addFailure(key);
+    });
+  }
+
+  /** Like `failedHandler`, for a try of an effect. */
+  failedEffect(effect: EffectState, { error, count }: ThrownTry): SystemInput | undefined {
+    const { state } = this.#node;
+    const name = keyOfWork(state, this.#kinds, effect);
+    if (name === undefined || this.#rules.of(name) === undefined || !isRecordedTry(count)) return undefined;
+    return failureTurn(name, (key) => {
+      // The key may have been erased while this turn was queued.
+      if (state.effects.has(effect.key) || this.#exists(name))
+        key.add("failure", [effect.name, count, effect.call, undefined], error);
+    });
+  }
+
+  /** Call it right before the commit. */
+  finish({ history, entered, state, now, turnNumber }: ActiveTurn): void {
+    const { store } = this.#node.sleepers;
+    if (history === undefined || !store.isAvailable) return;
+    for (const key of history.keys.values()) {
+      const { name, rows, snapshot } = key;
+      if (entered.isErasing(name, this.#kinds) || erasureOf(state, this.#kinds, name) !== undefined) continue;
+      const used = snapshot && entered.find(snapshot.service);
+      // The birth of the key was rolled back, or the key is not kept.
+      if (snapshot !== undefined && (used === undefined || (used.isNew && !used.mayHaveChanged))) continue;
+      if (history.isBatch && rows.length === 0) continue;
+      key.addChanges();
+      if (rows.length === 0 && used?.isNew !== true) continue;
+      const stored = state.keyHistories!.get(spaceOf(name))!;
+      if (stored.trimmedAt === undefined) touch(stored).trimmedAt = now;
+      raiseFormatForHistories(state);
+      store.openBuffer();
+      const value = encodeTurn([state.version, Number(key.isBirth || used?.isNew === true), rows]);
+      store.put(historyRange(name).from + positionOfTurn(now, turnNumber), value);
+    }
+  }
+
+  // ---- the key of an input
+
+  #onlyReads(input: TurnInput): boolean {
+    if (input.kind === "request" && input.mustRead) return true;
+    const request = requestOf(input, this.#node.state);
+    const kind = request && this.#kinds.kindOf(request.service);
+    return kind !== undefined && entryOf(kind.type, request!.method)?.readOnly === true;
+  }
+
+  /** The stored name of the key or named service that an input is for. */
+  #receiverOf(input: TurnInput): string | undefined {
+    const { state, replies } = this.#node;
+    if (input.kind === "system") {
+      const name = input.action?.findKey();
+      const isKnown = name !== undefined && this.#rules.of(name) && (this.#exists(name) || this.#hadTurnBy(name));
+      return isKnown ? name : undefined;
+    }
+    if (input.kind === "effect" && state.effects.get(input.key)?.isLast === true) return undefined;
+    const request = requestOf(input, state);
+    if (request !== undefined && isUpkeep(request)) return keyToWake(request);
+    const reply = replies.to(replies.callSettledBy(input));
+    const name = receiverOfInput(state, this.#kinds, input, reply);
+    if (name !== undefined || reply === undefined) return name;
+    // An erasure leaves the replies for which no code of the key waits, but it deletes the turn that has made them.
+    const sender = reply.handler === undefined ? reply.sentBy : splitHandler(reply.handler).service;
+    return sender !== undefined && this.#hadTurnBy(sender, reply.at) ? sender : undefined;
+  }
+
+  /** Between turns: the key in whose history the input belongs, also if that key could not wake. */
+  #recordedKeyOf(input: TurnInput): string | undefined {
+    if (this.#onlyReads(input)) return undefined;
+    const { sleepers, replies } = this.#node;
+    const call = replies.callSettledBy(input);
+    const name = this.#receiverOf(input) ?? (call === 0 ? undefined : sleepers.knownWaiterOf(call));
+    return name !== undefined && this.#rules.of(name) !== undefined ? name : undefined;
+  }
+
+  #exists(name: string): boolean {
+    return this.#node.state.keyed!.has(name) || this.#node.sleepers.mayHave(name);
+  }
+
+  #isUnborn(input: TurnInput, name: string): boolean {
+    return requestOf(input, this.#node.state) !== undefined && !this.#exists(name);
+  }
+
+  /** Whether the key's history has a turn, up to this time if one is given. One that cannot be read may have. */
+  #hadTurnBy(name: string, at?: number): boolean {
+    const { from, below } = historyRange(name);
+    const range = { from, below: at === undefined ? below : from + positionOfTurn(at + 1, 0) };
+    try {
+      const [first] = this.#node.sleepers.store.scan(range);
+      return first !== undefined;
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return true;
+    }
+  }
+
+  // ---- the rows of an input
+
+  #open(turn: ActiveTurn, input: TurnInput, receiver: string | undefined): KeyDraft | undefined {
+    const draft = new HistoryDraft(turn, this.#rules, receiver);
+    turn.recordIn(draft);
+    const key = receiver === undefined || turn.onwardAddress(receiver) !== undefined ? undefined : draft.open(receiver);
+    if (key === undefined) return undefined;
+    const { state, replies } = this.#node;
+    const task = taskOf(input, state);
+    if (input.kind === "system" && input.action!.name !== undefined) key.add("operator", [input.action!.name]);
+    else if (task.kind === "request" && !isUpkeep(task.request)) draft.noteMessage(task.request);
+    else if (task.kind === "timer") noteTimer(draft, key, state.timers.get(task.id)!);
+    else if (task.kind === "outcome") this.#noteOutcome(draft, key, input, task.outcome);
+    const promise = replies.promiseSettledBy(input);
+    if (promise !== undefined && (state.suspended?.size ?? 0) > 0)
+      key.hidesChanges ||= callsAbove(promise).some(({ what }) => key.hides(splitHandler(what).method));
+    return key;
+  }
+
+  #noteOutcome(draft: HistoryDraft, key: KeyDraft, input: TurnInput, outcome: Outcome<unknown>): void {
+    const { state, replies } = this.#node;
+    const step = this.#stepEndedBy(input);
+    const reply = replies.to(replies.callSettledBy(input));
+    // A reply that had its outcome before anything waited for it gets that outcome a second time.
+    if (step === undefined || (reply?.outcome != null && step.name !== "event")) return;
+    const yielded = input.kind === "effect" ? state.effects.get(input.key)?.yielded : undefined;
+    // The changes of earlier batches are missing.
+    key.isCut = yielded !== undefined && yielded > 0;
+    if (yielded === undefined || !outcome.ok) return draft.noteResult(step, outcome);
+    const { values, isLast } = outcome.value as Batch;
+    if (isLast) draft.noteResult(step, { ok: true, value: yielded + values.length });
+    else draft.isBatch = true;
+  }
+
+  #stepEndedBy(input: TurnInput): HistoryStep | undefined {
+    const { state, replies } = this.#node;
+    const effect = input.kind === "effect" ? state.effects.get(input.key) : undefined;
+    if (effect !== undefined) return { id: effect.call, name: effect.name, at: effect.at };
+    // A held call that is retried has a new reply, so only its promise still leads to the step.
+    const promise = replies.promiseSettledBy(input);
+    if (promise !== undefined) return stepOfPromise(promise);
+    const reply = replies.to(replies.callSettledBy(input));
+    return reply && stepOfReply(reply);
+  }
+
+  /** Returns a function that adds the row of a failed try; undefined if the try gets none. */
+  #failureOf(input: TurnInput, { error, count }: ThrownTry): ((key: KeyDraft) => void) | undefined {
+    const { state } = this.#node;
+    const task = taskOf(input, state);
+    const text = errorInHistory(error);
+    const isErrorOfStep = task.kind === "outcome" && !task.outcome.ok && errorInHistory(task.outcome.error) === text;
+    if (error instanceof Rejection || isErrorOfStep || !isRecordedTry(count)) return undefined;
+    const call = task.kind === "request" ? callNumberOf(task.request.origin) : undefined;
+    const fields = [splitHandler(handlerOf(input, state)).method, count, this.#stepEndedBy(input)?.id, call];
+    return (key) => key.add("failure", fields, text);
+  }
+}
+
+function failureTurn(name: string, addRow: (key: KeyDraft) => void): SystemInput {
+  const what = "a failed try is recorded";
+  return { kind: "system", what, run: () => addRow(activeTurn(what).history!.open(name)!) };
+}
+
+/** The step whose outcome settles the promise. Undefined for a join or a call of a function. */
+function stepOfPromise({ source, at }: DurablePromise): HistoryStep | undefined {
+  if (source instanceof DurablePromise) return stepOfPromise(source);
+  if (source instanceof TimerState) return { id: source.id, name: "sleep", at };
+  const step = source instanceof ReplyState ? stepOfReply(source) : undefined;
+  // A call that was cancelled while the node was stopped goes on through a reply without an address.
+  return step?.to === "" ? undefined : step;
+}
+
+function noteTimer(draft: HistoryDraft, key: KeyDraft, { service, method, args }: TimerState): void {
+  if (!(service instanceof TimedPromise)) return key.addInput("timer", [method], args);
+  const { outcome } = service;
+  if (outcome === undefined) return key.addInput("timer", ["exclusive"], []);
+  if (service.state !== pending) return;
+  const step = stepOfPromise(service);
+  if (step !== undefined) draft.noteResult(step, outcome);
+  else if (service instanceof Deadline) key.addInput("timer", ["within"], [service.delayMs]);
+}

@@ -1,0 +1,82 @@
+/**
+ * Runs the pass that trims the histories of a kind, after each tenth of their `keep`. The state has the time of the last
+ * pass, so that restarts neither put it off nor repeat it. The position is only in memory, because it names a key.
+ */
+import { MaceKenError } from "../../base/error.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import { planTrimming } from "../../keys/life/history-trimming.ts";
+import { historiesIn } from "../../turn/sorted/history-entries.ts";
+import type { StoredHistories } from "../../turn/state/key-tables.ts";
+import type { SleepPorts } from "./sleep-ports.ts";
+
+const minIntervalMs = 100;
+/** The pause between two batches leaves most of the time to other turns. */
+const pauseMs = 10;
+const backoffMs = 60_000;
+
+export class HistoryPass {
+  readonly #ports: SleepPorts;
+  /** By space: where the passes that are under way go on. */
+  readonly #positions = new Map<string, string>();
+  #notBefore = 0;
+  #warnedAt = -Infinity;
+
+  constructor(ports: SleepPorts) {
+    this.#ports = ports;
+  }
+
+  /** When `advance` has to be called, in node time. */
+  get dueAt(): number {
+    let dueAt = Infinity;
+    for (const stored of this.#ports.state.keyHistories?.values() ?? []) dueAt = Math.min(dueAt, nextPassAt(stored));
+    return Math.max(dueAt, this.#notBefore);
+  }
+
+  /** Call it between turns. It runs one batch for each kind that is due. */
+  advance(): void {
+    const { state, clock, executor } = this.#ports;
+    if (clock.now < this.dueAt) return;
+    this.#notBefore = clock.now + pauseMs;
+    if (!this.#ports.turns.mayRunNow || executor.sorted.bufferUse >= 1) return;
+    try {
+      for (const [space, stored] of state.keyHistories!) if (nextPassAt(stored) <= clock.now) this.#trim(space, stored);
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      this.#notBefore = clock.now + backoffMs;
+      this.#warn(error);
+    }
+  }
+
+  #trim(space: string, stored: StoredHistories): void {
+    const { clock, executor, turns } = this.#ports;
+    const { sorted } = executor;
+    const all = historiesIn(space);
+    const rest = { ...all, from: this.#positions.get(space) ?? all.from };
+    let isDamaged = false;
+    const damaged = (error: MaceKenError): void => {
+      isDamaged = true;
+      this.#warn(error);
+    };
+    const { deleted, gapMark, next } = planTrimming(executor, rest, clock.certainlyBefore(stored.keepMs), damaged);
+    const [first] = next === undefined ? sorted.scan(all, damaged) : [];
+    const run = (): void => {
+      for (const key of deleted) sorted.delete(key);
+      if (gapMark !== undefined) sorted.put(gapMark, "");
+      if (next === undefined) touch(stored).trimmedAt = first === undefined && !isDamaged ? undefined : clock.now;
+    };
+    if (deleted.length > 0 || next === undefined) turns.runNow({ kind: "system", what: "histories are trimmed", run });
+    if (next === undefined) this.#positions.delete(space);
+    else this.#positions.set(space, next);
+  }
+
+  #warn({ code, message, remedy }: MaceKenError): void {
+    const { now } = this.#ports.clock;
+    if (now < this.#warnedAt + backoffMs) return;
+    this.#warnedAt = now;
+    this.#ports.note({ level: "error", code, message: `some histories cannot expire: ${message}`, fields: { remedy } });
+  }
+}
+
+function nextPassAt({ trimmedAt = Infinity, keepMs }: StoredHistories): number {
+  return trimmedAt + Math.max(minIntervalMs, Math.ceil(keepMs / 10));
+}

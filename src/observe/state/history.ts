@@ -1,0 +1,188 @@
+/** Reads the history of one key, in a running or a stopped node. It wakes no key. */
+import { MaceKenError } from "../../base/error.ts";
+import { takeFirst } from "../../base/first-items.ts";
+import { formatName, formatPath } from "../../base/service-key.ts";
+import { formatGiven } from "../../base/visible-text.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import { segmentsOfKey } from "../../service/kinds.ts";
+import { stepOfReply } from "../../turn/history/history-draft.ts";
+import {
+  decodeTurn,
+  type HistoryRow,
+  type HistoryRowType,
+  rowFlag,
+  rowLayouts,
+  typeOfRow,
+} from "../../turn/history/history-rows.ts";
+import { historyRange, positionOfTurn, turnInHistoryKey } from "../../turn/sorted/history-entries.ts";
+import { spaceOf } from "../../turn/sorted/sleeper-format.ts";
+import { EventState } from "../../turn/state/node-state.ts";
+import { promiseOfEvent, waitingCalls } from "../../turn/state/waiting-calls.ts";
+import { promiseOfLetter } from "../../turn/work/letter-view.ts";
+import { storedNamesOf } from "../format/typed-keys.ts";
+import { presentWaits } from "./waits.ts";
+import { nameOfPart } from "../../base/part.ts";
+
+export interface HistoryQuery {
+  /** As an operator types it, or as it is stored. */
+  readonly key: string;
+  /** The number of turns. Default: 100. */
+  readonly limit?: number | undefined;
+  /** The `next` of an earlier answer. */
+  readonly before?: string | undefined;
+  /** Asks for the first turns at or after this node time, instead of the last ones. */
+  readonly from?: number | undefined;
+}
+
+export interface KeyHistory {
+  /** The oldest first. */
+  readonly entries: readonly HistoryEntry[];
+  readonly waiting: readonly HistoryWait[];
+  /** Whether the node has every turn since the key's birth, on this page or another. */
+  readonly isWhole: boolean;
+  /** The cursor for the turns before these; null if there are none. */
+  readonly next: string | null;
+}
+
+export interface HistoryWait {
+  /** That of the step, or "operator" for a held call. */
+  readonly name: string;
+  readonly since: string | null;
+  /** That of the step. */
+  readonly id?: number;
+}
+
+/** `rowLayouts` says which type has which of the optional fields. */
+export interface HistoryEntry {
+  readonly at: string;
+  readonly node: string;
+  readonly key: string;
+  readonly turn: number;
+  readonly type: HistoryRowType | "version";
+  readonly id?: number;
+  readonly name?: string;
+  readonly args?: unknown;
+  readonly from?: string;
+  readonly user?: string;
+  readonly to?: string;
+  readonly value?: unknown;
+  readonly error?: string;
+  readonly ms?: number;
+  readonly try?: number;
+  readonly isCut?: true;
+  /** In a message, its failures and its answer: the `id` that the call has for its sender. */
+  readonly call?: number;
+  readonly isDirect?: true;
+}
+
+export const defaultHistoryTurns = 100;
+
+/** Whether the kind of this key has the option `history`. */
+export function hasHistory({ keys }: Pick<KernelView, "keys">, name: string): boolean {
+  return keys.kinds.kindOf(name)?.history !== undefined;
+}
+
+/** Errors: MK_USAGE, MK_LOG_DAMAGED. */
+export function readHistory(kernel: KernelView, query: HistoryQuery): KeyHistory {
+  const { limit = defaultHistoryTurns, before, from } = query;
+  const name = requireKeyWithHistory(kernel, query.key);
+  if (before !== undefined && !/^[0-9a-z]{11,21}$/.test(before))
+    throw usage(`${formatGiven(before)} is not a cursor of a history`, "Pass the `next` of an earlier answer.");
+  if (kernel.keys.isErasing(name)) return { entries: [], waiting: [], isWhole: true, next: null };
+  const whole = historyRange(name);
+  const reverse = from === undefined;
+  const below = before === undefined ? whole.below : whole.from + before;
+  const range = { from: whole.from + positionOfTurn(from ?? 0, 0), below, reverse };
+  const found = takeFirst(kernel.keys.scanHistories(range), limit + 1);
+  const turns = reverse ? found.slice(0, limit).reverse() : found.slice(0, limit);
+  const previous = reverse ? found[limit] : undefined;
+  const naming = namingOf(kernel);
+  const entries: HistoryEntry[] = [];
+  let lastVersion = previous && decodeTurn(previous[1])[0];
+  for (const [entryKey, value] of turns) {
+    const { at, turn } = turnInHistoryKey(entryKey);
+    const [version, , rows] = decodeTurn(value);
+    const common = { at: new Date(at).toISOString(), node: naming.node, key: naming.format(name), turn };
+    if (version !== (lastVersion ?? version)) entries.push({ ...common, type: "version", value: version });
+    lastVersion = version;
+    for (const row of rows) entries.push({ ...common, type: typeOfRow(row), ...fieldsOfRow(row, naming) });
+  }
+  const next = previous === undefined ? null : turns[0]![0].slice(whole.from.length);
+  return { entries, waiting: waitsOf(kernel, name), isWhole: isWhole(kernel, name), next };
+}
+
+function usage(message: string, remedy: string): MaceKenError {
+  return new MaceKenError("MK_USAGE", message, { remedy });
+}
+
+function requireKeyWithHistory({ keys: { kinds }, options }: KernelView, typed: string): string {
+  const name = storedNamesOf(typed, kinds).find((each) => kinds.keyOf(each) !== undefined);
+  if (name === undefined)
+    throw usage(
+      `${formatGiven(typed)} is not a key of a kind with the option \`history\``,
+      "Give the whole path of a key, such as orders/1234. Named services have no history.",
+    );
+  const { path, history } = kinds.kindOf(name)!;
+  if (history === undefined)
+    throw usage(
+      `the kind ${path} does not have the option \`history\``,
+      `Declare it as keyed("${path}", …, { history: "30 d" }). Its turns are recorded from then on.`,
+    );
+  if (options.sorted === undefined)
+    throw usage("a node without a log does not follow the option `history`", "Give the node a data directory.");
+  return kinds.storedName(name);
+}
+
+interface Naming {
+  /** The name of the whole node, also in a part. */
+  readonly node: string;
+  /** Formats the stored name of one of its services, with the present names of kinds. */
+  format(name: string): string;
+}
+
+function namingOf({ keys: { kinds }, options, state }: KernelView): Naming {
+  return {
+    node: options.name.slice(0, options.name.length - nameOfPart("", state.part?.index ?? 0).length),
+    format(name) {
+      const key = kinds.keyOf(name);
+      return key === undefined ? formatName(name) : formatPath(segmentsOfKey(key));
+    },
+  };
+}
+
+function fieldsOfRow(row: HistoryRow, { node, format }: Naming): Partial<HistoryEntry> {
+  const [head, ...values] = row;
+  const { fields, content } = rowLayouts[typeOfRow(row)];
+  const entry: Record<string, unknown> = {};
+  for (const [at, field] of fields.entries()) if (values[at] !== null) entry[field] = values[at];
+  if (values.length > fields.length) entry[head & rowFlag.error ? "error" : content] = values.at(-1);
+  if (head & rowFlag.cut) entry["isCut"] = true;
+  if (head & rowFlag.direct) entry["isDirect"] = true;
+  const { from, to } = entry as Partial<HistoryEntry>;
+  if (from?.startsWith("/")) entry["from"] = format(from.slice(1));
+  if (to === undefined) return entry;
+  const [peer, service] = to.split("/") as [string, string];
+  return { ...entry, to: `${peer}/${peer === node ? format(service) : formatName(service)}` };
+}
+
+/** A history is whole if it begins with the key's birth, and its kind has had the option ever since. */
+function isWhole({ keys, state }: KernelView, name: string): boolean {
+  const [first] = keys.scanHistories(historyRange(name));
+  if (first === undefined) return !keys.has(name);
+  const [entryKey, value] = first;
+  const { recordedSince = Infinity } = state.keyHistories!.get(spaceOf(name))!;
+  return value.length > 0 && decodeTurn(value)[1] === 1 && turnInHistoryKey(entryKey).at >= Math.floor(recordedSince);
+}
+
+/** The steps for which calls, callbacks and callers of the key wait, in the order of their beginning. */
+function waitsOf({ keys }: KernelView, name: string): HistoryWait[] {
+  const { tables, objects } = keys.waitingWorkOf(name);
+  const unlisted = [...objects.map(promiseOfEvent), ...Array.from(tables.dead.values(), promiseOfLetter)];
+  const awaited = [...waitingCalls(tables, unlisted)].flatMap((call) => [...presentWaits(call, tables)]);
+  const replies = [...tables.calls.values(), ...objects.filter((object) => object instanceof EventState)];
+  const others = replies.filter(({ claimed, promise, isOpen }) => claimed && isOpen && promise === undefined);
+  const byId = new Map([...awaited, ...others.map(stepOfReply)].map((step) => [step.id, step]));
+  return [...byId.values()]
+    .sort((a, b) => (a.at ?? 0) - (b.at ?? 0) || a.id - b.id)
+    .map(({ id, name, at }) => ({ name, since: at === undefined ? null : new Date(at).toISOString(), id }));
+}

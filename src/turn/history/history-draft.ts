@@ -1,0 +1,280 @@
+/**
+ * Collects the rows that the running turn adds to histories. Values are copied at once, because the program may change
+ * them afterwards. Only *open* keys get rows: the key that the input is for, and the callees of direct calls that write.
+ * executor/history-recorder.ts opens the first, and stores the draft.
+ */
+import { callsIn } from "../../base/error.ts";
+import type { Outcome } from "../../base/rejection.ts";
+import { splitHandler } from "../../base/service-key.ts";
+import { type Rollback, saverOf } from "../contract/field-rules.ts";
+import {
+  type EffectState,
+  EventState,
+  type Origin,
+  type ReplyState,
+  type RequestMessage,
+} from "../state/node-state.ts";
+import { lastNameOf } from "../state/service-table.ts";
+import { FieldSnapshot } from "./field-snapshot.ts";
+import { type HistoryRow, type HistoryRowType, rowFlag, rowLayouts } from "./history-rows.ts";
+import type { HistoryRules } from "./history-rules.ts";
+import { BoundedCopy, errorInHistory, hiddenText, type Hides } from "./history-values.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+
+/** What a draft needs of its turn. */
+interface DraftedTurn {
+  readonly now: number;
+  readonly ownNode: string;
+  readonly entered: { readonly currentName: string | undefined; readonly isUpgrading: boolean };
+  readonly code: { readonly constructing: string | undefined };
+  nextId(): number;
+}
+
+/** An effect, a call or a wait. */
+export interface HistoryStep {
+  readonly id: number;
+  readonly name: string;
+  /** The address of a call. */
+  readonly to?: string;
+  /** When it began. */
+  readonly at: number | undefined;
+}
+
+type Fields = readonly (string | number | undefined)[];
+
+/** Hardly more rows fit into the entry of a turn, so further ones are not even copied. */
+const maxRows = 500;
+const maxNameLength = 1_024;
+
+export function stepOfReply(reply: ReplyState): HistoryStep {
+  const { call: id, what, at } = reply;
+  if (reply instanceof EventState) return { id, name: "event", at };
+  if (what.startsWith("outside ")) return { id, name: what.slice("outside ".length), at };
+  const { service: to, method: name } = splitHandler(what);
+  return { id, name, to, at };
+}
+
+/** The number by which the sender knows a call; undefined if it has none. */
+export function callNumberOf(origin: Origin): number | undefined {
+  return origin.kind === "external" || origin.call === 0 ? undefined : origin.call;
+}
+
+/** The rows of one key in one turn. */
+export class KeyDraft {
+  readonly name: string;
+  readonly hides: Hides;
+  readonly rows: HistoryRow[] = [];
+  snapshot: FieldSnapshot | undefined;
+  /** The key did not exist before the turn. */
+  isBirth = false;
+  hidesChanges = false;
+  /** Rows or changes are missing. */
+  isCut = false;
+  /** The name of the message that is the turn's input. */
+  message: string | undefined;
+  /** The ID of the last step that has got its result. */
+  endedStep: number | undefined;
+
+  constructor(name: string, hides: Hides) {
+    this.name = name;
+    this.hides = hides;
+  }
+
+  add(type: HistoryRowType, fields: Fields, content?: unknown, flags = 0): void {
+    if (this.rows.length === maxRows) {
+      this.isCut = true;
+      return;
+    }
+    const row: HistoryRow = [rowLayouts[type].code | flags];
+    for (const field of fields) {
+      const isLong = typeof field === "string" && field.length > maxNameLength;
+      if (isLong) row[0] |= rowFlag.cut;
+      row.push(isLong ? field.slice(0, maxNameLength) : field);
+    }
+    this.rows.push(row);
+    if (content === undefined) return;
+    const copy = new BoundedCopy(content, this.hides);
+    if (copy.isCut) row[0] |= rowFlag.cut;
+    row.push(copy.value);
+  }
+
+  addOutcome(type: "answer" | "result", fields: Fields, outcome: Outcome<unknown>, isHidden: boolean): void {
+    if (outcome.ok) this.add(type, fields, isHidden ? hiddenText : outcome.value);
+    else this.add(type, fields, errorInHistory(outcome.error), rowFlag.error);
+  }
+
+  /** Adds a message or a timer. The first field is the name of its method. */
+  addInput(type: "message" | "timer", fields: readonly [string, ...Fields], args: unknown, flags = 0): void {
+    const isHidden = this.hides(fields[0]);
+    this.hidesChanges ||= isHidden;
+    this.add(type, fields, isHidden ? hiddenText : args, flags);
+  }
+
+  /** Call it once, when the turn's code has run. */
+  addChanges(): void {
+    for (const { path, value, isHidden } of this.snapshot?.findChanges(this.hidesChanges) ?? [])
+      this.add("change", [path], isHidden ? hiddenText : value);
+    if (this.rows.length > 0 && (this.isCut || this.snapshot?.isPartial)) this.rows[0]![0] |= rowFlag.cut;
+  }
+}
+
+export class HistoryDraft {
+  readonly keys = new Map<string, KeyDraft>();
+  /** The stored name of the service that the turn's input is for. */
+  readonly receiver: string | undefined;
+  /** The input is a batch of an effect that yields, and more will follow. */
+  isBatch = false;
+  readonly #turn: DraftedTurn;
+  readonly #rules: HistoryRules;
+  /** For each direct call so far, the function that takes back the rows from its beginning on. */
+  readonly #rollbacks: Rollback[] = [];
+
+  constructor(turn: DraftedTurn, rules: HistoryRules, receiver: string | undefined) {
+    this.#turn = turn;
+    this.#rules = rules;
+    this.receiver = receiver;
+  }
+
+  /** Returns undefined if the key keeps no history. */
+  open(name: string): KeyDraft | undefined {
+    const hides = this.keys.has(name) ? undefined : this.#rules.of(name);
+    if (hides !== undefined) this.keys.set(name, new KeyDraft(name, hides));
+    return this.keys.get(name);
+  }
+
+  /** The open key whose code runs. The code of an upgrade is not recorded. */
+  get #current(): KeyDraft | undefined {
+    const { entered } = this.#turn;
+    return entered.isUpgrading ? undefined : this.keys.get(this.#currentName ?? "");
+  }
+
+  get #currentName(): string | undefined {
+    const { entered, code } = this.#turn;
+    return code.constructing ?? entered.currentName ?? this.receiver;
+  }
+
+  /** Call it before code of a key runs. */
+  watch(service: object): void {
+    const key = this.#turn.entered.isUpgrading ? undefined : this.keys.get(lastNameOf(service) ?? "");
+    if (key !== undefined && key.snapshot?.service !== service) key.snapshot = new FieldSnapshot(service, key.hides);
+  }
+
+  // ---- messages
+
+  noteMessage({ method, args, origin, sender, from }: RequestMessage): void {
+    const key = this.#current!;
+    key.message = method;
+    const outsider = sender.kind === "node" ? sender.name : sender.kind;
+    const source = sender.kind === "self" ? this.#sourceOf(from ?? sender.name) : outsider;
+    const user = typeof sender.user === "string" ? sender.user : (sender.user as { id?: string } | undefined)?.id;
+    key.addInput("message", [method, callNumberOf(origin), source, user], args);
+  }
+
+  /** A slash tells a service of this node from a peer. Of a message from another part, only the node is known. */
+  #sourceOf(service: string | undefined): string {
+    return service === undefined ? this.#turn.ownNode : `/${service}`;
+  }
+
+  /** A message is recorded when it runs, and not while it is deferred. */
+  noteDeferral(): void {
+    this.#current?.rows.shift();
+  }
+
+  /** Adds the name of its sender to a message of the node to itself, if the receiver's history will show it. */
+  withSender(request: RequestMessage, from = this.receiver): RequestMessage {
+    return from === undefined || this.#rules.of(request.service) === undefined ? request : { ...request, from };
+  }
+
+  /** `handler` is the stored name of the key, a dot, and the message. */
+  noteAnswer(handler: string, origin: Origin, outcome: Outcome<unknown>): void {
+    const { service, method } = splitHandler(handler);
+    const key = this.keys.get(this.#rules.kinds.storedName(service));
+    key?.addOutcome("answer", [method, callNumberOf(origin)], outcome, key.hides(method));
+  }
+
+  /** A deferred or returned reply will answer the turn's message, and has to know which one that was. */
+  noteLateAnswer(reply: { handler?: string }): void {
+    const key = this.#current;
+    if (key?.message !== undefined) touch(reply).handler = `${key.name}.${key.message}`;
+  }
+
+  /** `error` is the text in the dead letter, whose stack is left out. */
+  noteLetter(error: string): void {
+    this.#current?.add("dead", [], error.slice(0, error.length - callsIn(error).length));
+  }
+
+  // ---- steps
+
+  /** Notes an effect or a call. The reply learns its key, because it may not be awaited when its outcome comes. */
+  noteRequest(reply: ReplyState, args: readonly unknown[]): void {
+    const key = this.#current;
+    if (key === undefined) return;
+    const step = stepOfReply(reply);
+    const { id, name, to } = step;
+    const shown = this.#hidesStep(key, step) ? hiddenText : args;
+    if (to === undefined) return key.add("effect", [id, name], shown);
+    key.add("call", [id, name, to.includes("/") ? to : `${this.#turn.ownNode}/${to}`], shown);
+    reply.sentBy = key.name;
+  }
+
+  /** Call it when something begins to wait for a reply. Effects and calls have their rows already. */
+  noteWait(reply: ReplyState): void {
+    if (reply instanceof EventState) this.#current?.add("wait", [reply.call, "event"], []);
+  }
+
+  noteSleep(id: number, delayMs: number): void {
+    this.#current?.add("wait", [id, "sleep"], [delayMs]);
+  }
+
+  noteResult(step: HistoryStep, outcome: Outcome<unknown>): void {
+    const key = this.#current;
+    const { now } = this.#turn;
+    const { id, name, at = now } = step;
+    if (key === undefined) return;
+    key.endedStep = id;
+    key.addOutcome("result", [id, name, Math.round(now - at)], outcome, this.#hidesStep(key, step));
+  }
+
+  /** The turn ends an effect, because nobody waits for it any more. After a timeout, it has its result already. */
+  noteAborted({ call: id, name, at }: EffectState, outcome: Outcome<unknown>): void {
+    if (id !== this.#current?.endedStep) this.noteResult({ id, name, at }, outcome);
+  }
+
+  #hidesStep(key: KeyDraft, { name, to }: HistoryStep): boolean {
+    if (key.hides(name)) return true;
+    const prefix = `${this.#turn.ownNode}/`;
+    return to?.startsWith(prefix) === true && this.#rules.hidesCall(to.slice(prefix.length), name);
+  }
+
+  /** Runs a direct call that may write. If it throws, it has been rolled back, and so are its rows. */
+  aroundDirectCall({ service, method, args }: RequestMessage, run: () => unknown): unknown {
+    const caller = this.#current;
+    const callee = this.open(service);
+    const firstRollback = this.#rollbacks.length;
+    for (const key of [caller, callee]) if (key !== undefined) this.#rollbacks.push(saveRows(key));
+    const { ownNode, now } = this.#turn;
+    const step = { id: this.#turn.nextId(), name: method, to: `${ownNode}/${service}`, at: now };
+    caller?.add("call", [step.id, method, step.to], this.#hidesStep(caller, step) ? hiddenText : args, rowFlag.direct);
+    callee?.addInput("message", [method, step.id, this.#sourceOf(this.#currentName), undefined], args, rowFlag.direct);
+    try {
+      const outcome = { ok: true, value: run() } as const;
+      callee?.addOutcome("answer", [method, step.id], outcome, callee.hides(method));
+      caller?.addOutcome("result", [step.id, method, 0], outcome, this.#hidesStep(caller, step));
+      return outcome.value;
+    } catch (error) {
+      while (this.#rollbacks.length > firstRollback) this.#rollbacks.pop()!();
+      throw error;
+    }
+  }
+}
+
+const saveRows = saverOf<KeyDraft>({
+  name: "fixed",
+  isBirth: "fixed",
+  message: "fixed",
+  rows: "truncated",
+  hidesChanges: "restored",
+  isCut: "restored",
+  endedStep: "restored",
+  snapshot: "kept",
+});

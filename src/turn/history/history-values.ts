@@ -1,0 +1,179 @@
+/** Copies values of the program for a history, as JSON data of a bounded size and without their secrets. */
+import { DurablePromise } from "../../async/durable-promise.ts";
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import { takeFirst } from "../../base/first-items.ts";
+import { refAddress } from "../../codec/ref-value.ts";
+import { shownAs } from "../../codec/value-codec.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
+import { Service } from "../../service/service.ts";
+
+export const hiddenText = "[hidden]";
+
+/** Says whether the values of a message, an effect or a property with this name are kept out of a history. */
+export type Hides = (name: string) => boolean;
+
+/** No more than this many members of an object are ever looked at. */
+export const maxMembers = 1_000;
+const maxValueBytes = 1_024;
+const maxDepth = 32;
+const plainText = /^[ !#-[\]-~]*$/;
+const maxBigint = 10n ** 1_000n;
+
+/** The first members of an object. `names` is undefined if they only have positions. */
+export interface Members {
+  readonly names: readonly unknown[] | undefined;
+  readonly values: readonly unknown[];
+}
+
+/** Listing the names of an object costs as much as it has, so the first names of a large one are remembered. */
+const namesOfLarge = new WeakMap<object, readonly string[]>();
+
+/** Returns one member more than `maxMembers` if there are more, and a text for an object that is shown as a whole. */
+export function firstMembers(object: object): Members | string {
+  if (Array.isArray(object)) return { names: undefined, values: takeFirst(object, maxMembers + 1) };
+  if (Object.getPrototypeOf(object) === Object.prototype) return fieldsIn(object);
+  if (object instanceof Service) return "[Service]";
+  const address = refAddress(object);
+  if (address !== undefined) return address;
+  const shown = shownAs(object);
+  if (shown !== undefined)
+    return typeof shown.encoded === "object" ? { names: ["encoded"], values: [shown.encoded] } : String(shown.encoded);
+  if (object instanceof Map)
+    return { names: takeFirst(object.keys(), maxMembers + 1), values: takeFirst(object.values(), maxMembers + 1) };
+  if (object instanceof Set || (ArrayBuffer.isView(object) && !(object instanceof DataView)))
+    return { names: undefined, values: takeFirst(object as Iterable<unknown>, maxMembers + 1) };
+  if (object instanceof ArrayBuffer || object instanceof DataView) return `[${object.byteLength} bytes]`;
+  if (object instanceof Date) return object.toJSON() ?? "Invalid Date";
+  if (object instanceof RegExp) return String(object);
+  if (object instanceof Error) return errorInHistory(object);
+  if (object instanceof DurablePromise) return "[Promise]";
+  const name = classOfInstance(object)?.compiledName;
+  return name?.startsWith("maceken#") ? `[${name.replace(/^maceken#|State$/g, "")}]` : fieldsIn(object);
+}
+
+/** The stored fields of an object, including the private ones. */
+export function fieldsIn(object: object): Members {
+  const record = classOfInstance(object);
+  let names = firstNames(object);
+  if (record !== undefined && record.omitted.size > 0) names = names.filter((name) => !record.omitted.has(name));
+  const values = names.map((name) => (object as Record<string, unknown>)[name]);
+  for (const { info } of record?.withPrivates ?? []) {
+    const privates = info!.privates!;
+    if (!privates.has(object)) continue;
+    names = [...names, ...(privates.labels ?? privates.names)];
+    values.push(...privates.get(object));
+  }
+  return { names, values };
+}
+
+function firstNames(object: object): readonly string[] {
+  const known = namesOfLarge.get(object);
+  if (known?.every((name) => Object.hasOwn(object, name))) return known;
+  const names = Object.keys(object);
+  if (names.length <= maxMembers) return names;
+  names.length = maxMembers + 1;
+  namesOfLarge.set(object, names);
+  return names;
+}
+
+export function errorInHistory(error: unknown): string {
+  return error instanceof MaceKenError ? String(error) : messageOf(error);
+}
+
+/** The text must have no lone surrogates, as is the case for JSON. */
+export function utf8Length(text: string): number {
+  let bytes = text.length;
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at);
+    if (unit >= 0x80) bytes += unit < 0x800 || (unit >= 0xd800 && unit < 0xe000) ? 1 : 2;
+  }
+  return bytes;
+}
+
+function jsonBytesOf(text: string): number {
+  return plainText.test(text) ? text.length + 2 : utf8Length(JSON.stringify(text));
+}
+
+/** The beginning of a value, whose JSON has at most 1 KiB. Its methods return undefined for what does not fit. */
+export class BoundedCopy {
+  readonly value: unknown;
+  isCut = false;
+  readonly #hides: Hides;
+  readonly #ancestors: object[] = [];
+  #roomBytes = maxValueBytes;
+
+  constructor(value: unknown, hides: Hides) {
+    this.#hides = hides;
+    try {
+      this.value = this.#copy(value);
+    } catch {
+      // An answer that nobody awaits is never validated, so it may have a getter that throws.
+      this.value = "[unreadable]";
+    }
+  }
+
+  #take(bytes: number): boolean {
+    this.isCut ||= bytes > this.#roomBytes;
+    this.#roomBytes -= bytes;
+    return !this.isCut;
+  }
+
+  #copy(value: unknown): unknown {
+    if (typeof value === "string") return this.#copyText(value);
+    if (value === null || value === undefined) return this.#take(4) ? null : undefined;
+    if (typeof value === "object") return this.#copyObject(value);
+    if (typeof value === "function") return this.#copyText("[Function]");
+    if (typeof value === "bigint" && (value > maxBigint || -value > maxBigint)) return this.#cutText("");
+    if (typeof value !== "boolean" && !Number.isFinite(value)) return this.#copyText(String(value));
+    return this.#take(String(value).length) ? value : undefined;
+  }
+
+  #copyText(text: string): string | undefined {
+    const bytes = text.length > this.#roomBytes ? Infinity : jsonBytesOf(text);
+    if (bytes > this.#roomBytes) return this.#cutText(text);
+    this.#roomBytes -= bytes;
+    return text;
+  }
+
+  #cutText(text: string): string | undefined {
+    this.isCut = true;
+    for (let length = this.#roomBytes - 5; length > 0; length = Math.floor(length * 0.8)) {
+      const cut = `${text.slice(0, length).replace(/[\ud800-\udbff]$/, "")}…`;
+      if (jsonBytesOf(cut) <= this.#roomBytes) return cut;
+    }
+    return undefined;
+  }
+
+  #copyObject(object: object): unknown {
+    const members = this.#ancestors.includes(object) ? "[circular]" : firstMembers(object);
+    if (typeof members === "string") return this.#copyText(members);
+    if (this.#ancestors.length === maxDepth) return this.#cutText("");
+    if (!this.#take(2)) return undefined;
+    this.#ancestors.push(object);
+    const copy = this.#copyMembers(members);
+    this.#ancestors.pop();
+    return copy;
+  }
+
+  /** A Map with other keys than texts becomes a list of pairs. */
+  #copyMembers({ names, values }: Members): unknown {
+    if (names === undefined) return this.#copyList(values);
+    const shownAt = (at: number): unknown =>
+      typeof names[at] === "string" && this.#hides(names[at]) ? hiddenText : values[at];
+    if (!names.every((name) => typeof name === "string"))
+      return this.#copyList(names.map((name, at) => [name, shownAt(at)]));
+    const copy: Record<string, unknown> = names.includes("__proto__") ? Object.create(null) : {};
+    for (let at = 0; at < names.length && this.#take(jsonBytesOf(names[at]!) + 2); at++)
+      if (values[at] !== undefined) copy[names[at]!] = this.#copy(shownAt(at));
+    return copy;
+  }
+
+  #copyList(values: readonly unknown[]): unknown[] {
+    const list: unknown[] = [];
+    for (let at = 0; at < values.length && this.#take(at === 0 ? 0 : 1); at++) {
+      const copy = this.#copy(values[at]);
+      if (copy !== undefined) list.push(copy);
+    }
+    return list;
+  }
+}
