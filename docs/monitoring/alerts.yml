@@ -1,9 +1,10 @@
 # Alerts for Prometheus: add this file to `rule_files`. Each names the command that shows more.
 # Name the scrape job `maceken`, and include the standbys. A Rejection does not count as a failure.
 # Severity `page`: a process is down or nobody runs the node; requests, handlers or effects keep failing; memory is short; the disk, the database
-# or its replica is slow; the archive fails or is behind; data are damaged; a part is down or cut off; the parts run different versions.
+# or its replica is slow; the archive fails or is behind; data are damaged; a part is down or cut off; the parts run different versions;
+# calls wait for a version that fits; messages are dropped.
 # Severity `ticket`: a part hangs; a standby is missing or behind; a peer is away; a backlog is old; there are dead letters, slow handlers or untracked writes;
-# sorted files cannot be merged; an outbox grows; old turns cannot be removed from the archive.
+# sorted files cannot be merged; an outbox grows; a peer's messages are refused; old turns cannot be removed from the archive.
 groups:
   - name: maceken
     rules:
@@ -157,6 +158,20 @@ groups:
         expr: maceken_dead_letters > 0
         labels: { severity: ticket }
         annotations: { summary: "{{ $labels.instance }} has {{ $value }} dead letters: `maceken dead ls DIR`" }
+      # A held call leaves the dead letters for the moment of each try.
+      - alert: MaceKenCallsRefused
+        expr: max_over_time(maceken_refused_calls[2m]) > 0
+        for: 5m
+        labels: { severity: page }
+        annotations: { summary: "{{ $value }} calls of {{ $labels.instance }} wait, because their messages do not fit: `maceken status DIR`" }
+      - alert: MaceKenRefusesMessages
+        expr: increase(maceken_refused_messages_total[10m]) > 0
+        labels: { severity: ticket }
+        annotations: { summary: "{{ $labels.instance }} refuses the messages of a peer: `maceken status DIR` says which, and why" }
+      - alert: MaceKenMessagesDropped
+        expr: increase(maceken_dropped_messages_total[10m]) > 0
+        labels: { severity: page }
+        annotations: { summary: "{{ $labels.instance }} drops refused messages, because it keeps too many already: `maceken dead ls DIR`" }
       - alert: MaceKenPeerAway
         expr: maceken_peer_connected == 0
         for: 10m

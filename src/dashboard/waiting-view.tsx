@@ -321,34 +321,37 @@ export function DeadView() {
     >
       {(letters, again) => (
         <Table name="Dead letters" heads={["ID", "Message", "Error", " Tries", ""]}>
-          {letters.map(({ id, at, what, args, error, stack = [], attempts, caller, peer, canRetry, input }) => (
-            <tr key={id}>
-              <th scope="row" class="id">
-                {idInPart(id)}
-              </th>
-              <td class="what">
-                <code>{shown(letterText({ what, args }, maxLetterLength))}</code>
-                <div class="soft">
-                  {timeText(at)}
-                  {peer !== undefined && `, ${shown(peer)}`}
-                  {caller === "waits" && ", its caller waits for the answer"}
-                  {canRetry === false && ", cannot run again"}
-                </div>
-                <details>
-                  <summary>Content</summary>
-                  <Value view={input} />
-                </details>
-              </td>
-              <td class="error">
-                {shown(formatErrorText(error))}
-                {stack.length > 0 && <div class="frame">{shown(stack[0]!)}</div>}
-              </td>
-              <td class="number">{attempts}</td>
-              <td class="actions">
-                <RetryOrDrop list="dead" id={id} what={what} canRetry={canRetry} again={again} />
-              </td>
-            </tr>
-          ))}
+          {letters.map(
+            ({ id, at, what, args, error, stack = [], attempts, caller, peer, canRetry, retryAt, input }) => (
+              <tr key={id}>
+                <th scope="row" class="id">
+                  {idInPart(id)}
+                </th>
+                <td class="what">
+                  <code>{shown(letterText({ what, args }, maxLetterLength))}</code>
+                  <div class="soft">
+                    {timeText(at)}
+                    {peer !== undefined && `, ${shown(peer)}`}
+                    {caller === "waits" && ", its caller waits for the answer"}
+                    {canRetry === false && ", cannot run again"}
+                  </div>
+                  <details>
+                    <summary>Content</summary>
+                    <Value view={input} />
+                  </details>
+                </td>
+                <td class="error">
+                  {shown(formatErrorText(error))}
+                  {stack.length > 0 && <div class="frame">{shown(stack[0]!)}</div>}
+                  {retryAt !== undefined && <div class="soft">Next try: {timeText(retryAt)}</div>}
+                </td>
+                <td class="number">{attempts}</td>
+                <td class="actions">
+                  <RetryOrDrop list="dead" id={id} what={what} canRetry={canRetry} again={again} />
+                </td>
+              </tr>
+            ),
+          )}
         </Table>
       )}
     </List>

@@ -60,6 +60,7 @@ import { type AssertionFailure, assertionPolicy } from "../base/assert.ts";
 import { HistoryRecorder } from "./history-recorder.ts";
 import { storedKinds } from "../keys/view/key-view.ts";
 import { indexServiceNames } from "../turn/state/service-table.ts";
+import { mayHold } from "../turn/work/held-calls.ts";
 
 /** `lost`: the suspended calls that have failed, and must end before the input can be consumed. */
 type TriedTurn = TurnResult & { readonly lost?: LostCalls | undefined };
@@ -91,6 +92,8 @@ export class TurnExecutor {
   readonly #turns: TurnLifecycle;
   readonly #inputs: InputRunner;
   readonly #consumer: InputConsumer;
+  /** The first turn sets it, when all named services exist. */
+  #mayHold = true;
   /** The heap asks this before a large collection grows. */
   readonly #room = {
     has: (bytes: number): boolean => this.#ports.hasRoomFor?.(bytes) !== false,
@@ -114,6 +117,8 @@ export class TurnExecutor {
       liveReads: this.liveReads,
       isFair: app.fair,
       movesSchedules: app.defaults.movesSchedules,
+      holdsRefusals: app.defaults.holdsRefusals,
+      keepsMessages: () => app.defaults.holdsRefusals && this.#mayHold,
       isWaitedFor: (call) =>
         this.replies.to(call) !== undefined || (this.state.sleep !== undefined && this.sleepers.mayWaitFor(call)),
     };
@@ -223,7 +228,8 @@ export class TurnExecutor {
       result = this.#try(job, result.lost);
       result.outputs.notes = [...notes, ...result.outputs.notes];
     }
-    if (result.kind === "failed") this.#reportFailure(input, result.error);
+    if (result.kind === "failed" && !this.facts.isHeldMismatch(input, result.error))
+      this.#reportFailure(input, result.error);
     return result.kind === "committed" && threw !== undefined ? { ...result, threw } : result;
   }
 
@@ -398,6 +404,7 @@ export class TurnExecutor {
     try {
       run(turn);
       if (this.#ports.recordsHistories) declareHistories(state, this.#app.kinds, turn.now);
+      this.#mayHold = mayHold(state, this.#app);
       if (hasAsyncWork()) {
         turn.work.run();
         turn.work.requireCaught();

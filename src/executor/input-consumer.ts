@@ -14,8 +14,8 @@ import type { InputRunner } from "./input-runner.ts";
 import type { KeyedServices } from "../keys/life/keyed-services.ts";
 import { settleEndedKeys } from "../keys/life/finishing.ts";
 import type { DoneTurn } from "../turn/contract/turn-result.ts";
-import type { DeadInput } from "../turn/state/letter-inputs.ts";
-import type { TimerState, NodeState } from "../turn/state/node-state.ts";
+import type { DeadInput, HeldCall } from "../turn/state/letter-inputs.ts";
+import type { TimerState, NodeState, RequestMessage } from "../turn/state/node-state.ts";
 import { isFinalCall } from "../turn/state/final-calls.ts";
 import { mayHaveRun, withCertainty } from "../codec/outcome-bytes.ts";
 import { callsAbove } from "../turn/state/suspended-call.ts";
@@ -35,6 +35,8 @@ import type { InputFacts } from "./input-facts.ts";
 import type { ParkOptions } from "../turn/contract/turn-options.ts";
 import { asThrown } from "../turn/state/payload.ts";
 import type { HistoryRecorder } from "./history-recorder.ts";
+import { isHoldable, isMismatch, withMessageName } from "../turn/state/mismatches.ts";
+import { keepMismatchLetter } from "../turn/work/resending.ts";
 
 interface ConsumingNode {
   readonly state: NodeState;
@@ -100,6 +102,7 @@ export class InputConsumer {
       const request = this.#inputs.consume(turn, input, settledCall, options.onlyReads === true);
       if (letter?.endsTimer === true && input.kind === "timer") state.timers.delete(input.id);
       if (unwoken !== undefined) turn.addLetter(unwoken.input, letter!.error, letter!.attempts, unwoken.key);
+      else if (letter?.isMismatch === true) keepMismatchLetter(turn, kept as HeldCall, reply!, letter.error);
       else if (letter !== undefined) this.#keepLetter(turn, kept!, letter, timer);
       if (holds) askClientsToRetry(turn, awaited === undefined ? request : callsAbove(awaited), outcome);
       else if (request !== undefined) {
@@ -159,16 +162,35 @@ export class InputConsumer {
     // Clients repeat a request that the node has refused only for the moment.
     if (failure instanceof MaceKenError && failure.retriable) turn.runs.expectRepetition();
     this.#turns.discard(turn);
-    if (failure instanceof Rejection && requestOf(input, turn.state) === undefined)
+    const request = requestOf(input, turn.state);
+    if (failure instanceof Rejection && request === undefined)
       noteUnheard(turn.outputs, handlerOf(input, turn.state), failure);
-    const letter = refusedLetter(turn, input, failure);
-    const result = this.park(input, { ok: false, error: failure }, writer, clock, {
+    const isOfService = request !== undefined && request.origin.kind !== "external" && failure instanceof MaceKenError;
+    const { error, letter } = isOfService
+      ? this.#refusalOf(turn, request, failure)
+      : { error: failure, letter: undefined };
+    const result = this.park(input, { ok: false, error }, writer, clock, {
       ...options,
       onlyReads: turn.request.onlyReads,
       ...(letter === undefined ? {} : { letter }),
     });
     if (turn.outputs.notes.length > 0) result.outputs.notes = [...turn.outputs.notes, ...result.outputs.notes];
     return result;
+  }
+
+  /** The node refuses the message of a service. Returns the error for its sender, and the letter to keep. */
+  #refusalOf(
+    turn: ActiveTurn,
+    request: RequestMessage,
+    failure: MaceKenError,
+  ): { readonly error: MaceKenError; readonly letter: ParkOptions["letter"] } {
+    const { service, method, sender } = request;
+    const { holdsRefusals } = turn.host;
+    const what = `${service}.${method}`;
+    if (sender.kind === "node" && isMismatch(failure)) turn.ports.refusals?.refused(sender.name!, request, failure);
+    const holds = holdsRefusals && isMismatch(failure) && this.#node.facts.isToBeHeld(what);
+    const letter = refusedLetter(turn, request, failure, holds);
+    return { error: holdsRefusals && isHoldable(failure) ? withMessageName(failure, what) : failure, letter };
   }
 }
 

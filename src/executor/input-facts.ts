@@ -8,10 +8,10 @@ import { type Addressed, entryOf, originRefusal } from "../service/message-table
 import type { ServiceClass } from "../service/messages.ts";
 import { classOfService } from "../service/service-class.ts";
 import type { Sender } from "../service/turn-context.ts";
-import { handlerOf, senderOf, type TurnInput } from "../turn/contract/turn-input.ts";
+import { handlerOf, outcomeOf, senderOf, type TurnInput } from "../turn/contract/turn-input.ts";
 import { holdsFailure, isToBeHeld } from "../turn/work/held-calls.ts";
 import type { KeyedServices } from "../keys/life/keyed-services.ts";
-import type { NodeState, RequestMessage } from "../turn/state/node-state.ts";
+import { EventState, type NodeState, ReplyState, type RequestMessage } from "../turn/state/node-state.ts";
 import type { ActiveTurn } from "../turn/running/active-turn.ts";
 import type { TurnHost } from "../turn/current/turn-host.ts";
 import { findService } from "../turn/state/service-table.ts";
@@ -19,6 +19,9 @@ import type { WaitingReplies } from "../turn/running/waiting-replies.ts";
 import type { Sleepers } from "../turn/sorted/sleepers.ts";
 import { isUpkeep } from "../turn/running/upkeep-messages.ts";
 import { receiverOfInput } from "../turn/work/key-of-work.ts";
+import { isHoldable, isMismatch } from "../turn/state/mismatches.ts";
+import { interestIn } from "../turn/state/wanted-answers.ts";
+import { unrunMessageOf } from "../turn/work/resending.ts";
 
 export class InputFacts {
   readonly #host: TurnHost<ActiveTurn>;
@@ -55,6 +58,22 @@ export class InputFacts {
   /** Whether the call stays as it is when this input has failed at every try. */
   holdsFailure(input: TurnInput): boolean {
     return holdsFailure(this.#state, this.#app, input, this.#replies.promiseSettledBy(input), this.#typeOfKey);
+  }
+
+  /** Whether the input is an error in an answer, and holds the call that awaits `reply` unless that catches it. */
+  holdsAnswer(input: TurnInput, reply: ReplyState | undefined, error: unknown): boolean {
+    const source = reply?.promise?.source;
+    if (!(source instanceof ReplyState) || source instanceof EventState || !isHoldable(error)) return false;
+    // A call that has kept its message stays held when the app goes back to earlier defaults.
+    if (source.what.startsWith("outside ") || (!this.#host.holdsRefusals && source.sent === undefined)) return false;
+    return interestIn(reply!.promise!) !== "gone" && this.holdsFailure(input);
+  }
+
+  /** After an undone turn: whether it has failed only because a call that is to be held has not caught a mismatch. */
+  isHeldMismatch(input: TurnInput, error: unknown): boolean {
+    const reply = isMismatch(error) ? this.#replies.to(this.#replies.callSettledBy(input)) : undefined;
+    if (reply?.promise === undefined || unrunMessageOf(reply.promise, error) === undefined) return false;
+    return isMismatch(outcomeOf(input, this.#state).error) && this.holdsFailure(input);
   }
 
   /** The stored name of the service that an input is for, awake or asleep. Undefined if that is not known. */

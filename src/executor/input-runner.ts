@@ -53,6 +53,8 @@ import { findService, nameOfService } from "../turn/state/service-table.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { hasWaitingCaller, sendOutcome } from "../turn/current/answers.ts";
 import type { InputFacts } from "./input-facts.ts";
+import { isHoldable, namesMessage, withMessageName } from "../turn/state/mismatches.ts";
+import { forgetMessage, resend } from "../turn/work/resending.ts";
 
 export class InputRunner {
   readonly #heap: Heap;
@@ -171,7 +173,10 @@ export class InputRunner {
     const reply = this.#replies.to(settledCall);
     const effect = input.kind === "effect" ? turn.state.effects.get(input.key) : undefined;
     const failed = effect !== undefined && hasFailed(outcome) ? effect : undefined;
-    const holds = failed !== undefined && this.#facts.holdsFailure(input);
+    const holds =
+      failed === undefined
+        ? !outcome.ok && this.#facts.holdsAnswer(input, reply, outcome.error)
+        : this.#facts.holdsFailure(input);
     const isBatch = effect?.yielded !== undefined && outcome.ok;
     if (isBatch && reply === undefined) noteUnread(turn, effect);
     consume(turn, input, settledCall, isBatch && reply !== undefined && !(outcome.value as Batch).isLast);
@@ -237,6 +242,8 @@ export class InputRunner {
     } else {
       const isPart = result.value instanceof ReplyState && !this.#onlyPassesOn(turn, result.value, changes);
       this.#answer(turn, request.origin, result.value, what, isPart);
+      if (result.value instanceof ReplyState && !isPart && turn.host.holdsRefusals && given.origin.kind !== "external")
+        touch(result.value).forwardedBy = `${given.service}.${given.method}`;
     }
     return undefined;
   }
@@ -394,23 +401,21 @@ export class InputRunner {
     }
     if (!reply.claimed) {
       touch(reply).outcome = outcome;
+      if (!isHoldable(outcome.error)) forgetMessage(reply);
       return undefined;
     }
     if (reply.promise !== undefined) {
       this.#keyed?.resume(turn, serviceOfPromise(turn.state, reply.promise));
+      if (reply.retriedBy !== undefined && resend(turn, reply, outcome.error)) return undefined;
+      forgetMessage(reply.promise.source);
       // The reply of a call that was held is a new one, so only the promise still leads to the reader.
       const reader = (reply.promise.source as Partial<ReplyState> | null)?.reader;
       turn.work.resume(reply.promise, reader?.receive(outcome) ?? outcome, holds);
       return undefined;
     }
+    forgetMessage(reply);
     if (reply.forward !== null) {
-      sendOutcome(
-        turn,
-        reply.forward,
-        reply.isPart === true ? mayHaveRun(outcome) : outcome,
-        reply.what,
-        reply.handler,
-      );
+      sendOutcome(turn, reply.forward, forwardedOutcome(reply, outcome), reply.what, reply.handler);
       return undefined;
     }
     const service = reply.service!;
@@ -478,6 +483,14 @@ function requireChangedGuard({ entered, runs }: ActiveTurn, request: RequestMess
         "Let the guard depend only on the fields of its service, and not on this.turn, a clock or a variable of the module.",
     },
   );
+}
+
+/** What the caller of a handler gets that has returned this reply. */
+function forwardedOutcome({ isPart, forwardedBy, what }: ReplyState, outcome: Outcome<unknown>): Outcome<unknown> {
+  if (isPart === true) return mayHaveRun(outcome);
+  const { error } = outcome;
+  if (forwardedBy === undefined || !isHoldable(error) || !namesMessage(error, what)) return outcome;
+  return { ok: false, error: withMessageName(error, forwardedBy) };
 }
 
 function noteUnread({ outputs }: ActiveTurn, { name }: EffectState): void {

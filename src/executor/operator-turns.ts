@@ -6,7 +6,7 @@ import { touch } from "../heap/changes/barrier.ts";
 import type { SortedFileInfo } from "../base/sorted-files.ts";
 import { dropExpiredFromBuffer, forgetSleeper, listOnly } from "../keys/sleep/stored-upkeep.ts";
 import type { SystemInput } from "../turn/contract/turn-input.ts";
-import { deleteExpiredPauses, type NodeState } from "../turn/state/node-state.ts";
+import { deleteExpiredPauses, type NodeState, type Retrier } from "../turn/state/node-state.ts";
 import { dropEffect, pauseEffect, pauseEffectOf } from "../turn/work/failed-effects.ts";
 import { dropLetter, retryLetter } from "../turn/work/letter-operations.ts";
 import type { KeyIndexes } from "../keys/life/key-indexes.ts";
@@ -118,7 +118,7 @@ function turnFor(node: OperatedState, operation: StateOperation): SystemInput {
       return {
         kind: "system",
         what: "retry a dead letter",
-        run: () => retry(activeTurn("dead retry"), node.sleepers, operation.id),
+        run: () => retryDeadLetter(activeTurn("dead retry"), node.sleepers, operation.id, "operator"),
       };
     case "dropEffect":
       return {
@@ -183,11 +183,12 @@ function rebuildList(turn: ActiveTurn, indexes: KeyIndexes | undefined, id: stri
 }
 
 /** Retries a dead letter. If its key may be asleep on disk, a later turn wakes the key and does the retry. */
-function retry(turn: ActiveTurn, sleepers: Sleepers, id: number): void {
+export function retryDeadLetter(turn: ActiveTurn, sleepers: Sleepers, id: number, by: Retrier): void {
   const letter = turn.state.dead.get(id);
   const name = letter && absentServiceOf(turn.state, letter);
-  if (name === undefined || !sleepers.mayHave(name)) retryLetter(turn, id);
-  else retryLater(turn, name, id, removeLetter(turn.state, id)!);
+  // The node retries many letters in one turn, so it reads no file here.
+  if (name === undefined || (by === "operator" && !sleepers.mayHave(name))) retryLetter(turn, id, by);
+  else retryLater(turn, name, id, removeLetter(turn.state, id)!, by);
 }
 
 interface MeantEffect {

@@ -41,6 +41,12 @@ export function parkingOf(
   };
 }
 
+/** For an answer whose mismatch holds a call. The stack of such an error shows nothing of the program. */
+export function parkingOfMismatch(error: unknown): Parking {
+  const letter = { error: String(error), attempts: 1, holds: true, isMismatch: true };
+  return { outcome: heldOutcome(messageOf(error)), options: { mustRecord: true, letter } };
+}
+
 /** An error as the caller of a failed handler sees it. */
 export function failureOutcome(error: unknown): Outcome<unknown> {
   return { ok: false, error: publicError(error) };

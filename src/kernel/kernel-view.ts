@@ -12,6 +12,7 @@ import type { RunLedger } from "./records/run-ledger.ts";
 import type { HeapSweeper } from "./sleep/sweeper.ts";
 import type { MemoryUse } from "./waiting/memory-use.ts";
 import type { DueTimers, InputWait, WaitingInputs } from "./waiting/waiting-inputs.ts";
+import type { RefusalTally } from "./peers/refusal-counts.ts";
 
 export type { DueTimers, EffectBacklog, EffectProgress, InputWait, Reach };
 
@@ -67,6 +68,9 @@ export interface KernelView {
     reachOf(peer: string): Reach;
     isPaused(peer: string): boolean;
   };
+  /** Both know nothing unless the kernel runs. */
+  readonly resends: { retryAt(letter: number): number | undefined };
+  readonly refusals: { recent(now: number): RefusalTally[] };
 
   readonly memory: Readonly<Pick<MemoryUse, "snapshot" | "addedBytes" | "tableBytes" | "verdict">>;
   /** It knows no effects unless the kernel runs. */

@@ -10,6 +10,7 @@ export interface OperationPorts {
   readonly effects: Pick<EffectQueues, "hurry" | "resumed">;
   readonly restarts: Pick<ChannelRestarts, "forgetPeer">;
   readonly expiry: Pick<IdempotencyExpiry, "turn">;
+  readonly resends: { delete(letter: number): void };
   readonly executor: OperatedState;
 }
 
@@ -25,6 +26,9 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
       return kernel.expiry.turn();
     case "hurryEffect":
       return { ...operatorTurn(kernel.executor, operation), committed: () => kernel.effects.hurry(operation.key) };
+    case "dropDeadLetter":
+      // The letter of a sleeping key is back in the table between its waking and the turn that drops it.
+      return { ...operatorTurn(kernel.executor, operation), committed: () => kernel.resends.delete(operation.id) };
     case "resumeEffect":
       return { ...operatorTurn(kernel.executor, operation), committed: () => kernel.effects.resumed() };
     case "flushSorted":

@@ -53,6 +53,9 @@ export const traceStateFrame = 68;
  */
 export const fullPayloadFrame = 69;
 
+/** Part 0 tells the other parts the name of a peer that may have started again, so that they retry their refused calls. */
+export const peerStartFrame = 70;
+
 /**
  * Whether this frame says that the peer skips unknown frames. The signal is an acknowledgement of message 0, before
  * everything else on an open connection. Nodes of version 0.1.0 never send one, and ignore it. The greeting has no room

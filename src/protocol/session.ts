@@ -13,6 +13,7 @@ import {
   frameType,
   fullPayloadFrame,
   partFrame,
+  peerStartFrame,
   traceFrame,
   traceStateFrame,
   writeHello,
@@ -116,6 +117,13 @@ export class Session {
       this.output.u8(partFrame);
       this.output.uint(count);
       this.output.uint(version);
+    });
+  }
+
+  reportPeerStart(peer: string): void {
+    this.#frame(() => {
+      this.output.u8(peerStartFrame);
+      this.output.string(peer);
     });
   }
 

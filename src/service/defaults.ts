@@ -203,6 +203,15 @@ export const defaultsTable = {
     after: [true, "a start checks the rows of only 50 keys of a large kind whose code is unchanged"],
     keep: "raise `version` whenever a setting changes rows",
   },
+  holdsRefusals: {
+    since: "0.8",
+    before: [false, 'an uncaught error in an answer ends a call, also with `failure: "hold"`'],
+    after: [
+      true,
+      'with `failure: "hold"`, an uncaught error in an answer holds the call, and a refused message is kept',
+    ],
+    keep: "catch the error",
+  },
 } as const satisfies Record<string, DefaultRow>;
 
 type Table = typeof defaultsTable;

@@ -129,8 +129,8 @@ export function listText(letters: readonly InPart<DeadLetterReport>[], columns =
   return table(
     ["ID", "AT", "WHAT", "TRIES", "CALLER", "ERROR"],
     letters.map((letter) => {
-      const { at, attempts, caller = "-", error } = letter;
-      return [idText(letter), at, letterText(letter, width), attempts, caller, formatErrorText(error)];
+      const { at, caller = "-", error } = letter;
+      return [idText(letter), at, letterText(letter, width), triesText(letter), caller, formatErrorText(error)];
     }),
   );
 }
@@ -181,8 +181,12 @@ function count(letters: number): string {
   return `${letters} dead ${letters === 1 ? "letter" : "letters"}`;
 }
 
+function triesText({ attempts, retryAt }: DeadLetterReport): number | string {
+  return retryAt === undefined ? attempts : `${attempts}, next at ${retryAt}`;
+}
+
 function formatLetter(letter: InPart<DeadLetterReport>): string {
-  const { at, what, attempts, caller, error, stack = [], input } = letter;
+  const { at, what, caller, error, stack = [], input } = letter;
   const thrown = [formatErrorText(error), ...stack].map(visibleLine).join("\n         ");
-  return `id     ${idText(letter)}\nat     ${at}\nwhat   ${visibleLine(formatNames(what))}\ntries  ${attempts}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(input)}\n`;
+  return `id     ${idText(letter)}\nat     ${at}\nwhat   ${visibleLine(formatNames(what))}\ntries  ${triesText(letter)}\ncaller ${caller ?? "-"}\nerror  ${thrown}\ninput  ${printView(input)}\n`;
 }

@@ -21,6 +21,7 @@ import {
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson } from "../command/output.ts";
 import { sleepLines } from "../../observe/format/sleep-lines.ts";
+import { mismatchNotice } from "../../node/operators/mismatch-reports.ts";
 
 export const command: CommandSpec = {
   name: "status",
@@ -31,6 +32,7 @@ export const command: CommandSpec = {
     "`awaited replies` (`waitingCalls` in JSON) counts the messages and effects whose outcome the node waits for.",
     "`suspended handlers` (`suspendedCalls`) leaves out the calls that no code awaits; `maceken calls ls` lists those too.",
     "A thread that could not start or has died gets a line with the cause (`missingThreads`), until another one works.",
+    "A message that does not fit between this app and another gets a line with the reason and a count (`mismatches`).",
     "For a node with parts, it shows the totals, a line for each part and, with --log, a line for each machine.",
     "If parts hang, have no process, cannot reach each other or run different versions, the output ends with cause and remedy.",
   ].join("\n"),
@@ -79,6 +81,7 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
     sleep,
     throttledEffects = [],
     missingThreads = [],
+    mismatches = [],
     ...rest
   } = figures as NodeStatus & { readonly counters: object };
   const lines: Line[] = [["running", running]];
@@ -90,6 +93,10 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
     lines.push([`effect ${name}`, `throttled until ${until}, or until \`maceken effects retry\``]);
   for (const { name, part, why, consequence } of missingThreads)
     lines.push([`${name} thread`, `missing${part === undefined ? "" : ` in part ${part}`} (${why}): ${consequence}`]);
+  for (const mismatch of mismatches) {
+    const { what, why } = mismatchNotice(mismatch);
+    lines.push(["mismatch", `${what}: ${why}, since ${mismatch.since}`]);
+  }
   if (sleep !== undefined) lines.push(...sleepLines(sleep));
   if (withCounters)
     for (const [name, value] of Object.entries(counters)) lines.push([words(`${name} since start`), value]);

@@ -75,6 +75,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   passesHeldMessages: hasFairOwners,
   fairRequests: hasFairOwners,
   pausesTimers: hasFairOwners,
+  holdsRefusals: () => true,
 };
 
 /** `from`: the setting of the app that ran last. Undefined if the kernel's app has the same. */

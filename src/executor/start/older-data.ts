@@ -10,6 +10,7 @@ import { endDeadlocks } from "../../turn/running/deadlocks.ts";
 import type { EffectState, WorkTables } from "../../turn/state/node-state.ts";
 import { repairHeldKeys } from "./held-keys.ts";
 import { unawaitedEffectOf } from "../../turn/work/letter-view.ts";
+import { mismatchOf, separateShares } from "../../turn/state/letter-inputs.ts";
 
 /** The points of the first turn at which repairs run, in their order. */
 type Point = "beforeNewFields" | "afterNewFields" | "beforeHooks" | "beforeRestarted";
@@ -38,6 +39,8 @@ const repairs: readonly Repair[] = [
   { upTo: "0.2.0", at: "afterNewFields", run: keepNoHistory },
   // It let the idempotency keys of held calls expire.
   { upTo: "0.4.0", at: "beforeHooks", run: ({ turn, suspects }) => repairHeldKeys(turn, suspects) },
+  // After a rollback, it left the mismatch out of the stub of a letter whose key fell asleep.
+  { upTo: "0.7.0", at: "beforeHooks", run: adoptMismatchStubs },
   // It did not detect deadlocks.
   { upTo: "0.4.0", at: "beforeRestarted", run: endOldDeadlocks },
 ];
@@ -82,6 +85,24 @@ function adoptLastEffects({ turn: { state }, keys, suspects }: OlderData): void 
 /** Later releases store `constructed` in their first turn. */
 function keepNoHistory({ turn: { state } }: OlderData): void {
   if (state.constructed === undefined) touch(state).keepsNoHistory = true;
+}
+
+/** Only such a stub has no size. Its retry reads the letter itself, which says whether the message may be sent again. */
+function adoptMismatchStubs({ turn: { state } }: OlderData): void {
+  const share = separateShares.heldCalls;
+  const total = state.refused?.get(share);
+  if (total === undefined) return;
+  let letters = 0;
+  for (const letter of state.dead.values()) {
+    const { input, bytes, at } = letter;
+    if (input.kind === "asleep" && bytes === 0 && input.mismatch === undefined) {
+      const mismatch = { to: input.what!, since: at, needsOperator: false };
+      Object.assign(touch(input), { mismatch, refused: { share, bytes: 0 } });
+    }
+    if (mismatchOf(letter) !== undefined) letters++;
+  }
+  if (letters === 0) state.refused!.delete(share);
+  else touch(total).letters = letters;
 }
 
 function endOldDeadlocks({ turn }: OlderData): void {

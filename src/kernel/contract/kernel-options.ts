@@ -291,6 +291,8 @@ export interface KernelCounters {
   records: number;
   failures: number;
   parked: number;
+  refusedMessages: number;
+  droppedMessages: number;
   retransmitted: number;
   duplicates: number;
   received: number;
@@ -305,6 +307,8 @@ export function newCounters(): KernelCounters {
     records: 0,
     failures: 0,
     parked: 0,
+    refusedMessages: 0,
+    droppedMessages: 0,
     retransmitted: 0,
     duplicates: 0,
     received: 0,

@@ -40,6 +40,8 @@ export class Dialling {
    * connect.
    */
   readonly #restExceptions = new Set<string>();
+  /** The peers whose rest this node has ended, until they are connected. */
+  readonly #woken = new Set<string>();
 
   /** `restsFirst`: all peers rest at first, as if they had connected before and had nothing to say. */
   constructor(
@@ -107,8 +109,14 @@ export class Dialling {
     else this.#restExceptions.add(peer);
   }
 
+  /** Whether this node has ended the peer's rest, and has reached it at once. */
+  wasOnlyResting(peer: string): boolean {
+    return this.#woken.has(peer) && !this.#failures.has(peer);
+  }
+
   /** Called when a session with the peer is open. */
   met(peer: string): void {
+    this.#woken.delete(peer);
     this.#failures.delete(peer);
     this.#setResting(peer, false);
   }
@@ -121,6 +129,7 @@ export class Dialling {
   /** Dials a resting peer, because something waits for it. */
   wake(peer: string): void {
     if (!this.isResting(peer)) return;
+    this.#woken.add(peer);
     this.#setResting(peer, false);
     this.dial(peer, 0);
   }

@@ -20,6 +20,7 @@ import {
   frameType,
   fullPayloadFrame,
   partFrame,
+  peerStartFrame,
   forwardedFrame,
   readHello,
   announcesSkip,
@@ -42,6 +43,7 @@ export interface PeerPorts extends IntroductionPorts {
   readonly counters: KernelCounters;
   readonly limits: KernelLimits;
   readonly queue: Pick<TurnQueue, "addSystem" | "inboxes">;
+  readonly resends: { calleeStarted(callee: string | undefined): void };
 }
 
 const watchEveryMs = 1_000;
@@ -340,6 +342,7 @@ export class Peers {
         if (type < firstOptionalFrame) reader.fail(`unknown frame type ${type}`);
         if (!this.#introductions.isPart(channel.peer)) return;
         if (type === partFrame) this.#meetPart(session, reader.uint(), reader.uint());
+        else if (type === peerStartFrame) this.#kernel.resends.calleeStarted(reader.string());
         else if (type === forwardedFrame)
           this.#emit({ kind: "passed", connection: session.connection, frame: reader.bytes });
     }
@@ -471,9 +474,22 @@ export class Peers {
     // A refusal because of a message that is too long is remembered: only sending that message again shows whether it
     // fits now.
     if (this.#refused.get(peer) !== "MK_TOO_LARGE") this.#refused.delete(peer);
+    if (session.dialled === undefined || !this.#dialling.wasOnlyResting(peer)) this.#mayHaveStarted(peer);
     this.#dialling.met(peer);
     if (session.dialled === undefined && part === undefined && this.#dialling.canDial(peer)) this.#mayRest.add(session);
     channel.transmitted = channel.released;
+  }
+
+  /** Only part 0 meets other nodes. A part that was not connected may have missed its report. */
+  #mayHaveStarted(peer: string): void {
+    const isPart = this.#introductions.isPart(peer);
+    this.#kernel.resends.calleeStarted(isPart ? undefined : peer);
+    for (const name of isPart ? [] : this.partVersions.keys()) {
+      const session = this.#open.get(name);
+      if (session === undefined) continue;
+      session.reportPeerStart(peer);
+      this.#touchSession(session);
+    }
   }
 
   /** Called at a start. With `restsFirst`, only those peers are dialled for which something waits. */

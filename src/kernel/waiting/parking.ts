@@ -8,7 +8,8 @@ import type { Outcome } from "../../base/rejection.ts";
 import { topOfName } from "../../base/service-key.ts";
 import { hasRoomForLetter } from "../../turn/state/dead-letters.ts";
 import type { Parking } from "../../executor/parked-inputs.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import type { HeldCall } from "../../turn/state/letter-inputs.ts";
+import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { handlerOf } from "../../turn/contract/turn-input.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { KernelLimits } from "../contract/kernel-options.ts";
@@ -78,6 +79,20 @@ export function letterNote({ input }: NextTurn, state: NodeState, holds: boolean
     level: "error",
     message: `${handlerOf(input, state)} is a dead letter now${holds ? ", and its caller waits for the answer" : ""}`,
     fields: { remedy: "Repair what the error names, then `maceken dead ls DIR` and `maceken dead retry DIR ID`." },
+  };
+}
+
+export function mismatchNote(letter: DeadLetter, { code, message }: MaceKenError): Note {
+  const { what, mismatch } = letter.input as HeldCall;
+  const { to, needsOperator } = mismatch!;
+  const then = needsOperator
+    ? "If the call is still wanted then, `maceken dead retry DIR ID` sends the message again."
+    : "The node sends the message again by itself.";
+  return {
+    level: "warn",
+    code,
+    message: `${what} is held, because ${to} was refused: ${message}`,
+    fields: { remedy: `Deploy versions that fit. ${then}` },
   };
 }
 

@@ -13,7 +13,7 @@ import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import { sendUpkeep } from "../../turn/running/upkeep-messages.ts";
 import { nextErasure } from "../../turn/state/erasures.ts";
 import type { WaitingReplies } from "../../turn/running/waiting-replies.ts";
-import type { DeadLetter, RequestMessage } from "../../turn/state/node-state.ts";
+import type { DeadLetter, RequestMessage, Retrier } from "../../turn/state/node-state.ts";
 import { continueErasure } from "./erasing.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { cancelCallOfKey, dropEffectOfKey, retryLetterOfKey, dropLetterOfKey } from "../sleep/sleeper-operations.ts";
@@ -51,7 +51,7 @@ export function runUpkeep(
   else if (method === "wake") turn.keys!.wake(turn, args[0] as string);
   else if (method === "cancel") cancelCallOfKey(turn, ...(args as [string, string]));
   else if (method === "dropEffect") dropEffectOfKey(turn, ...(args as [string, string]));
-  else if (method === "retry") retryLetterOfKey(turn, ...(args as [string, number, DeadLetter]));
+  else if (method === "retry") retryLetterOfKey(turn, ...(args as [string, number, DeadLetter, Retrier?]));
   else if (method === "dropLetter") dropLetterOfKey(turn, ...(args as [string, number]));
   else if (method === "losePeer") failNextCalls(turn, replies, indexes.sleepers, args as PeerLoss);
   else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
@@ -111,6 +111,6 @@ export function cancelLater(turn: ActiveTurn, name: string, token: string): void
 }
 
 /** Retries a dead letter of a sleeping key in a later turn, which wakes the key. The letter must have left its table. */
-export function retryLater(turn: ActiveTurn, name: string, id: number, letter: DeadLetter): void {
-  sendUpkeep(turn, "retry", [name, id, letter]);
+export function retryLater(turn: ActiveTurn, name: string, id: number, letter: DeadLetter, by: Retrier): void {
+  sendUpkeep(turn, "retry", [name, id, letter, by]);
 }

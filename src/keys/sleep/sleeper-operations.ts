@@ -11,7 +11,7 @@ import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { retryLetter, dropLetter } from "../../turn/work/letter-operations.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import { putLetter } from "../../turn/state/dead-letters.ts";
-import { type NodeState, ReplyState, TimerState, type DeadLetter } from "../../turn/state/node-state.ts";
+import { type NodeState, ReplyState, TimerState, type DeadLetter, type Retrier } from "../../turn/state/node-state.ts";
 import { awaitedEvents, type WaitingCall, waitingCalls } from "../../turn/state/waiting-calls.ts";
 import { serviceOfCall } from "../../turn/work/key-of-work.ts";
 import { dropEffect } from "../../turn/work/failed-effects.ts";
@@ -91,12 +91,18 @@ export function cancelCallOfKey(turn: ActiveTurn, name: string, token: string): 
 }
 
 /** `letter` has left the table. It returns there if it cannot run, unless its key has ended or was erased since. */
-export function retryLetterOfKey(turn: ActiveTurn, name: string, id: number, letter: DeadLetter): void {
+export function retryLetterOfKey(
+  turn: ActiveTurn,
+  name: string,
+  id: number,
+  letter: DeadLetter,
+  by: Retrier = "operator",
+): void {
   turn.keys!.requireAwake(turn, name);
   if (!turn.state.keyed!.has(name)) return;
   // Waking has brought back the letter for which a stub stood.
   if (letter.input.kind !== "asleep") putLetter(turn.state, id, letter.copy());
-  retryLetter(turn, id);
+  retryLetter(turn, id, by);
 }
 
 export function dropLetterOfKey(turn: ActiveTurn, name: string, id: number): void {

@@ -8,7 +8,7 @@ import { reachedObjects } from "../../heap/classes/children.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { returnLetter } from "../../turn/state/dead-letters.ts";
-import { type LetterStub, readLetter } from "../../turn/state/letter-inputs.ts";
+import { type HeldCall, type LetterStub, readLetter } from "../../turn/state/letter-inputs.ts";
 import { DeadLetter, type NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { reachableFrom } from "../../turn/work/key-of-work.ts";
 import { effectOf, promiseOfLetter, summarizeLetter } from "../../turn/work/letter-view.ts";
@@ -51,6 +51,7 @@ export function leaveStubs({ dead }: NodeState, name: string, letters: Letters):
   for (const [id, letter] of letters) {
     const { what, peer, caller, isFinal, outcome } = summarizeLetter(letter);
     const effect = effectOf(letter);
+    const { mismatch, refused } = letter.input as Partial<HeldCall>;
     const input: LetterStub = {
       kind: "asleep",
       id,
@@ -59,6 +60,7 @@ export function leaveStubs({ dead }: NodeState, name: string, letters: Letters):
       caller,
       isFinal,
       ...(effect && ownCopy({ effect, outcome: outcome! })),
+      ...(mismatch && ownCopy({ mismatch, refused: refused! })),
     };
     const stub = new DeadLetter(letter.at, input, letter.error, letter.attempts, name);
     if (letter.bytes !== undefined) stub.bytes = letter.bytes;

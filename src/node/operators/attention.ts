@@ -20,7 +20,7 @@ import { sharingRemedy } from "../../keys/sleep/falling-asleep.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { firstKeys } from "../../keys/view/key-view.ts";
 import type { Attention } from "./dashboard-data.ts";
-import { absentServiceOf } from "../../turn/work/letter-view.ts";
+import { absentServiceOf, isRetriedByNode } from "../../turn/work/letter-view.ts";
 import { adviceIfFailing, adviceIfSlow } from "../watching/own-handlers.ts";
 import { labelOf } from "../watching/service-labels.ts";
 import type { FailingHandlers, TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
@@ -31,6 +31,7 @@ import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures
 import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { canRetryLetter } from "./dead-letters.ts";
 import { resumeCommand } from "../../observe/format/pauses.ts";
+import { mismatchNotice, mismatchReports } from "./mismatch-reports.ts";
 
 export interface Watched {
   readonly kernel: KernelView;
@@ -80,6 +81,7 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
     });
   found.push(...lateArchive(watched.figures().log?.archive, nowMs));
   found.push(...(await awayPeers(kernel)));
+  found.push(...(await mismatchReports(kernel)).slice(0, 2 * maxOfKind).map(mismatchNotice));
   found.push(...failingHandlers(watch.failing, nowMs));
   found.push(...slowHandlers(kernel, watch.lately, nowMs));
   found.push(...(await stuckCalls(kernel, nowMs)));
@@ -105,6 +107,7 @@ async function deadLetters(kernel: KernelView): Promise<Attention[]> {
   let failed = 0;
   let final = 0;
   await inSlices(state.dead.values(), (letter) => {
+    if (isRetriedByNode(state, letter)) return;
     const isAbsent = absentServiceOf(state, letter) !== undefined;
     const canRetry = (isAbsent ? retriableAsleep.get(letter) : undefined) ?? canRetryLetter(kernel, letter);
     if (isAbsent) retriableAsleep.set(letter, canRetry);

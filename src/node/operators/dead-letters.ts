@@ -41,6 +41,8 @@ export interface DeadLetterReport {
   readonly caller?: "told" | "waits";
   /** False if it can only be dropped, such as a message to a peer that was lost or restored. Older nodes do not say. */
   readonly canRetry?: boolean;
+  /** The earliest time at which a running node retries the letter by itself. Absent if it does not. */
+  readonly retryAt?: string;
   readonly input: View;
 }
 
@@ -103,9 +105,11 @@ function ownerOfLetter(letter: DeadLetter): string {
 /** With `whole`, the arguments of the message are not shortened unless they are very large. */
 export function deadLetterReport(id: number, kernel: KernelView, whole = false): DeadLetterReport {
   const letter = kernel.state.dead.get(id)!;
+  const retryAt = kernel.resends.retryAt(id);
   return {
     ...describeLetter(id, kernel.keys.readLetter(letter).letter, whole),
     canRetry: canRetryLetter(kernel, letter),
+    ...(retryAt === undefined ? {} : { retryAt: new Date(retryAt).toISOString() }),
   };
 }
 

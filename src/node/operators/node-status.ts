@@ -10,6 +10,7 @@ import { countIdempotencyKeys } from "../../turn/sorted/idempotency-counts.ts";
 import { isPauseOfLane } from "../../turn/state/node-state.ts";
 import type { MissingThread } from "../watching/missing-threads.ts";
 import type { MergedNode, PartAnswer, NodeReader } from "./command-row.ts";
+import { mergeMismatches, type MismatchReport, mismatchReports } from "./mismatch-reports.ts";
 
 /** The fields of the answer that code reads; the others are only printed. A stopped node or an older one lacks some. */
 export interface NodeStatus extends Partial<PartView>, KeyFigures {
@@ -26,6 +27,8 @@ export interface NodeStatus extends Partial<PartView>, KeyFigures {
   readonly heldBack?: string | null;
   /** Absent if there are none. */
   readonly missingThreads?: readonly MissingThread[];
+  /** Absent if there are none. */
+  readonly mismatches?: readonly MismatchReport[];
   readonly pid?: number;
   readonly uptimeMs?: number;
   parentPid?: number;
@@ -34,9 +37,11 @@ export interface NodeStatus extends Partial<PartView>, KeyFigures {
   incarnation?: string;
 }
 
-export function statusOf({ kernel, process }: NodeReader): NodeStatus {
-  if (process === undefined) return storedFigures(kernel);
-  return { ...storedFigures(kernel), ...peersInTrouble(kernel), ...process.status?.() };
+export async function statusOf({ kernel, process }: NodeReader): Promise<NodeStatus> {
+  const mismatches = await mismatchReports(kernel);
+  const figures = { ...storedFigures(kernel), ...(mismatches.length === 0 ? {} : { mismatches }) };
+  if (process === undefined) return figures;
+  return { ...figures, ...peersInTrouble(kernel), ...process.status?.() };
 }
 
 export function mergeStatus(
@@ -52,6 +57,7 @@ export function mergeStatus(
     pid: firstValue,
     address: firstValue,
     throttledEffects: firstValue,
+    mismatches: mergeMismatches,
     ...keyFigureRules,
   };
   const { part: _, missingParts: __, seesOtherVersion: ___, ...totals } = merged<NodeStatus>(all, rules);

@@ -14,6 +14,7 @@ import { dueTimersOf, inputFigures, type QueueFigures, queueFigures } from "./ba
 import { causeTexts, type PartView } from "./missing-parts.ts";
 import { awakeReasonTexts, type SleepFigures } from "../format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "./sleep-figures.ts";
+import { separateShares } from "../../turn/state/letter-inputs.ts";
 
 /** Answers to requests over HTTP, by their status: below 400, below 500, 503, and the others. */
 export type AnswerCounts = Record<"ok" | "refused" | "unavailable" | "failed", number>;
@@ -115,6 +116,16 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
     "Messages that became dead letters: they failed at every try, or ended the process again and again.",
     counters.parked,
   );
+  counter(
+    "refused_messages",
+    "Messages from peers that did not fit the declarations of this app.",
+    counters.refusedMessages,
+  );
+  counter(
+    "dropped_messages",
+    "Refused one-way messages that found no room among the dead letters.",
+    counters.droppedMessages,
+  );
   counter("messages_sent", "Messages to peers.", counters.sent);
   counter("messages_received", "Messages from peers.", counters.received);
   counter(
@@ -155,6 +166,11 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
     "dead_letters",
     "Messages that failed at every try and wait for an operator to retry or drop them.",
     kernel.hasState ? kernel.state.dead.size : 0,
+  );
+  gauge(
+    "refused_calls",
+    "The dead letters of calls that are held because their message does not fit its receiver.",
+    kernel.hasState ? (kernel.state.refused?.get(separateShares.heldCalls)?.letters ?? 0) : 0,
   );
   gauge(
     "suspended_calls",

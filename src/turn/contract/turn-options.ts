@@ -25,6 +25,8 @@ export interface ParkOptions extends TurnOptions {
     readonly endsTimer?: boolean;
     /** The caller is not answered: the call stays where it is (held-calls.ts). */
     readonly holds?: boolean;
+    /** The call is held because of a mismatch, and may send its message again (resending.ts). */
+    readonly isMismatch?: boolean;
     /** The message was refused, and did not fail. */
     readonly refused?: RefusedShare;
   };

@@ -20,6 +20,9 @@ export interface TurnHost<Turn> {
   readonly isFair: boolean;
   /** Whether a named timer continues the one that it replaces. */
   readonly movesSchedules: boolean;
+  readonly holdsRefusals: boolean;
+  /** Whether replies keep their messages, because a refusal may hold their calls. */
+  keepsMessages(): boolean;
   /** Whether something on this node waits for the call's outcome: a continuation, a forward, or a stored reply. */
   isWaitedFor(call: number): boolean;
 }

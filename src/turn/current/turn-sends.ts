@@ -240,12 +240,19 @@ export class TurnSends {
   settle(): void {
     const { requests } = this;
     for (let i = 0; i < requests.length; i++) this.#keepIfClaimed(requests[i]!.reply);
+    if (requests.length > 0 && this.#turn.host.keepsMessages()) this.#keepMessages();
     if (this.effects.length > 0) this.#keepEffects();
     for (let i = 0; i < requests.length; i++) if (requests[i]!.isLocal) this.#keepLocal(requests[i]!);
   }
 
   #keepIfClaimed(reply: ReplyState): void {
     if (reply.claimed) this.#turn.state.calls.set(reply.call, reply);
+  }
+
+  /** A reply that is not claimed yet may be stored, and awaited later. */
+  #keepMessages(): void {
+    for (const { reply, start, end } of this.requests)
+      if (reply.service === null && reply.forward === null) reply.sent ??= sentBytes.bytes.slice(start, end);
   }
 
   #keepEffects(): void {

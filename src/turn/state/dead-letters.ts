@@ -6,7 +6,7 @@
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { type DeadInput, nameOfLetter, readLetter, type RefusedShare } from "./letter-inputs.ts";
+import { type DeadInput, nameOfLetter, readLetter, type RefusedShare, separateShares } from "./letter-inputs.ts";
 import { hasShare } from "./owner-shares.ts";
 import { lengthOfArguments } from "./payload.ts";
 
@@ -38,12 +38,19 @@ export interface LetterLimits {
 
 /** `service`: the one whose work has failed; empty if that is not known. */
 export function hasRoomForLetter(
-  { dead, letterBytes = 0 }: LetterTable,
+  { dead, letterBytes = 0, refused }: LetterTable,
   { maxDeadLetters, maxDeadLetterBytes }: LetterLimits,
   service: string,
 ): boolean {
   const limit = { entries: maxDeadLetters, bytes: maxDeadLetterBytes };
-  return hasShare(dead, letterBytes, limit, service, (letter) => [nameOfLetter(letter) ?? "", letter.bytes ?? 0]);
+  for (const share of Object.values(separateShares)) limit.entries += refused?.get(share)?.letters ?? 0;
+  const ownerOf = (letter: Letter): string => separateShareOf(letter) ?? nameOfLetter(letter) ?? "";
+  return hasShare(dead, letterBytes, limit, service, (letter) => [ownerOf(letter), letter.bytes ?? 0]);
+}
+
+function separateShareOf({ input }: Letter): string | undefined {
+  const share = "refused" in input ? input.refused?.share : undefined;
+  return share === separateShares.oneWay || share === separateShares.heldCalls ? share : undefined;
 }
 
 /** Errors: MK_DEAD_LETTERS_FULL; then the input keeps its place, and the turn runs again later. */
@@ -54,7 +61,7 @@ export function requireRoomForLetter(state: LetterTable, limits: LetterLimits, s
 
 /** In a turn: stores the letter and counts its size. */
 export function putLetter<L extends Letter>(state: LetterTable<L>, id: number, letter: L): void {
-  letter.bytes = letter.error.length + bytesOf(letter);
+  letter.bytes = separateShareOf(letter) === undefined ? letter.error.length + bytesOf(letter) : 0;
   returnLetter(state, id, letter);
 }
 

@@ -12,9 +12,28 @@ import type { Timetable } from "./timetable.ts";
 
 /** The quota that a refused one-way message counts against (work/refused-letters.ts), and the size of the message. */
 export interface RefusedShare {
-  /** The peer's name; empty for this node itself, and "?" for all peers that are not configured. */
+  /** The peer's name; empty for this node itself, and "?" for all peers that are not configured. Or one of `separateShares`. */
   readonly share: string;
   readonly bytes: number;
+}
+
+/**
+ * The shares whose letters take no room from other letters. Kept one-way messages have a quota of their own. Held calls need
+ * none, because the node has admitted these calls already, and an answer that waited for room would stall its channel.
+ */
+export const separateShares = { oneWay: "*", heldCalls: "&" } as const;
+
+/** A message of a held call that does not fit its receiver (mismatches.ts). */
+export interface Mismatch {
+  /** Such as `billing/till.charge`. */
+  readonly to: string;
+  /** The node time of the first refusal. */
+  readonly since: number;
+  readonly needsOperator: boolean;
+}
+
+export function mismatchOf({ input }: { readonly input: DeadInput }): Mismatch | undefined {
+  return "mismatch" in input ? input.mismatch : undefined;
 }
 
 /** A request that has failed or was refused, or whose method an upgrade has removed. */
@@ -113,6 +132,7 @@ export interface HeldCall extends EndedCall {
   readonly outcome: Outcome<unknown>;
   /** The outcome was the failure of this effect, which runs again instead. */
   readonly effect?: EffectState;
+  readonly mismatch?: Mismatch;
 }
 
 /** A suspended function whose code an upgrade has changed. */
@@ -145,6 +165,9 @@ export interface LetterStub {
   /** For a call that is held because an effect has failed: copies of that effect and of its outcome. */
   readonly effect?: EffectState;
   readonly outcome?: Outcome<unknown>;
+  /** For a call that is held because of a mismatch. */
+  readonly mismatch?: Mismatch;
+  readonly refused?: RefusedShare;
 }
 
 /** An input of which only the kind is kept. "nothing" is a peer's message that was unusable. */

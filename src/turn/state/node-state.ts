@@ -257,6 +257,14 @@ export class ReplyState {
   readonly what: string;
   /** The promise that stands for the reply where it is awaited. Absent before. */
   declare promise?: DurablePromise | undefined;
+  /** The encoded arguments, as long as the message may have to be sent again (work/resending.ts). */
+  declare sent?: Uint8Array | undefined;
+  /** Only in the reply through which a held call gets its error again. */
+  declare retriedBy?: Retrier;
+  /** The letter that the call had because of a mismatch. It returns under the same number if the next try is refused too. */
+  declare held?: { readonly letter: number; readonly since: number; readonly attempts: number };
+  /** The handler that has done nothing but return this reply. Absent unless the app has `holdsRefusals`. */
+  declare forwardedBy?: string;
   /** The iterator that takes the outcomes of an effect that yields (yielded-values.ts). Absent in other replies. */
   declare reader?: BatchReader;
   /** Only for keys with a history: the key that has made the call, and the handler that has returned the reply. */
@@ -304,6 +312,9 @@ export class ReplyState {
     );
   }
 }
+
+/** Who has retried a dead letter. */
+export type Retrier = "node" | "operator";
 
 export interface BatchReader {
   receive(outcome: Outcome<unknown>): Outcome<unknown>;

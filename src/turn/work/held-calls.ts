@@ -1,6 +1,7 @@
 /**
  * Calls with `failure: "hold"`: a call whose handler fails at every try stays where it was, as a dead letter, and its
- * caller waits. An operator retries it, with repaired code, or drops it; only then is the caller answered.
+ * caller waits. An operator retries it, with repaired code, or drops it; only then is the caller answered. If the
+ * receiver of its message has refused it, the node retries the call by itself (resending.ts).
  */
 import type { CallFrame } from "../../async/call-frame.ts";
 import { settle, type DurablePromise } from "../../async/durable-promise.ts";
@@ -23,6 +24,7 @@ import {
   type NodeState,
   type RequestMessage,
   type Origin,
+  type Retrier,
   type DeadLetter,
 } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
@@ -34,6 +36,7 @@ import { outdatedFramesOf } from "./letter-view.ts";
 import { appended } from "../../base/short-list.ts";
 import { setOpenOutcome } from "../state/kept-answers.ts";
 import { hasWaitingCaller, sendOutcome } from "../current/answers.ts";
+import { unrunMessageOf } from "./resending.ts";
 
 /** Finds the class of a key by its name, because a key whose first message fails does not exist. */
 type TypeOfKey = (name: string) => ServiceClass | undefined;
@@ -69,6 +72,16 @@ export function isToBeHeld(
   const service = findService(state, name);
   const type = service === undefined ? typeOfKey?.(name) : classOfService(service);
   return ((type && entryOf(type, method)?.failure) ?? failure) === "hold";
+}
+
+/** False if no failure of this app is ever held. The classes of `keyed(make)` are not known in advance. */
+export function mayHold({ services }: NodeState, { failure, kinds, perKey }: AppDefinition): boolean {
+  if (failure === "hold" || perKey !== undefined) return true;
+  const types = [
+    ...Array.from(services.values(), classOfService),
+    ...Array.from(kinds.all.values(), ({ type }) => type),
+  ];
+  return types.some((type) => Object.keys(type.messages ?? {}).some((name) => entryOf(type, name)?.failure === "hold"));
 }
 
 /** Whether the caller can have the answer when an operator has retried the call. */
@@ -128,8 +141,8 @@ export function askClientsToRetry(
 const goesOnAlone =
   "Do not repeat the request: what it has done so far stays, and the call goes on when the handler is repaired. With an Idempotency-Key you can get its answer then.";
 
-/** In a system turn: runs a held call again, from where it stopped. */
-export function releaseHeld(turn: ActiveTurn, input: HeldRequest | HeldCall): void {
+/** In a system turn: runs the held call of the letter `id` again, from where it stopped. */
+export function releaseHeld(turn: ActiveTurn, id: number, input: HeldRequest | HeldCall, by: Retrier): void {
   if (input.kind === "request") {
     const { service, method, args, sender, origin } = input;
     if (origin.kind === "external") expectAnswer(turn.state, origin.key);
@@ -137,9 +150,12 @@ export function releaseHeld(turn: ActiveTurn, input: HeldRequest | HeldCall): vo
   } else {
     for (const { origin } of callsAbove(input.promise))
       if (origin?.kind === "external") expectAnswer(turn.state, origin.key);
-    const { effect, promise, outcome } = input;
+    const { effect, promise, outcome, mismatch } = input;
     const reply = new ReplyState(effect?.call ?? turn.nextId(), "", input.what);
     claim(reply, { promise });
+    if (unrunMessageOf(promise, outcome.error) !== undefined) reply.retriedBy = by;
+    if (mismatch !== undefined)
+      reply.held = { letter: id, since: mismatch.since, attempts: turn.state.dead.get(id)!.attempts };
     turn.state.calls.set(reply.call, reply);
     if (effect === undefined) turn.addLocal({ call: reply.call, outcome });
     else runEffectAgain(turn, effect);

@@ -6,8 +6,7 @@
  * initialisers of new fields have made. Their key is the one that reaches the waiting functions. That is found in memory and not written,
  * because a start must not rewrite a million waiting calls.
  */
-import { DurablePromise, pending, waitersOf } from "../../async/durable-promise.ts";
-import type { Waiter } from "../../async/ready-jobs.ts";
+import { DurablePromise, pending } from "../../async/durable-promise.ts";
 import { childrenOf } from "../../async/suspended-calls.ts";
 import { splitHandler, upkeepService } from "../../base/service-key.ts";
 import { reachedObjects } from "../../heap/classes/children.ts";
@@ -30,6 +29,7 @@ import {
 } from "../state/node-state.ts";
 import { allServices, findService, isNamed, lastNameOf, nameOfService } from "../state/service-table.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
+import { isAwaited, waitersAbove } from "../state/wanted-answers.ts";
 
 export { nameOfLetter };
 
@@ -162,23 +162,6 @@ export function serviceOfCall(state: NodeState, call: DurablePromise): object | 
 /** The keyed service of a suspended function. */
 export function serviceOfFrame(state: NodeState, frame: object): object | undefined {
   return serviceOfCall(state, (frame as { readonly $result: DurablePromise }).$result);
-}
-
-/** All waiters that learn of the promise's outcome, directly or through other promises that are still pending. */
-function* waitersAbove(promise: DurablePromise): Iterable<Waiter> {
-  const promises = new Set([promise]);
-  for (const each of promises)
-    for (const waiter of waitersOf(each)) {
-      yield waiter;
-      if (waiter.passesTo?.state === pending) promises.add(waiter.passesTo);
-    }
-}
-
-/** Whether code runs, or a caller is answered, when the promise settles. That is not so for the loser of a race, for example. */
-export function isAwaited(promise: DurablePromise): boolean {
-  for (const waiter of waitersAbove(promise))
-    if (waiter.passesTo === undefined || Object.hasOwn(waiter, "$at")) return true;
-  return false;
 }
 
 /** The service that is `this` of a waiting function, or whose handler waits. */

@@ -4,13 +4,14 @@ import { appended } from "../../base/short-list.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { removeLetter } from "../state/dead-letters.ts";
 import { type FailedCallback, type FailedRequest, type FailedTimer, readLetter } from "../state/letter-inputs.ts";
-import { claim, ReplyState, TimerState, type DeadLetter } from "../state/node-state.ts";
+import { claim, ReplyState, TimerState, type DeadLetter, type Retrier } from "../state/node-state.ts";
 import { rereadArguments } from "../state/payload.ts";
 import { findService } from "../state/service-table.ts";
 import { runEffectAgain } from "./failed-effects.ts";
 import { dropHeld, releaseHeld } from "./held-calls.ts";
 import { isHeldLetter, canRetry } from "./letter-view.ts";
 import { sendUpkeep } from "../running/upkeep-messages.ts";
+import { giveUp } from "./resending.ts";
 
 /** A letter that sleeps is dropped by a later turn, which wakes its key. */
 export function dropLetter(turn: ActiveTurn, id: number): void {
@@ -27,12 +28,14 @@ export function dropLetter(turn: ActiveTurn, id: number): void {
  * message that never reached its peer, a timer or continuation whose method or service no longer exists, an outcome
  * that nobody waited for.
  */
-export function retryLetter(turn: ActiveTurn, id: number): void {
+export function retryLetter(turn: ActiveTurn, id: number, by: Retrier): void {
   const { state } = turn;
   const letter = state.dead.get(id);
-  if (letter === undefined || !canRetry(state, letter)) return;
+  if (letter === undefined) return;
   const { kind, input } = readLetter(letter);
-  if (kind === "heldRequest" || kind === "heldCall") releaseHeld(turn, input);
+  if (by === "node" && kind === "heldCall" && !isHeldLetter(letter)) giveUp(turn, input);
+  else if (!canRetry(state, letter)) return;
+  else if (kind === "heldRequest" || kind === "heldCall") releaseHeld(turn, id, input, by);
   else if (kind === "effect") runEffectAgain(turn, input.effect);
   else if (kind === "unwokenOutcome") turn.addLocal({ call: input.call, outcome: input.outcome });
   else if (kind === "request") retryRequest(turn, input);

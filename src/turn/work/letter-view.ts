@@ -11,9 +11,10 @@ import { formatName } from "../../base/service-key.ts";
 import { isOfUnloadedClass } from "../../heap/classes/class-registry.ts";
 import { findMethod } from "../../service/service-class.ts";
 import type { Sender } from "../../service/turn-context.ts";
-import { readLetter, unawaited, type UndeliveredMessage } from "../state/letter-inputs.ts";
+import { mismatchOf, readLetter, unawaited, type UndeliveredMessage } from "../state/letter-inputs.ts";
 import type { DeadLetter, EffectState, NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
+import { interestIn, isAwaited } from "../state/wanted-answers.ts";
 
 /** What people are shown of a letter's input, whatever its shape. A field is undefined where the letter does not have it. */
 export interface LetterSummary {
@@ -95,7 +96,16 @@ function peerOf(sender: Sender | undefined): string | undefined {
 export function isHeldLetter(letter: DeadLetter): boolean {
   const { kind, input } = readLetter(letter);
   if (kind === "asleep") return input.caller === "waits";
-  return kind === "heldRequest" || (kind === "heldCall" && waitersOf(input.promise).length > 0);
+  if (kind !== "heldCall") return kind === "heldRequest";
+  const { promise, mismatch } = input;
+  if (mismatch === undefined) return waitersOf(promise).length > 0;
+  // A function that has exceeded its time limit still waits, and gets the refusal at the next retry.
+  return isAwaited(promise) || interestIn(promise) !== "gone";
+}
+
+/** Whether the node retries the letter by itself. */
+export function isRetriedByNode({ restoredAt = -1 }: Pick<NodeState, "restoredAt">, letter: DeadLetter): boolean {
+  return mismatchOf(letter)?.needsOperator === false && letter.at > restoredAt;
 }
 
 /** The promise that a held call waits for, or has waited for until it was cancelled; undefined for any other letter. */

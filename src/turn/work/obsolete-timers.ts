@@ -14,19 +14,23 @@ import type { ActiveTurn } from "../running/active-turn.ts";
 import { type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { lastNameOf } from "../state/service-table.ts";
 import { Deadline } from "../state/timed-promises.ts";
-import { isAwaited } from "./key-of-work.ts";
 import type { KeyWork } from "./key-work.ts";
+import { isAwaited } from "../state/wanted-answers.ts";
+import { forgetMessage } from "./resending.ts";
 
 /** A search gives up after this many values, so that a cancellation does not cost what its service holds. */
 const maxSearchedValues = 10_000;
 
 type Owner = DurablePromise["owner"];
 
-/** When the turn's code has run: puts the work that it has begun into the tables, and removes the timers that it has made obsolete. */
+/** When the turn's code has run: puts the work that it has begun into the tables, and removes the timers and kept messages that it has made obsolete. */
 export function settleWork(turn: ActiveTurn, indexes?: { readonly work: KeyWork; readonly isLive: boolean }): void {
   turn.settleSends();
   const waits = takeCancelledWaits();
-  if (waits.length > 0) removeObsoleteTimers(turn.state, waits, indexes?.isLive === true ? indexes.work : undefined);
+  if (waits.length === 0) return;
+  for (const { promise, source } of waits)
+    if (source instanceof ReplyState && !isAwaited(promise)) forgetMessage(source);
+  removeObsoleteTimers(turn.state, waits, indexes?.isLive === true ? indexes.work : undefined);
 }
 
 function removeObsoleteTimers(state: NodeState, waits: readonly CancelledWait[], work: KeyWork | undefined): void {

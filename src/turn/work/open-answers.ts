@@ -4,7 +4,7 @@
  */
 import { DeferredState, EventState, type Origin } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
-import { isAwaited } from "./key-of-work.ts";
+import { isAwaited } from "../state/wanted-answers.ts";
 
 export type OpenAnswer = EventState | DeferredState;
 

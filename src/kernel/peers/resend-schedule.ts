@@ -1,0 +1,191 @@
+/**
+ * Decides when the node retries the calls that are held because of a mismatch. Nothing here is stored, because each start
+ * retries all of them. The pause is a second longer than the mismatch has lasted, so it doubles with each try. It begins
+ * again when either node starts. Each message has a queue, which is served in batches and round robin among the owners.
+ */
+import { type Address, nodeOfAddress } from "../../base/address.ts";
+import { DueHeap } from "../../base/collections/due-heap.ts";
+import { Queue } from "../../base/queue.ts";
+import { splitHandler, topOfName } from "../../base/service-key.ts";
+import { type OperatedState, retryDeadLetter } from "../../executor/operator-turns.ts";
+import type { SystemInput } from "../../turn/contract/turn-input.ts";
+import { activeTurn } from "../../turn/running/active-turn.ts";
+import { mismatchOf, nameOfLetter } from "../../turn/state/letter-inputs.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { isRetriedByNode } from "../../turn/work/letter-view.ts";
+import type { ChannelTable } from "../records/channel-table.ts";
+
+const minPauseMs = 1_000;
+const maxPauseMs = 300_000;
+const maxBatchSize = 100;
+/** While the callee refuses the message or is behind, a queue sends one call in this time. */
+const slowIntervalMs = 5;
+/** The callee counts as behind when this many messages wait for it. */
+const maxOutboxLength = 1_000;
+/** How often a queue looks whether its last batch is done. */
+const pollMs = 10;
+
+export interface ResendPorts {
+  readonly state: NodeState;
+  readonly clock: { readonly now: number };
+  readonly executor: OperatedState;
+  readonly channels: Pick<ChannelTable, "get">;
+  readonly peers: { reachOf(peer: string): { readonly state: string } };
+  readonly queue: { addSystem(input: SystemInput): void };
+}
+
+interface Retry {
+  readonly letter: number;
+  readonly owner: string;
+  dueAt: number;
+}
+
+/** The retries of the calls that have sent one message to one node. */
+class RetryQueue {
+  /** Empty for messages of a service to itself. */
+  readonly callee: string;
+  readonly paused = new DueHeap<Retry>((a, b) => a.dueAt < b.dueAt || (a.dueAt === b.dueAt && a.letter < b.letter));
+  /** The retries whose pause is over, by owner. The owner that is served moves to the end. */
+  readonly due = new Map<string, Queue<Retry>>();
+  /** `lastMessage` is the last message of the node to itself that the batch has made. It is undefined until its turn. */
+  lastBatch: { readonly at: number; readonly size: number; lastMessage: number | undefined } | undefined;
+  refusedAt = -Infinity;
+
+  constructor(callee: string) {
+    this.callee = callee;
+  }
+
+  takeBatch(now: number): Retry[] {
+    const { paused, due } = this;
+    for (let retry = paused.takeDue(now); retry !== undefined; retry = paused.takeDue(now)) {
+      if (!due.has(retry.owner)) due.set(retry.owner, new Queue());
+      due.get(retry.owner)!.push(retry);
+    }
+    const batch: Retry[] = [];
+    // The loop also visits the owners that it moves to the end.
+    for (const [owner, retries] of due) {
+      batch.push(retries.shift()!);
+      due.delete(owner);
+      if (retries.length > 0) due.set(owner, retries);
+      if (batch.length === maxBatchSize) break;
+    }
+    return batch;
+  }
+
+  endPauses(now: number): void {
+    const retries = [...this.paused.items];
+    this.paused.clear();
+    for (const retry of retries) {
+      retry.dueAt = now;
+      this.paused.add(retry);
+    }
+  }
+}
+
+export class ResendSchedule {
+  /** When `advance` has to be called, in node time. */
+  dueAt = Infinity;
+  readonly #ports: ResendPorts;
+  readonly #queues = new Map<string, RetryQueue>();
+  /** By letter. A retry that is only in its queue is outdated. */
+  readonly #retries = new Map<number, Retry>();
+  /** The last start of each callee that has ever refused a call. */
+  readonly #calleeStartedAt = new Map<string, number>();
+
+  constructor(ports: ResendPorts) {
+    this.#ports = ports;
+  }
+
+  /** Call it after the first turn of a process. */
+  begin(): void {
+    for (const letter of this.#ports.state.dead.keys()) this.add(letter);
+    this.calleeStarted(undefined);
+  }
+
+  /** Does nothing for a letter that waits for an operator. */
+  add(id: number): void {
+    const { state, clock } = this.#ports;
+    const letter = state.dead.get(id)!;
+    if (!isRetriedByNode(state, letter)) return;
+    const { to, since } = mismatchOf(letter)!;
+    const queue = this.#queueOf(to);
+    const lastedMs = clock.now - Math.max(since, this.#calleeStartedAt.get(queue.callee)!);
+    const pauseMs = Math.min(maxPauseMs, minPauseMs + Math.max(0, lastedMs));
+    const retry = { letter: id, owner: topOfName(nameOfLetter(letter) ?? ""), dueAt: clock.now + pauseMs };
+    queue.paused.add(retry);
+    queue.refusedAt = letter.at;
+    this.#retries.set(id, retry);
+    this.dueAt = Math.min(this.dueAt, retry.dueAt);
+  }
+
+  #queueOf(to: string): RetryQueue {
+    const callee = to.includes("/") ? nodeOfAddress(to as Address) : "";
+    const name = `${callee} ${splitHandler(to).method}`;
+    if (!this.#queues.has(name)) this.#queues.set(name, new RetryQueue(callee));
+    if (!this.#calleeStartedAt.has(callee)) this.#calleeStartedAt.set(callee, -Infinity);
+    return this.#queues.get(name)!;
+  }
+
+  delete(letter: number): void {
+    this.#retries.delete(letter);
+  }
+
+  /** The earliest node time of the letter's next try. */
+  retryAt(letter: number): number | undefined {
+    return this.#retries.get(letter)?.dueAt;
+  }
+
+  /** The callee may run other code now. Undefined stands for all callees. */
+  calleeStarted(callee: string | undefined): void {
+    const { now } = this.#ports.clock;
+    const isMeant = (name: string): boolean => callee === undefined || name === callee;
+    for (const name of this.#calleeStartedAt.keys()) if (isMeant(name)) this.#calleeStartedAt.set(name, now);
+    for (const queue of this.#queues.values()) if (isMeant(queue.callee)) queue.endPauses(now);
+    if (this.#queues.size > 0) this.dueAt = now;
+  }
+
+  advance(): void {
+    const { now } = this.#ports.clock;
+    if (now < this.dueAt) return;
+    this.dueAt = Infinity;
+    for (const [name, queue] of this.#queues) {
+      if (this.#nextBatchAt(queue) <= now) this.#sendBatch(queue);
+      if (queue.due.size + queue.paused.length === 0) this.#queues.delete(name);
+      else this.dueAt = Math.min(this.dueAt, this.#nextBatchAt(queue));
+    }
+  }
+
+  /** Calls to a peer that is away stay dead letters, where a time limit or an operator can still stop them. */
+  #nextBatchAt({ callee, due, paused, lastBatch, refusedAt }: RetryQueue): number {
+    const { state, clock, channels, peers } = this.#ports;
+    const { now } = clock;
+    if (due.size === 0 && paused.dueAt > now) return paused.dueAt;
+    const channel = channels.get(callee);
+    const isAway = channel !== undefined && !["connected", "resting"].includes(peers.reachOf(callee).state);
+    if (isAway) return now + minPauseMs;
+    if (lastBatch === undefined) return now;
+    const { at, size, lastMessage } = lastBatch;
+    if (lastMessage === undefined || state.local.has(lastMessage)) return now + pollMs;
+    const isSlow = now - refusedAt < minPauseMs || (channel?.outbox.length ?? 0) > maxOutboxLength;
+    return at + (isSlow ? size * slowIntervalMs : pollMs);
+  }
+
+  #sendBatch(queue: RetryQueue): void {
+    const { state, clock, executor } = this.#ports;
+    const retries = queue.takeBatch(clock.now);
+    const batch: RetryQueue["lastBatch"] = { at: clock.now, size: retries.length, lastMessage: undefined };
+    queue.lastBatch = batch;
+    const run = (): void => {
+      const turn = activeTurn("retrying refused calls");
+      for (const retry of retries) {
+        if (this.#retries.get(retry.letter) !== retry) continue;
+        this.#retries.delete(retry.letter);
+        const letter = state.dead.get(retry.letter);
+        if (letter !== undefined && isRetriedByNode(state, letter))
+          retryDeadLetter(turn, executor.sleepers, retry.letter, "node");
+      }
+      batch.lastMessage = turn.outputs.localIds.at(-1) ?? 0;
+    };
+    this.#ports.queue.addSystem({ kind: "system", what: "retry refused calls", run, cannotFail: true });
+  }
+}

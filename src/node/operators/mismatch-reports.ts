@@ -1,0 +1,95 @@
+/** The messages that do not fit between this app and others, for `status` and the overview. */
+import { type Address, nodeOfAddress } from "../../base/address.ts";
+import { firstLine } from "../../base/error.ts";
+import { splitHandler } from "../../base/service-key.ts";
+import { wallMs } from "../../base/timers-node.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import { formatNames } from "../../observe/format/format-names.ts";
+import { joinedBy } from "../../observe/state/merged.ts";
+import { mismatchOf, readLetter } from "../../turn/state/letter-inputs.ts";
+import type { DeadLetter } from "../../turn/state/node-state.ts";
+import { isHeldLetter, isRetriedByNode } from "../../turn/work/letter-view.ts";
+import { inSlices } from "../process/slices.ts";
+import type { Attention } from "./dashboard-data.ts";
+
+export interface MismatchReport {
+  /**
+   * "resent": calls of this node that it sends again by itself. "held": such calls that wait for an operator. "refused": the
+   * recent refusals by this node. "kept": the one-way messages that it has refused, and has as dead letters.
+   */
+  readonly state: "resent" | "held" | "refused" | "kept";
+  /** The other node, or this one. */
+  readonly peer: string;
+  /** One of the messages, such as `invoices/7.charge`. The others have the same method and the same code. */
+  readonly message: string;
+  readonly error: string;
+  readonly count: number;
+  readonly since: string;
+}
+
+const maxReports = 20;
+
+function keyOf({ state, peer, message, error }: Omit<MismatchReport, "count" | "since">): string {
+  return `${state} ${peer} ${splitHandler(message).method} ${/MK_\w+/.exec(error)?.[0]}`;
+}
+
+export const mergeMismatches = joinedBy<MismatchReport>(keyOf, { since: (times) => times.toSorted()[0]! });
+
+type Tally = Omit<MismatchReport, "count" | "since"> & { count: number; since: number };
+
+/** The most frequent ones. */
+export async function mismatchReports(kernel: KernelView): Promise<MismatchReport[]> {
+  const { state, refusals } = kernel;
+  const tallies = new Map<string, Tally>();
+  const add = (tally: Tally | undefined): void => {
+    if (tally === undefined) return;
+    const key = keyOf(tally);
+    const { count = 0, since = Infinity } = tallies.get(key) ?? {};
+    tallies.set(key, { ...tally, count: count + tally.count, since: Math.min(since, tally.since) });
+  };
+  if (state.refused?.size) await inSlices(state.dead.values(), (letter) => add(tallyOfLetter(kernel, letter)));
+  for (const { peer, service, method, code, reason, count, since } of refusals.recent(wallMs()))
+    add({ state: "refused", peer, message: `${service}.${method}`, error: `${code}: ${reason}`, count, since });
+  const frequent = [...tallies.values()].sort((a, b) => b.count - a.count).slice(0, maxReports);
+  return frequent.map((tally) => ({
+    ...tally,
+    message: formatNames(tally.message),
+    error: firstLine(tally.error),
+    since: new Date(tally.since).toISOString(),
+  }));
+}
+
+function tallyOfLetter({ state, options }: KernelView, letter: DeadLetter): Tally | undefined {
+  const here = options.part?.node ?? options.name;
+  const { error, at } = letter;
+  const { kind, input } = readLetter(letter);
+  if (kind === "request" && input.refused !== undefined) {
+    const peer = input.sender.kind === "node" ? input.sender.name! : here;
+    return { state: "kept", peer, message: `${input.service}.${input.method}`, error, count: 1, since: at };
+  }
+  const mismatch = mismatchOf(letter);
+  if (mismatch === undefined || !isHeldLetter(letter)) return undefined;
+  const { to, since } = mismatch;
+  const peer = to.includes("/") ? nodeOfAddress(to as Address) : here;
+  const message = to.slice(to.indexOf("/") + 1);
+  return { state: isRetriedByNode(state, letter) ? "resent" : "held", peer, message, error, count: 1, since };
+}
+
+/** In words. `what` is the same in all parts, so that the overview can merge their notices. */
+export function mismatchNotice({ state, peer, message, error, count, since }: MismatchReport): Attention {
+  const { method } = splitHandler(message);
+  const calls = count === 1 ? "1 call waits" : `${count} calls wait`;
+  const retry = "Deploy versions that fit, and then retry the dead letters that are still wanted.";
+  const [what, amount, remedy] = {
+    resent: [`${peer} refuses ${method}`, calls, "Deploy versions that fit. The calls then go on by themselves."],
+    held: [`${peer} has refused ${method}`, `${calls} for an operator`, retry],
+    refused: [
+      `This node has refused ${method} of ${peer}`,
+      count === 1 ? "1 refusal" : `${count} refusals`,
+      `Roll back the change of this message, or talk to the team of ${peer}. This notice ends ten minutes after the last refusal.`,
+    ],
+    kept: [`Refused ${method} of ${peer} is kept`, count === 1 ? "1 dead letter" : `${count} dead letters`, retry],
+  }[state] as [string, string, string];
+  const notice = { what, why: `${error}; ${amount}`, remedy, sinceMs: Date.parse(since) };
+  return state === "refused" ? { level: "warn", ...notice } : { level: "bad", ...notice, see: "dead" };
+}

@@ -1,0 +1,113 @@
+/**
+ * Sends the message of a held call again. The retry of its dead letter only gives the stored error to the node once more, as
+ * for any held call. The turn that consumes that error sends the message instead, if it may. So a retry needs no code of the
+ * program, and the sending waits for a sleeping key or a full outbox like any other turn.
+ */
+import { type DurablePromise, settle } from "../../async/durable-promise.ts";
+import { noteHandled } from "../../async/ready-jobs.ts";
+import { outermost } from "../../async/suspended-calls.ts";
+import { type Address, MethodAddress } from "../../base/address.ts";
+import type { MaceKenError } from "../../base/error.ts";
+import { formatHandler, splitHandler } from "../../base/service-key.ts";
+import { readArguments } from "../../codec/message-reader.ts";
+import { Reader } from "../../codec/reader.ts";
+import { touch } from "../../heap/changes/barrier.ts";
+import type { ActiveTurn } from "../running/active-turn.ts";
+import { withoutFinalMark } from "../state/final-calls.ts";
+import { putLetter } from "../state/dead-letters.ts";
+import { type HeldCall, separateShares } from "../state/letter-inputs.ts";
+import { isHoldable, namesMessage } from "../state/mismatches.ts";
+import { claim, DeadLetter, type NodeState, ReplyState } from "../state/node-state.ts";
+import { findService } from "../state/service-table.ts";
+import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
+import { interestIn } from "../state/wanted-answers.ts";
+import { serviceOfPromise } from "./key-of-work.ts";
+
+/** The reply that has the message for which the promise waits, if this error proves that the message did not run. */
+export function unrunMessageOf({ source }: DurablePromise, error: unknown): ReplyState | undefined {
+  if (!(source instanceof ReplyState) || source.sent === undefined) return undefined;
+  if (!isHoldable(error) || !error.certainlyDidNotRun) return undefined;
+  const hasFailedFinally = isFinal(source) && (error.code === "MK_PARKED" || error.code === "MK_HANDLER_FAILED");
+  return hasFailedFinally || namesMessage(error, source.what) ? source : undefined;
+}
+
+function isFinal({ call }: ReplyState): boolean {
+  return call !== withoutFinalMark(call);
+}
+
+/** Holds the call whose `reply` has got a mismatch. Its letter keeps one number through all tries, so that an operator can name it. */
+export function keepMismatchLetter(turn: ActiveTurn, call: HeldCall, { held }: ReplyState, error: string): void {
+  const { state, now } = turn;
+  const { letter, since, attempts } = held ?? { letter: turn.nextId(), since: now, attempts: 0 };
+  const { what } = call.promise.source as ReplyState;
+  const mismatch = { to: what, since, needsOperator: needsOperator(state, call.promise) };
+  const input = { ...call, mismatch, refused: { share: separateShares.heldCalls, bytes: 0 } };
+  putLetter(state, letter, new DeadLetter(now, input, error, attempts + 1, turn.entered.currentName));
+  turn.outputs.mismatchLetter = letter;
+}
+
+/** A client that has got the error may order again, and a message from before a restore may have run since the backup. */
+function needsOperator({ restoredAt = -1 }: NodeState, promise: DurablePromise): boolean {
+  const { at = 0 } = promise.source as ReplyState;
+  return at <= restoredAt || callsAbove(promise).some(losesItsClient);
+}
+
+function losesItsClient({ origin, caller }: SuspendedCall): boolean {
+  if (origin === null) return caller.kind === "http" || caller.kind === "client";
+  return origin.kind === "external" && origin.key === null;
+}
+
+/** In the turn that consumes the error of a retried call. Returns false if the call is to get that error again. */
+export function resend(turn: ActiveTurn, retry: ReplyState, error: unknown): boolean {
+  const { state, now } = turn;
+  const promise = retry.promise!;
+  const earlier = unrunMessageOf(promise, error);
+  if (earlier === undefined) return false;
+  const interest = interestIn(promise, ({ id, dueAt }) => dueAt <= now && state.timers.has(id));
+  if (interest === "gone") {
+    noteGivenUp(turn, earlier.what, error as MaceKenError);
+    return false;
+  }
+  if (retry.retriedBy === "node" && (interest === "unclear" || needsOperator(state, promise))) return false;
+  const reply = sendCopy(turn, earlier);
+  if (isFinal(earlier)) turn.makeFinal(reply);
+  if (retry.held !== undefined) reply.held = retry.held;
+  reply.sent = earlier.sent;
+  touch(earlier).sent = undefined;
+  claim(reply, { promise });
+  touch(promise).source = reply;
+  return true;
+}
+
+function sendCopy({ state, sends }: ActiveTurn, { what, sent, promise }: ReplyState): ReplyState {
+  const { service, method } = splitHandler(what);
+  const args = readArguments(new Reader(sent!));
+  // Only a message of `this.turn.send` names no node.
+  const reply = service.includes("/")
+    ? sends.send(new MethodAddress(service as Address, method), args)
+    : sends.sendToSelf(serviceOfPromise(state, promise!) ?? findService(state, service)!, method, args);
+  return reply as unknown as ReplyState;
+}
+
+/** No function waits for the refused message any more. One that awaits its reply later gets the refusal. */
+export function giveUp(turn: ActiveTurn, { promise, outcome, mismatch }: HeldCall): void {
+  noteGivenUp(turn, mismatch!.to, outcome.error!);
+  const rejected = [promise, ...outermost(promise)];
+  forgetMessage(promise.source);
+  settle(promise, false, outcome.error);
+  turn.work.run();
+  for (const each of rejected) noteHandled(each);
+}
+
+/** Call it with the source of a promise when its message will never be sent again. */
+export function forgetMessage(source: object | null): void {
+  if (source instanceof ReplyState && source.sent !== undefined) touch(source).sent = undefined;
+}
+
+function noteGivenUp({ outputs }: ActiveTurn, what: string, { message }: Error): void {
+  outputs.note({
+    level: "warn",
+    message: `${formatHandler(what)} is not sent again, because its caller has stopped waiting: ${message}`,
+    fields: undefined,
+  });
+}
