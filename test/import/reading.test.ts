@@ -106,6 +106,9 @@ test("odd tables keep their cells", () => {
       ],
     ],
     ["a,b\n", {}, []],
+    ['Date, Net Amount, \n"1/2/2010","1,5",\n', {}, [{ Date: "1/2/2010", "Net Amount": "1,5" }]],
+    ['"a", "b"\nx,1\n', {}, [{ a: "x", b: "1" }]],
+    ["a, b, c, d, e\np,q,r,s,t\n", {}, [{ a: "p", b: "q", c: "r", d: "s", e: "t" }]],
     ['a, b, c\n1,"x, y", 3\n', {}, [{ a: "1", b: "x, y", c: "3" }]],
     ["a,b;c\n1,2;3\n", { delimiter: ";" }, [{ "a,b": "1,2", c: "3" }]],
     ["2025,2026\n1,2\n", { headerLine: 1 }, [{ 2025: "1", 2026: "2" }]],
@@ -127,6 +130,9 @@ test("a refusal or a warning names the option with which the file is read as it 
     "--first-row 5": { firstRow: 5 },
     "--strip-apostrophes": { stripsApostrophes: true },
     "--skip-unnamed": { skipsUnnamed: true },
+    "--skip-last 1": { skipLast: 1 },
+    "--skip-last 2": { skipLast: 2 },
+    "--skip-repeated-headers": { skipsRepeatedHeaders: true },
     "--fill-rows": { fillsRows: true },
   };
   const cases: readonly (readonly [option: string, text: string, ...cells: (string | null)[]])[] = [
@@ -148,6 +154,14 @@ test("a refusal or a warning names the option with which the file is read as it 
     ["--first-row 3", "a,b\n,kg\nx,1\ny,2\n", "x", "1", "y", "2"],
     ["--first-row 5", `a,b\n"Why\nnot",How\n{'ImportId':'a'},{'ImportId':'b'}\nx,y\n`, "x", "y"],
     ["--strip-apostrophes", "a,b\n'+1555,'tis\n' =1,'@x\n", "+1555", "'tis", " =1", "@x"],
+    ["--skip-last 1", "a,b\nx,1\nTotal,1\n\n,\n", "x", "1"],
+    ["--skip-last 1", "a;b\nx;1;\ny;2;\nSaldo;3\n", "x", "1", "y", "2"],
+    ["--skip-last 1", "a;b\nx;1;\n;Total;1\n", "x", "1"],
+    ["--skip-last 1", "a;b;\nx;1\ny;2\nEnd\n", "x", "1", "y", "2"],
+    ["--skip-last 2", "a,b\nx,1\ny,2\nTotal,3,EUR\n\nPrinted today\n", "x", "1", "y", "2"],
+    ["--skip-repeated-headers", "a,b\nx,1\n\ufeffa,b\ny,2\n", "x", "1", "y", "2"],
+    ["--skip-repeated-headers", "a,b\nx,1,\na,b\ny,2,\n", "x", "1", "y", "2"],
+    ["--skip-repeated-headers", "a, b\nx,1\nA,B\ny,2\n", "x", "1", "y", "2"],
     ["--skip-unnamed", "a,,b,\nx,1,p,2\n", "x", "p"],
     ["--fill-rows", "Stock\na;b\nx;p\ny\n", "x", "p", "y", ""],
     ["--fill-rows", "a;b\nx\ny\n", "x", "", "y", ""],
@@ -165,6 +179,16 @@ test("a refusal or a warning names the option with which the file is read as it 
     assert.deepEqual(values.flatMap(Object.values), cells, text);
     assert.deepEqual(read(copy, { ...options[option], name: copy[0] === "{" ? "a.jsonl" : "a.csv" }).values, values);
   }
+});
+
+test("skipped rows are reported, and --skip-last is not advised for a row in the middle", () => {
+  for (const count of [2, 99, 100, 40_000]) {
+    const text = `${`a;b\n${"x;1;\n".repeat(count)}`.repeat(2)}Total;9\n`;
+    const { values, warnings } = read(text, { skipLast: 1, skipsRepeatedHeaders: true });
+    assert.equal(values.length, 2 * count);
+    assert.match(warnings!, new RegExp(`^line ${count + 2} repeats .*\nline ${2 * count + 3} is left out`));
+  }
+  assert.throws(() => read("a,b\nx,1\nTotal\ny,2\n"), { remedy: /^(?!.*--skip-last)/ });
 });
 
 test("--escapes is advised only for the text format, and warns of what that format would not have", () => {
@@ -296,6 +320,10 @@ test("a broken or ambiguous file names the line and the cause", () => {
     ["a;b\n1;2\n3;4;5\n6;7\n", /line 3: the row has 3 cells/],
     ['a,b\n1,"x"y\n2,"z"\n', /line 2: a quoted cell has a quote/],
     ["shop,cents\nx,1\ny,2\nTotal,3\n", /line 4: the last row looks like totals/],
+    ["a;b\nx;1;\ny;2;\nTotal;3\n", /line 4: the row looks like totals, and has 2 cells, but the first row has 3/],
+    ["x;1;\ny;2;\nTotal;3\n", /line 3: the row looks like totals/, { columns: ["a", "b"] }],
+    ['a,b\nx,1\n"y,2\nTotal,3\n', /line 3: a quote opens/, { skipLast: 1 }],
+    ["Sales, March\nshop,2026\nx,1\n", /line 1: .*sentence/],
     ["a,b,a\n1,2,3\n", /line 1: two columns are called "a"/],
     ["a,,c\n1,2,3\n", /line 2: column 2 has a value/],
     ["a,b\n1,2\na,b\n", /line 3: the header is repeated/],

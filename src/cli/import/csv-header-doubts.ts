@@ -34,6 +34,19 @@ export function looksLikeRow(names: readonly string[], rows: readonly CsvRecord[
   });
 }
 
+/** Whether the first of these rows has values. Years and months do not count, because they also name columns. */
+export function cannotBeHeader([first, ...others]: readonly CsvRecord[]): boolean {
+  const isPeriod = (cell: string): boolean => /^(?:\d\d?[-/.])?(?:19|20)\d\d(?:[-/.]\d\d?)?$/.test(cell);
+  return first!.cells.some((cell) => looksLikeValue(cell) && !isPeriod(cell)) || looksLikeRow(first!.cells, others);
+}
+
+/** Whether a record has the header's names in their order, apart from case, spaces and empty last cells. */
+export function repeatsHeader({ cells }: CsvRecord, header: CsvRecord): boolean {
+  const folded = (cell = ""): string => cell.trim().toLowerCase();
+  const longer = cells.length > header.cells.length ? cells : header.cells;
+  return longer.every((_, i) => folded(cells[i]) === folded(header.cells[i]));
+}
+
 /** The number of rows at the beginning that hold labels, units, or a rule of dashes. Surveys and instruments write such rows. */
 export function countFurtherHeaders(rows: readonly CsvRecord[]): number {
   const isMarked = ({ cells }: CsvRecord): boolean =>

@@ -4,8 +4,8 @@
  */
 import { nearestName } from "../../base/near-names.ts";
 import { type CellOptions, decodeCell } from "./csv-cells.ts";
-import { looksLikeValue } from "./csv-header-doubts.ts";
-import { type CsvRecord, csvRecords, isFilled, quoteRemedy } from "./csv-records.ts";
+import { cannotBeHeader, looksLikeValue, repeatsHeader } from "./csv-header-doubts.ts";
+import { type CsvRecord, csvRecords, isFilled, quoteRemedy, usesQuotes } from "./csv-records.ts";
 import type { SourceText } from "./source-text.ts";
 
 export interface CsvOptions extends CellOptions {
@@ -15,6 +15,9 @@ export interface CsvOptions extends CellOptions {
   readonly columns?: readonly string[] | undefined;
   /** The line of the first row. */
   readonly firstRow?: number | undefined;
+  /** How many rows at the end are left out. Empty ones do not count. */
+  readonly skipLast?: number | undefined;
+  readonly skipsRepeatedHeaders?: boolean | undefined;
   /** Whether a row may lack its last cells, which are then empty. */
   readonly fillsRows?: boolean | undefined;
   /** Whether any column without a name is left out, and not only the first. */
@@ -50,6 +53,8 @@ export const delimiterNames: Readonly<Record<string, string>> = {
 const columnsRemedy = "If the file has no header, name its columns with --columns a,b,c.";
 
 const maxTitleLines = 30;
+/** A sentence with more delimiters is unlikely to have exactly as many as the table below it. */
+const maxTitleCells = 4;
 const sampleRows = 200;
 const sampleLength = 256 * 1024;
 /** A first line such as `sep=;` tells Excel which delimiter the file uses. */
@@ -170,9 +175,9 @@ class Sample {
       const remedy = `Add --header-line ${line} if it is the header, and otherwise --first-row ${line}.`;
       throw this.#source.invalid(line, "the first row has a name of --columns, and may be a header", remedy);
     }
-    const endsWithDelimiter = rows.every(({ cells }) => cells.length === names.length + 1 && cells.at(-1) === "");
+    const width = this.#widthOf(this.#withoutRepeats(header, rows), names.length, names.length);
     const hasSpaces = 2 * rows.filter(isProse).length > rows.length;
-    return { ...best!, names, width: names.length + Number(endsWithDelimiter), hasTitle: false, hasSpaces };
+    return { ...best!, names, width, hasTitle: false, hasSpaces };
   }
 
   #twoDelimiters(...readings: readonly Pick<CsvLayout, "delimiter" | "firstLine">[]): Error {
@@ -192,13 +197,14 @@ class Sample {
   }
 
   #records(delimiter: string, firstLine: number): CsvRecord[] {
+    const { skipLast = 0 } = this.#options;
     const records: CsvRecord[] = [];
     for (const record of csvRecords([this.#text], delimiter, this.#options, firstLine)) {
       records.push(record);
-      if (records.length === sampleRows) return records;
+      if (records.length === sampleRows + skipLast) return records.slice(0, sampleRows);
     }
     // The end of the sample may have cut the last record.
-    return this.#isWholeFile || records.length === 1 ? records : records.slice(0, -1);
+    return records.slice(0, Math.max(1, records.length - skipLast - Number(!this.#isWholeFile)));
   }
 
   /** If the first row is beyond the sample, the earlier records have to show the delimiter. */
@@ -258,16 +264,36 @@ class Sample {
     return undefined;
   }
 
+  #withoutRepeats(header: CsvRecord, rows: readonly CsvRecord[]): readonly CsvRecord[] {
+    return this.#options.skipsRepeatedHeaders ? rows.filter((row) => !repeatsHeader(row, header)) : rows;
+  }
+
+  /** The parser takes quotes behind a space for ordinary characters. */
+  #nameIn(cell: string, delimiter: string): string {
+    const quoted = usesQuotes(delimiter, this.#options) ? /^ +"(.*)" *$/.exec(cell)?.[1] : undefined;
+    const name = quoted?.replaceAll('""', '"') ?? cell;
+    return (decodeCell(name, this.#options) ?? name).trim();
+  }
+
+  /**
+   * Some programs end only the header, or only the rows, with a delimiter. If the rows disagree, the majority decides,
+   * so that a refusal names the odd row. `named`: the width of the header up to its last name.
+   */
+  #widthOf(rows: readonly CsvRecord[], headerWidth: number, named: number): number {
+    const first = rows[0]?.cells.length ?? 0;
+    const alike = rows.filter(({ cells }) => cells.length === first && !cells.slice(named).some(isFilled));
+    if (first < named || alike[0] !== rows[0]) return headerWidth;
+    if (this.#options.fillsRows && first < headerWidth && alike.length < rows.length) return headerWidth;
+    return alike.length >= rows.filter(({ cells }) => cells.length === headerWidth).length ? first : headerWidth;
+  }
+
   #readingFrom(line: number, delimiter: string, hasTitle: boolean): Reading | undefined {
     const [header, ...below] = this.#records(delimiter, line);
-    const rows = this.#fromFirstRow(below);
     if (header === undefined || header.fault !== undefined) return undefined;
-    const names = header.cells.map((cell) => (decodeCell(cell, this.#options) ?? cell).trim());
+    const rows = this.#fromFirstRow(this.#withoutRepeats(header, below));
+    const names = header.cells.map((cell) => this.#nameIn(cell, delimiter));
     const named = names.findLastIndex(isFilled) + 1;
-    // Some programs end only the header, or only the rows, with a delimiter.
-    const first = rows[0]?.cells.length ?? 0;
-    const areAlike = rows.every(({ cells }) => cells.length === first && !cells.slice(named).some(isFilled));
-    const width = first >= named && areAlike ? first : names.length;
+    const width = this.#widthOf(rows, names.length, named);
     // A row of one cell would fit under any delimiter.
     const minWidth = this.#options.fillsRows ? Math.min(2, width) : width;
     const fitting = 1 + rows.filter(({ cells }) => cells.length >= minWidth && cells.length <= width).length;
@@ -327,13 +353,17 @@ function isTitle(record: CsvRecord, { header }: Reading, above: readonly CsvReco
 }
 
 /** Without a placeholder, nothing proves that a line is the header. Returns the reason if it may be a title or a row. */
-function doubtAboutHeader({ header, names, rows, delimiter, hasTitle, hasSpaces }: Reading): string | undefined {
+function doubtAboutHeader({ header, names, rows, width, delimiter, hasTitle, hasSpaces }: Reading): string | undefined {
   const value = names.find(looksLikeValue);
   if (value !== undefined) return `${JSON.stringify(value)} looks like a value`;
   const [first, second] = rows;
   if (first === undefined) return undefined;
   const isSpaced = delimiter.length > 1 || hasSpaces;
-  if (isSpaced ? hasTitle && names.length === 2 : isProse(header) && !isProse(first)) return "it reads like a sentence";
   const isSetOff = first.line > header.line + 1 && second?.line === first.line + 1;
+  const isAboveRows =
+    !isSetOff && first.cells.length === width && (names.length > maxTitleCells || cannotBeHeader(rows));
+  const mayBeTitle = isProse(header) && !isProse(first) && !isAboveRows;
+  if (isSpaced ? hasTitle && names.length === 2 : mayBeTitle)
+    return "it has a space behind each delimiter, like a sentence";
   return isSetOff && filledIn(header) === 1 ? "an empty line follows it" : undefined;
 }

@@ -2,17 +2,21 @@
 import { extname } from "node:path";
 import { csvLine, csvStyles } from "../command/csv.ts";
 import { decodeCell } from "./csv-cells.ts";
+import { repeatsHeader } from "./csv-header-doubts.ts";
 import { type CsvLayout, type CsvOptions, delimiterNames, findCsvLayout, lacksSpace } from "./csv-layout.ts";
 import { type CsvRecord, csvRecords, isFilled, isOftenUnquoted, quoteRemedy, usesQuotes } from "./csv-records.ts";
-import { areQuotesAmbiguous, CsvWarnings, isCertainlyTotals, isFooter } from "./csv-warnings.ts";
+import { areQuotesAmbiguous, CsvWarnings, hasLabelOfTotals, isCertainlyTotals, isFooter } from "./csv-warnings.ts";
 import { jsonLinesCopy } from "./json-rows.ts";
 import type { CopyFormat, ImportSource, SourceRow } from "./row-source.ts";
 import type { SourceText } from "./source-text.ts";
+
+const maxFooterRows = 20;
 
 /** `required` are the columns that the URL names. Errors: MK_IMPORT_INVALID. */
 export function csvSource(source: SourceText, required: readonly string[], options: CsvOptions): ImportSource {
   const layout = findCsvLayout(source, required, options);
   const { delimiter, header, firstLine, names, width, hasTitle, hasSpaces } = layout;
+  const { skipLast = 0 } = options;
   const hasQuotes = usesQuotes(delimiter, options);
   const hasOneColumn = names.filter(isFilled).length === 1;
   const positions = required.map((name) => names.indexOf(name));
@@ -29,6 +33,11 @@ export function csvSource(source: SourceText, required: readonly string[], optio
   function validateRecord(record: CsvRecord): void {
     const { line, fault, cells, hasMark } = record;
     if (fault !== undefined) throw source.invalid(line, fault, hasQuotes ? quoteRemedy : "Correct the line.");
+    const isHeader = hasRightWidth(record)
+      ? labels.every((_, i) => (cells[i] ?? "") === (header.cells[i] ?? ""))
+      : repeatsHeader(record, header);
+    if (isHeader && (hasMark || !hasOneColumn))
+      throw source.invalid(line, "the header is repeated", "Leave such lines out with --skip-repeated-headers.");
     if (hasQuotes && delimiter.length > 1 && lacksSpace(record, delimiter[0]!))
       throw source.invalid(
         line,
@@ -42,27 +51,59 @@ export function csvSource(source: SourceText, required: readonly string[], optio
         "two quotes may enclose one cell, or may be ordinary characters in different cells",
         "Add --quote none if they are ordinary characters, and otherwise --quote double.",
       );
-    if (cells.length > width || (cells.length < width && !options.fillsRows))
-      throw source.invalid(
-        line,
-        `the row has ${cells.length} ${cells.length === 1 ? "cell" : "cells"}, but ${options.columns ? "--columns" : `the header in line ${header.line}`} has ${names.length}`,
-        options.columns !== undefined && line === layout.rows[0]?.line
-          ? "Give one name for each column. If the rows begin in a later line, add --first-row N."
-          : widthRemedy(cells),
-      );
+    if (!hasRightWidth(record))
+      throw source.invalid(line, wrongWidth(record), footerRemedy(record) + widthRemedy(record));
     // pandas and R write the numbers of the rows in a first column without a name.
     const unnamed = cells.findIndex((cell, i) => i > 0 && labels[i] === undefined && isFilled(cell));
     if (unnamed >= 0 && !options.skipsUnnamed && options.columns === undefined)
       throw source.invalid(
         line,
         `column ${unnamed + 1} has a value, but no name in the header`,
-        "Name the column, or leave it out with --skip-unnamed.",
+        `${footerRemedy(record)}Name the column, or leave it out with --skip-unnamed. If the header has several lines, add --columns a,b,c --first-row N.`,
       );
-    if ((hasMark || !hasOneColumn) && labels.every((_, i) => (cells[i] ?? "") === (header.cells[i] ?? "")))
-      throw source.invalid(line, "the header is repeated", "Remove this line.");
   }
 
-  function widthRemedy(cells: readonly string[]): string {
+  function hasRightWidth({ cells }: CsvRecord): boolean {
+    return cells.length === width || (cells.length < width && options.fillsRows === true);
+  }
+
+  function wrongWidth(record: CsvRecord): string {
+    const { length } = record.cells;
+    const row = hasLabelOfTotals(record) && footerRemedy(record) !== "" ? "the row looks like totals, and" : "the row";
+    const named = options.columns ? "--columns" : `the header in line ${header.line}`;
+    return `${row} has ${length} ${length === 1 ? "cell" : "cells"}, but ${width === names.length ? named : "the first row"} has ${width}`;
+  }
+
+  /** Advises --skip-last if no ordinary row follows a refused one. Otherwise it returns the empty text. */
+  function footerRemedy({ line }: CsvRecord): string {
+    if (line === layout.rows[0]?.line) return "";
+    let count = skipLast;
+    for (const record of recordsFrom(line)) {
+      const isOrdinary = record.line > line && hasRightWidth(record) && !hasLabelOfTotals(record);
+      count++;
+      if (isOrdinary || record.fault !== undefined || count > maxFooterRows) return "";
+    }
+    return `If only totals or notes follow from this line on, add --skip-last ${count}. `;
+  }
+
+  /** Yields the records that are meant as rows. A broken one is never skipped, because it hides the rest of the file. */
+  function* recordsFrom(line: number, warnings?: CsvWarnings): Generator<CsvRecord, void> {
+    const held: CsvRecord[] = [];
+    const onBlankText = (blankLine: number): void => warnings?.noteBlankText(blankLine);
+    for (const record of csvRecords(source.chunks(), delimiter, options, line, onBlankText)) {
+      if (record.fault !== undefined) return yield* [...held, record];
+      if (record.line === header.line || record.line < (options.firstRow ?? 0)) continue;
+      if (options.skipsRepeatedHeaders && repeatsHeader(record, header))
+        warnings?.noteSkipped("skippedHeader", record.line);
+      else held.push(record);
+      if (held.length > skipLast) yield held.shift()!;
+    }
+    for (const record of held) warnings?.noteSkipped("skippedLast", record.line);
+  }
+
+  function widthRemedy({ line, cells }: CsvRecord): string {
+    if (options.columns !== undefined && line === layout.rows[0]?.line)
+      return "Give one name for each column. If the rows begin in a later line, add --first-row N.";
     if (isFooter(cells)) return "The line looks like a report of the program that wrote the file. Remove it.";
     if (options.quote === undefined && hasQuotes && cells.some((cell) => cell.includes('\\"'))) return quoteRemedy;
     if (!options.hasEscapes && isOftenUnquoted(delimiter) && cells.some((cell) => cell.endsWith("\\")))
@@ -82,7 +123,10 @@ export function csvSource(source: SourceText, required: readonly string[], optio
 
   const separators = delimiterNames[delimiter[0]!] ?? JSON.stringify(delimiter[0]);
   const changesCells = options.hasEscapes || options.stripsApostrophes || options.quote === "backslash";
-  const isPlain = hasQuotes && !changesCells && (options.nullText ?? options.columns ?? options.firstRow) === undefined;
+  const isPlain =
+    hasQuotes &&
+    !changesCells &&
+    (options.nullText ?? options.columns ?? options.firstRow ?? options.skipLast) === undefined;
   return {
     description: `CSV with ${separators}, ${header.line === 0 ? "without a header" : `header in line ${header.line}`}`,
     note: hasTitle ? `the header is in line ${header.line}, and the text above it is left out` : undefined,
@@ -93,10 +137,7 @@ export function csvSource(source: SourceText, required: readonly string[], optio
       const warnings = warningTexts === undefined ? new CsvWarnings(layout, options, required.length > 0) : undefined;
       let last = header;
       let count = 0;
-      const onBlankText = (line: number): void => warnings?.noteBlankText(line);
-      for (const record of csvRecords(source.chunks(), delimiter, options, firstLine, onBlankText)) {
-        const isSkipped = record.line < (options.firstRow ?? 0) && record.fault === undefined;
-        if (record.line === header.line || isSkipped) continue;
+      for (const record of recordsFrom(firstLine, warnings)) {
         if (count > 0) warnings?.check(last, false);
         last = hasSpaces ? { ...record, cells: withoutSpaces(record) } : record;
         count++;
@@ -107,7 +148,7 @@ export function csvSource(source: SourceText, required: readonly string[], optio
         throw source.invalid(
           last.line,
           "the last row looks like totals",
-          "Remove it. If it is data, move it up a row.",
+          `Leave it out with --skip-last ${skipLast + 1}. If it is data, move it up a row.`,
         );
       if (count > 0) warnings?.check(last, true);
       warningTexts ??= warnings?.texts();

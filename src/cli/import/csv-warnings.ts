@@ -1,7 +1,7 @@
 /** Notices the rows of a CSV file that can be sent, but may not arrive as their writer meant them. It changes no row. */
 import { hasFormulaGuard } from "../command/csv.ts";
 import { escapedNull, hasByteEscape, hasStrayBackslash, looksEscaped } from "./csv-cells.ts";
-import { countFurtherHeaders, looksLikeRow } from "./csv-header-doubts.ts";
+import { countFurtherHeaders, looksLikeRow, repeatsHeader } from "./csv-header-doubts.ts";
 import type { CsvLayout, CsvOptions } from "./csv-layout.ts";
 import { type CsvRecord, isFilled, isOftenUnquoted, usesQuotes } from "./csv-records.ts";
 
@@ -16,14 +16,18 @@ const warnings = {
     "has a backslash that may be no escape, so --escapes may change its text; if the file escapes nothing but null, use --null '\\N' instead",
   stripped: "loses an apostrophe through --strip-apostrophes, even if that belonged to the text before the export",
   blank: "has only a blank text, and is left out",
-  footer: "looks like a report of the program that wrote the file, and is sent as a row",
+  footer:
+    "looks like a report of the program that wrote the file, and is sent as a row; --skip-last N leaves out the last rows",
   quotes:
     "has a quoted cell whose lines look like rows, and is sent as one row; if quotes are ordinary characters, add --quote none",
   unnamed: "has a value in a column without a name, which is left out",
   oneColumn:
     "is read as the name of one column; if it has several, and rows leave out empty last cells, add --fill-rows",
   header: "looks like another header, and is sent as a row",
-  totals: "looks like totals, and is sent as a row",
+  repeat: "looks like another header, and is sent as a row unless you add --skip-repeated-headers",
+  totals: "looks like totals, and is sent as a row; --skip-last N leaves out the last rows",
+  skippedHeader: "repeats the header, and is left out",
+  skippedLast: "is left out because of --skip-last",
 } as const;
 
 /** The words with which spreadsheets and banks label totals. German and the Nordic languages join them to other words. */
@@ -49,6 +53,10 @@ export function isFooter(cells: readonly string[]): boolean {
   const report =
     /^(?:\(\d+ \p{L}.*\)$|\d+ (?:row|record)(?:s|\(s\))?(?: \w|\.?$)|(?:Completion time|Elapsed|Time): \d)/u;
   return report.test(cells[0]!.trim()) && !cells.slice(1).some(isFilled);
+}
+
+export function hasLabelOfTotals({ cells }: CsvRecord): boolean {
+  return cells.some((cell) => cell.length <= maxLabelLength && hasTotalWord.test(cell));
 }
 
 /** Whether a row has only such a label, and amounts. */
@@ -118,10 +126,14 @@ export class CsvWarnings {
     if (areQuotesAmbiguous(record, this.#layout, this.#options)) this.#add("quotes", line);
     if (cells.some((cell, i) => !this.#layout.names[i] && isFilled(cell))) this.#add("unnamed", line);
     if (cells.every((cell) => this.#names.has(folded(cell))) && new Set(cells).size === this.#names.size)
-      this.#add("header", line);
+      this.#add(repeatsHeader(record, this.#layout.header) ? "repeat" : "header", line);
     if (isFooter(cells)) this.#add("footer", line);
     // Among the other rows, "North Total" is probably a subtotal, but "Total Recall" is not.
     if (mayBeTotals(cells, isLast ? hasTotalWord : endsWithTotalWord)) this.#add("totals", line);
+  }
+
+  noteSkipped(sort: "skippedHeader" | "skippedLast", line: number): void {
+    this.#add(sort, line);
   }
 
   noteBlankText(line: number): void {

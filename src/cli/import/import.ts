@@ -93,6 +93,13 @@ export const command: CommandSpec = {
       help: "name the columns of a CSV file, as in id,title; if it has a header, add --header-line or --first-row",
     },
     "first-row": { type: "number", value: "N", help: "the line of a CSV file's first row; rows above it are left out" },
+    "skip-last": {
+      type: "number",
+      value: "N",
+      max: 100,
+      help: "leave out the last N rows of a CSV file, such as totals",
+    },
+    "skip-repeated-headers": { type: "boolean", help: "leave out the rows of a CSV file that repeat its header" },
     quote: {
       type: "string",
       value: "STYLE",
@@ -165,6 +172,8 @@ function csvOptionsIn({ values, flags, numbers }: CommandInput, url: UrlTemplate
     headerLine: numbers["header-line"],
     columns: columnsIn(values["columns"], url),
     firstRow: numbers["first-row"],
+    skipLast: numbers["skip-last"],
+    skipsRepeatedHeaders: flags["skip-repeated-headers"],
     nullText: values["null"],
     quote: values["quote"] as CsvOptions["quote"],
     hasEscapes: flags["escapes"],
