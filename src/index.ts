@@ -22,12 +22,14 @@ export {
   type List,
   type Listed,
   type ListFilter,
+  type ListPage,
   type ListSelection,
   type Order,
   type Pageable,
   select,
   type Sortable,
 } from "./service/list.ts";
+export { searchWords } from "./service/words.ts";
 export { effect, type EffectOptions } from "./service/effect.ts";
 export { cron, duration, milliseconds, size } from "./service/settings.ts";
 export type { Size } from "./service/size.ts";

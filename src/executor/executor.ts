@@ -276,8 +276,9 @@ export class TurnExecutor {
       throwIfAborted();
       if (turn.runs.runsAgain) return this.#undone(turn, input, undefined);
       if (failure === undefined) this.#finishWork(turn);
-      throwIfAborted();
       const refusal = failure ?? turn.request.unacceptable;
+      if (refusal !== undefined) this.#keyed?.lists.staleReads.postponeFailure(turn, refusal);
+      throwIfAborted();
       if (refusal !== undefined) return this.#consumer.refuse(turn, input, refusal, writer, clock, options);
       if (this.#keyed?.own.keep(turn) === false) return this.#consumer.onlyAnswer(turn, input, writer, clock, options);
       const duplicate = this.#keyed && findDuplicate(turn, this.#keyed.indexes, this.#heap);
@@ -289,6 +290,7 @@ export class TurnExecutor {
       this.histories?.finish(turn);
       return this.#turns.commit(turn, writer, options.mustRecord, settledCall);
     } catch (thrown) {
+      this.#keyed?.lists.staleReads.postponeFailure(turn, thrown);
       return this.#undone(turn, input, thrown);
     } finally {
       this.#turns.end();

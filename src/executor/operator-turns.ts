@@ -15,6 +15,7 @@ import type { Sleepers } from "../turn/sorted/sleepers.ts";
 import { removeLetter } from "../turn/state/dead-letters.ts";
 import { beginRebuild, cancelLater, retryLater } from "../keys/life/upkeep.ts";
 import { forgetMovedGroups } from "../lists/rows/generations.ts";
+import { wasComplete } from "../lists/rows/stored-lists.ts";
 import { activeTurn, type ActiveTurn } from "../turn/running/active-turn.ts";
 import { findWaitingCall } from "../turn/state/waiting-calls.ts";
 import { absentServiceOf } from "../turn/work/letter-view.ts";
@@ -179,7 +180,8 @@ function rebuildList(turn: ActiveTurn, indexes: KeyIndexes | undefined, id: stri
   const reason = "an operator has asked for it";
   const list = turn.state.lists?.get(id);
   if (indexes !== undefined) beginRebuild(turn, indexes, id, reason);
-  else if (list !== undefined) touch(list).rebuild = { reason, after: "", ahead: new Map() };
+  else if (list !== undefined)
+    touch(list).rebuild = { reason, after: "", ahead: new Map(), ...(wasComplete(list) && { hasOldRows: true }) };
 }
 
 /** Retries a dead letter. If its key may be asleep on disk, a later turn wakes the key and does the retry. */

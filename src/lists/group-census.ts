@@ -9,7 +9,7 @@ import type { Sortable } from "../service/list.ts";
 import { maxSorted } from "./rebuild/computed-pages.ts";
 import { groupOfRow, hashOfText, rowsIn, areSameRows } from "./rows/row-format.ts";
 import { decodeSequence } from "./rows/sortable.ts";
-import { storedList, type StoredLists, tryComputeRows } from "./rows/stored-lists.ts";
+import { staysOpen, storedList, type StoredLists, tryComputeRows } from "./rows/stored-lists.ts";
 import { activeTurn } from "../turn/running/active-turn.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
 import type { Comparison, Sleeper } from "../turn/state/key-tables.ts";
@@ -32,6 +32,8 @@ export interface ListWait<Cause = "groups" | "parts" | "largeGroups"> {
   readonly cause: Cause;
   /** Whether turns that enter a group wait too, because the list is unique. */
   readonly includesWriters: boolean;
+  /** The list has `staleReads`, so `readOnly` messages do not wait. */
+  readonly staysOpen?: true;
   /** The keys of the largest owner whose readers wait. Absent for a global list, whose readers wait for all keys. */
   readonly keysOfOwner?: number;
   /** An estimate of that wait, from the time that the trial has taken for each key. Absent below half a second. */
@@ -152,7 +154,13 @@ export class GroupCensus {
       const owners = cause === "largeGroups" ? this.#reordered.get(list)!.largeOwners : undefined;
       const keys = list.isGlobal ? keysOfKind : this.#keysOfLargestOwner(list, owners);
       const seconds = Math.round((keys * msPerKey) / 1_000);
-      const wait = { list: list.id, cause, includesWriters: list.definition.isUnique, ...(seconds > 0 && { seconds }) };
+      const wait: ListWait<Cause> = {
+        list: list.id,
+        cause,
+        includesWriters: list.definition.isUnique,
+        ...(staysOpen(list, storedList(this.#state, list.id)) && { staysOpen: true }),
+        ...(seconds > 0 && { seconds }),
+      };
       return [list.isGlobal ? wait : { ...wait, keysOfOwner: keys }];
     });
   }

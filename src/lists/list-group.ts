@@ -8,8 +8,8 @@ import { MaceKenError } from "../base/error.ts";
 import { describeAs } from "../codec/value-path.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
-import type { Bounds, Group, Pageable } from "../service/list.ts";
-import { activeTurn } from "../turn/running/active-turn.ts";
+import type { Bounds, Group, ListPage, Pageable } from "../service/list.ts";
+import { type ActiveTurn, activeTurn } from "../turn/running/active-turn.ts";
 import { startSleep } from "../turn/running/turn-facade.ts";
 import { listsOf, type RowSource } from "../turn/current/turn-keys.ts";
 import {
@@ -37,7 +37,7 @@ import {
 } from "./list-pages.ts";
 import { noteRowsRead } from "./rows/live-rows.ts";
 
-type Page = { rows: unknown[]; next?: string };
+type Page = ListPage<unknown>;
 
 export class ListGroup implements Group<unknown, unknown> {
   readonly list: string;
@@ -100,6 +100,7 @@ interface ReadPage extends PageOfRows {
   readonly sources: readonly RowSource[];
   /** That of the position `last`. */
   readonly age: PositionAge;
+  readonly isStale: boolean;
 }
 
 function readSinglePage(group: ListGroup, groups: readonly string[], range: Range): ReadPage {
@@ -108,8 +109,9 @@ function readSinglePage(group: ListGroup, groups: readonly string[], range: Rang
   return page;
 }
 
-function withCursor({ rows, last, age }: ReadPage): Page {
-  return last === undefined ? { rows } : { rows, next: cursorOf(last, age) };
+function withCursor({ rows, last, age, isStale }: ReadPage): Page {
+  const page = last === undefined ? { rows } : { rows, next: cursorOf(last, age) };
+  return isStale ? { ...page, isStale } : page;
 }
 
 /** Undefined if a rebuild has moved rows since the range got its position, or is about to. `groups`: those for which `group` stands. */
@@ -127,13 +129,24 @@ function readUnlessOutdated(
   const hasMoved = stored !== undefined && isPositionOutdated(stored, owner, groups, range);
   // No row is computed for a position that is known to be outdated.
   if (hasMoved && stored.rebuild?.outdated !== undefined) return undefined;
-  const { sources, computedIn } = lists.sources(turn, list, { owner: owner ?? undefined, groups, positionsIn });
-  const willMove = computedIn !== undefined && generationOfPosition(stored!, range) < generationOf(stored!.rebuild)!;
-  if (hasMoved || willMove) return undefined;
+  const {
+    sources,
+    computedIn,
+    isStale = false,
+  } = lists.sources(turn, list, { owner: owner ?? undefined, groups, positionsIn });
+  if (hasMoved || (computedIn !== undefined && mayBeInOldOrder(turn, list, range))) return undefined;
   const { rows, last, read, mismatch } = readPage(merge(sources), group, range);
   if (mismatch !== undefined) lists.rangeWarnings.warn(turn, list, mismatch);
   const age = computedIn === undefined ? { generation: currentGeneration(turn.state) } : provisionalAge(computedIn);
-  return { rows, last, read, mismatch, sources, age };
+  return { rows, last, read, mismatch, sources, age, isStale };
+}
+
+/** During a rebuild for a new order: whether the range has a position from before it, or from a stale page. */
+function mayBeInOldOrder({ state, keys }: ActiveTurn, list: string, range: Range): boolean {
+  const stored = state.lists!.get(list)!;
+  if (generationOfPosition(stored, range) < generationOf(stored.rebuild)!) return true;
+  const hasStoredPosition = range.generation !== undefined && range.computedIn === undefined;
+  return hasStoredPosition && keys!.kinds.lists.get(list)!.definition.allowsStaleReads;
 }
 
 export function outdatedCursor({ list }: Pick<ListGroup, "list">): Error {

@@ -50,8 +50,11 @@ interface EncodedPage extends Pick<PageOfRows, "last" | "read"> {
   readonly rows: readonly string[];
 }
 
-/** `id`: of the list. Errors: MK_USAGE, and a Rejection for a cursor that no page has returned. */
-export function rangeOf(id: string, bounds: Bounds<unknown> | undefined): Range {
+/**
+ * `id`: of the list. With `takesPlaces`, a cursor may have a place (scan/row-sinks.ts) as its position. Errors:
+ * MK_USAGE, and a Rejection for a cursor that no page has returned.
+ */
+export function rangeOf(id: string, bounds: Bounds<unknown> | undefined, takesPlaces = false): Range {
   const refuse = (what: string): Error =>
     invalidBounds(id, what, `Pass { from, below, reverse, after, limit }, with a limit from 1 to ${maxLimit}.`);
   const { from, below, reverse, after, until, limit, ...others } = bounds ?? {};
@@ -64,16 +67,17 @@ export function rangeOf(id: string, bounds: Bounds<unknown> | undefined): Range 
   const end = below === undefined || below === null ? afterAll : encodeOrder(below, refuse);
   const types = { from: typeOfSortable(start), below: typeOfSortable(end) };
   const range: Range = { from: start, below: end, reverse: Boolean(reverse), limit: size, types };
-  const rest = isCursorGiven(after) ? rangeAtCursor(id, range, "after", after) : range;
-  return isCursorGiven(until) ? rangeAtCursor(id, rest, "until", until) : rest;
+  const rest = isCursorGiven(after) ? rangeAtCursor(id, range, "after", after, takesPlaces) : range;
+  return isCursorGiven(until) ? rangeAtCursor(id, rest, "until", until, takesPlaces) : rest;
 }
 
 /** Like `rangeOf`, for a single page, which may have an offset. */
-export function rangeOfPage(id: string, bounds: PageBounds | undefined): Range {
+export function rangeOfPage(id: string, bounds: PageBounds | undefined, takesPlaces = false): Range {
   const { offset, ...others } = bounds ?? {};
   const count = offset ?? 0;
-  if (count === 0) return rangeOf(id, others);
-  if (Number.isInteger(count) && count > 0 && count <= maxOffset) return { ...rangeOf(id, others), offset: count };
+  if (count === 0) return rangeOf(id, others, takesPlaces);
+  if (Number.isInteger(count) && count > 0 && count <= maxOffset)
+    return { ...rangeOf(id, others, takesPlaces), offset: count };
   const what = typeof count === "number" ? `the offset ${count}` : "an offset that is not a number";
   throw invalidBounds(
     id,
@@ -120,14 +124,22 @@ export function cursorOf(position: string, { generation, computedIn }: PositionA
   return `${computedIn}${escapeText(position + terminator)}`;
 }
 
-function rangeAtCursor(id: string, range: Range, bound: "after" | "until", cursor: unknown): Range {
+function rangeAtCursor(
+  id: string,
+  range: Range,
+  bound: "after" | "until",
+  cursor: unknown,
+  takesPlaces: boolean,
+): Range {
   const text = typeof cursor === "string" ? cursor : "";
   // An escaped position never begins with a digit.
   const [digits] = /^\d{0,15}/.exec(text)!;
   const unescaped = unescapeText(text.slice(digits.length));
   const isProvisional = digits !== "" && endOfSequence(unescaped, 0) === unescaped.length;
   const position = isProvisional ? unescaped.slice(0, -1) : unescaped;
-  if (position === "" || endOfSequence(position + terminator, 0) !== position.length + 1)
+  const end = endOfSequence(position + terminator, 0);
+  const isPlace = takesPlaces && end === position.length - 1;
+  if (position === "" || (end !== position.length + 1 && !isPlace))
     throw invalidCursor(`is not a cursor of the list ${id}`, bound);
   const rest = bound === "after" ? rangeAfter(range, position) : rangeUntil(range, position);
   if (digits === "") return rest;

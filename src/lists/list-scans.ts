@@ -11,7 +11,8 @@ import { noteRowsRead } from "./rows/live-rows.ts";
 import { storedList, type StoredLists } from "./rows/stored-lists.ts";
 import type { ActiveTurn } from "../turn/running/active-turn.ts";
 import { openCursor, type RowCursor } from "./scan/row-cursors.ts";
-import { readSpan, type SpanReader } from "./scan/row-spans.ts";
+import { FirstRowSink, MergingSink, type RowSink, type RowVisitor, withAllSiblings } from "./scan/row-sinks.ts";
+import { readSpan, type SpanBounds, type SpanReader } from "./scan/row-spans.ts";
 import { ScanCache } from "./scan/scan-cache.ts";
 import { comparePositions, type ScannedRow } from "./scan/scanned-row.ts";
 import type { NumberedRows } from "../turn/state/key-tables.ts";
@@ -31,6 +32,7 @@ export interface SelectedGroups {
   readonly list: string;
   /** Null for a global list. */
   readonly owner: string | null;
+  /** In ascending order. */
   readonly groups: readonly string[];
 }
 
@@ -40,11 +42,8 @@ export interface ScanSources {
   readonly tables?: readonly NumberedRows[] | undefined;
 }
 
-/** Postpones the turn unless all rows are up to date. */
+/** Postpones the turn unless all rows are up to date, or it may read stale ones. */
 type FindSources = (turn: ActiveTurn, list: string, owner: string | undefined) => ScanSources;
-
-/** Returns true to end the scan at this row. */
-export type RowVisitor = (row: ScannedRow) => boolean | void;
 
 export class ListScans {
   readonly cache: ScanCache;
@@ -59,13 +58,16 @@ export class ListScans {
     this.#findSources = findSources;
   }
 
-  /** Returns whether the visitor has ended the scan. Errors: MK_LIST_REFUSED, and a Rejection for an outdated cursor. */
-  scan(turn: ActiveTurn, selected: SelectedGroups, range: Range, visit: RowVisitor): boolean {
+  /** `filter` is `asked` without its cursors. Errors: MK_LIST_REFUSED, and a Rejection for an outdated cursor. */
+  scan(turn: ActiveTurn, selected: SelectedGroups, asked: Range, filter: SpanBounds, visitor: RowVisitor): void {
     const { list, groups } = selected;
+    const merges = mergesMatches(turn, selected);
+    const range = merges ? { ...asked, ...withAllSiblings(asked, filter) } : asked;
+    const sink = merges ? new MergingSink(visitor, groups, asked) : new FirstRowSink(visitor);
     const cursor = this.#open(turn, selected, range);
     const pass = new RowPass(selected);
     try {
-      turn.code.within("pureCode", selectionCallback, () => whileReading(refuseWrite, () => pass.run(cursor, visit)));
+      turn.code.within("pureCode", selectionCallback, () => whileReading(refuseWrite, () => pass.run(cursor, sink)));
     } finally {
       // A live query that catches an error depends on the rows too.
       const { from, below } = pass.hasStopped ? rangeUntil(range, pass.last!.position) : range;
@@ -73,7 +75,13 @@ export class ListScans {
       this.scannedRows.add(list, pass.rows);
     }
     this.#warn(turn, list, range, pass);
-    return pass.hasStopped;
+    if (sink instanceof FirstRowSink && sink.hasLostRow) this.#warnOfLostRow(turn, list);
+  }
+
+  #warnOfLostRow(turn: ActiveTurn, list: string): void {
+    const message = `a selection over \`anyOf\` of the list ${list} has dropped a row, because its key has a different one with the same order in another group`;
+    const remedy = 'Write defaults: "0.8" in `app`, or give each row of a key its own `order`, such as [day, line].';
+    this.#warnings.warnOnce(turn, `lost ${list}`, message, remedy);
   }
 
   #open(turn: ActiveTurn, selected: SelectedGroups, range: Range): RowCursor {
@@ -96,6 +104,10 @@ export class ListScans {
   }
 }
 
+export function mergesMatches({ keys }: ActiveTurn, { groups }: SelectedGroups): boolean {
+  return groups.length > 1 && keys!.defaults.mergesEqualMatches;
+}
+
 /** The loop of one scan, and how far it has come. */
 class RowPass {
   rows = 0;
@@ -109,20 +121,22 @@ class RowPass {
     this.#selected = selected;
   }
 
-  run(cursor: RowCursor, visit: RowVisitor): void {
+  run(cursor: RowCursor, sink: RowSink): void {
     const { list, groups } = this.#selected;
     const mayRepeat = groups.length > 1;
     this.first = cursor.next();
     for (let row = this.first; row !== undefined; row = cursor.next()) {
-      // A key's rows with one order in several groups are one row. Their bytes all count, which bounds the work.
+      // A key's rows with one order in several groups count once. Their bytes all count, which bounds the work.
       const isRepeat = mayRepeat && this.last !== undefined && comparePositions(this.last, row) === 0;
       this.bytes += row.length;
       if (!isRepeat) this.rows++;
       if (this.rows > maxRows || this.bytes > maxBytes) throw scanTooLong(list);
+      const repeated = isRepeat ? this.last : undefined;
       this.last = row;
-      this.hasStopped = !isRepeat && visit(row) === true;
+      this.hasStopped = sink.add(row, repeated);
       if (this.hasStopped) return;
     }
+    sink.flush();
   }
 }
 

@@ -2,7 +2,7 @@
 import { MaceKenError } from "../base/error.ts";
 import { compareTexts } from "../base/first-items.ts";
 import { describeAs } from "../codec/value-path.ts";
-import type { ListFilter, Sortable } from "../service/list.ts";
+import type { ListFilter, ListPage, Sortable } from "../service/list.ts";
 import { currentGeneration } from "./rows/generations.ts";
 import { encodeSortable } from "./rows/sortable.ts";
 import { activeTurn } from "../turn/running/active-turn.ts";
@@ -13,7 +13,10 @@ import type { ScannedRow } from "./scan/scanned-row.ts";
 import { parseSearch, type TextSearch } from "./scan/text-search.ts";
 import { ListGroup, ListUnion } from "./list-group.ts";
 import { cursorOf, type PageBounds, type Range, rangeOfPage } from "./list-pages.ts";
-import type { ListScans, RowVisitor, SelectedGroups } from "./list-scans.ts";
+import { type ListScans, mergesMatches, type SelectedGroups } from "./list-scans.ts";
+import { listsOf } from "../turn/current/turn-keys.ts";
+import type { SearchVersion } from "../service/words.ts";
+import { placeOf, type RowVisitor } from "./scan/row-sinks.ts";
 
 const defaultBestLimit = 20;
 /** No scan has enough rows for a sum of such numbers to overflow. */
@@ -28,6 +31,7 @@ export class SelectedRows {
   readonly #bounds: Pick<PageBounds, "from" | "below">;
   readonly #where: RowCallback | undefined;
   readonly #search: TextSearch | undefined;
+  readonly #searchVersion: SearchVersion;
 
   /** JSON turns an argument that was left out into null, so null counts as undefined in the filter. */
   constructor(scans: ListScans, rows: unknown, filter: unknown) {
@@ -42,45 +46,57 @@ export class SelectedRows {
     this.#bounds = { from, below };
     this.#where = where ?? undefined;
     if (this.#where !== undefined) this.#validateCallback("where", where);
-    this.#search = parseSearch(this.#selected.list, typed, anyTerm === true);
+    this.#searchVersion = activeTurn("select").keys!.defaults.searchVersion;
+    this.#search = parseSearch(this.#selected.list, typed, anyTerm === true, this.#searchVersion);
   }
 
-  page(bounds?: PageBounds): { rows: unknown[]; next?: string } {
+  get isStale(): true | undefined {
+    const turn = activeTurn("a list");
+    const { list, owner } = this.#selected;
+    return listsOf(turn).isStale(turn, list, owner ?? undefined) || undefined;
+  }
+
+  page(bounds?: PageBounds): ListPage<unknown> {
     if ((bounds?.from ?? bounds?.below ?? null) !== null)
       throw this.#misuse("`from` or `below` for one page", "Pass the range in the filter of `select`.");
     const range = this.#range(bounds);
     const rows: unknown[] = [];
     let toSkip = range.offset ?? 0;
     let last: ScannedRow | undefined;
-    // One more match shows that there is a next page. The cursor is that of a returned row, so it reveals no row that `where` hides.
-    const hasMore = this.#scan(range, (row) => {
-      if (!this.#matchesSearch(row) || !this.#passesWhere(row)) return false;
-      if (rows.length === range.limit) return true;
+    let following: ScannedRow | undefined;
+    // One more match shows that there is a next page.
+    this.#scan(range, (row) => {
+      if (rows.length === range.limit) {
+        following = row;
+        return true;
+      }
       if (toSkip > 0) toSkip--;
       else rows.push(row.value());
       last = row;
       return false;
     });
-    if (!hasMore) return { rows };
-    return { rows, next: cursorOf(last!.position, { generation: currentGeneration(activeTurn("a list").state) }) };
+    const page = following === undefined ? { rows } : { rows, next: this.#cursorBetween(last!, following) };
+    return this.isStale ? { ...page, isStale: true } : page;
+  }
+
+  /** The cursor is that of a returned row, so it reveals no row that `where` hides. */
+  #cursorBetween(last: ScannedRow, following: ScannedRow): string {
+    const position = last.position === following.position ? placeOf(last, this.#selected.groups) : last.position;
+    return cursorOf(position, { generation: currentGeneration(activeTurn("a list").state) });
   }
 
   best(limit?: number): unknown[] {
     const bounds = { limit: limit ?? defaultBestLimit };
     if (this.#search === undefined) return this.page(bounds).rows;
-    const ranking = new Ranking(this.#search);
-    this.#scan(this.#range(bounds), (row) => {
-      const isMatch = ranking.observe(row);
-      if (isMatch && this.#passesWhere(row)) ranking.addCandidate(row);
-    });
+    const ranking = new Ranking(this.#search, this.#searchVersion > 1);
+    const matches = (row: ScannedRow): boolean => ranking.observe(row) && this.#passesWhere(row);
+    this.#scan(this.#range(bounds), (row, equals) => ranking.addCandidate(row, equals), matches);
     return ranking.best(bounds.limit);
   }
 
   count(): number {
     let count = 0;
-    this.#scan(this.#range(), (row) => {
-      if (this.#matchesSearch(row) && this.#passesWhere(row)) count++;
-    });
+    this.#scan(this.#range(), () => void count++);
     return count;
   }
 
@@ -93,14 +109,22 @@ export class SelectedRows {
     this.#validateCallback("by", by);
     this.#validateCallback("value", value);
     const sums = new Map<unknown, ExactSum>();
-    this.#scan(this.#range(), (row) => {
-      if (!this.#matchesSearch(row)) return;
-      const copy = row.value();
-      if (this.#where !== undefined && !isAccepted(this.#where, copy)) return;
-      const label = by(copy) ?? null;
+    // All callbacks share one copy of a row, unless a sibling of the row comes between them.
+    let copied: ScannedRow | undefined;
+    let copy: unknown;
+    const copyOf = (row: ScannedRow): unknown => {
+      if (row !== copied) copy = row.value();
+      copied = row;
+      return copy;
+    };
+    const matches = (row: ScannedRow): boolean =>
+      this.#matchesSearch(row) && (this.#where === undefined || isAccepted(this.#where, copyOf(row)));
+    const add = (row: ScannedRow): void => {
+      const label = by(copyOf(row)) ?? null;
       const sum = sums.get(label) ?? this.#beginSum(sums, label);
-      sum.add(this.#checkedSummand(value(copy)));
-    });
+      sum.add(this.#checkedSummand(value(copyOf(row))));
+    };
+    this.#scan(this.#range(), add, matches);
     return Array.from(sums, ([label, sum]) => ({ sortKey: encodeSortable(label)!, label, sum }))
       .sort((a, b) => compareTexts(a.sortKey, b.sortKey))
       .map(({ label, sum }) => ({ by: label as Sortable, count: sum.count, sum: sum.value }));
@@ -120,12 +144,17 @@ export class SelectedRows {
     throw this.#misuse("a value to sum that is not a finite number of at most 1e300", remedy);
   }
 
-  #scan(range: Range, visit: RowVisitor): boolean {
-    return this.#scans.scan(activeTurn("a list"), this.#selected, range, visit);
+  #scan(
+    range: Range,
+    visit: RowVisitor["visit"],
+    matches: RowVisitor["matches"] = (row) => this.#matchesSearch(row) && this.#passesWhere(row),
+  ): void {
+    this.#scans.scan(activeTurn("a list"), this.#selected, range, this.#range(), { matches, visit });
   }
 
   #range(bounds?: PageBounds): Range {
-    return rangeOfPage(this.#selected.list, { ...bounds, ...this.#bounds });
+    const takesPlaces = mergesMatches(activeTurn("a list"), this.#selected);
+    return rangeOfPage(this.#selected.list, { ...bounds, ...this.#bounds }, takesPlaces);
   }
 
   #matchesSearch(row: ScannedRow): boolean {
@@ -154,7 +183,8 @@ function isAccepted(where: RowCallback, value: unknown): boolean {
 
 function groupsIn(rows: unknown): SelectedGroups {
   if (rows instanceof ListGroup) return { list: rows.list, owner: rows.owner, groups: [rows.group] };
-  if (rows instanceof ListUnion) return { list: rows.merged.list, owner: rows.merged.owner, groups: rows.groups };
+  if (rows instanceof ListUnion)
+    return { list: rows.merged.list, owner: rows.merged.owner, groups: [...rows.groups].sort() };
   throw new MaceKenError("MK_USAGE", "select was given neither a group of a list nor the result of anyOf", {
     remedy: 'Call the list, as in select(Ticket.lists.byStatus("open")) or select(Ticket.lists.all()).',
   });

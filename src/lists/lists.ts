@@ -1,23 +1,17 @@
 /**
- * The lists of a node, which are secondary indexes of its keys. Decides who may read which rows, and keeps the rows of a key equal to the
+ * The lists of a node, which are secondary indexes of its keys. Decides which rows a reader gets, and keeps the rows of a key equal to the
  * functions of its kind: they are written in the key's own turn, so both are in one record (K1).
  */
 import { MaceKenError } from "../base/error.ts";
 import { Rejection } from "../base/rejection.ts";
 import { formatName } from "../base/service-key.ts";
 import { hasUnstoredObjects } from "../heap/images/unstored-image.ts";
-import { type DeclaredList, type KindKey, type Kinds, prefixBelow } from "../service/kinds.ts";
+import { type DeclaredList, type Kinds, prefixBelow } from "../service/kinds.ts";
 import type { ListDefinition } from "../service/list.ts";
 import type { ActiveTurn } from "../turn/running/active-turn.ts";
 import { waitFor } from "../turn/running/needs.ts";
 import type { EnteredKey } from "../turn/current/entered-keys.ts";
-import {
-  listOfNoKind,
-  type PageQuery,
-  type PageSources,
-  type RowSource,
-  type TurnLists,
-} from "../turn/current/turn-keys.ts";
+import type { PageQuery, PageSources, RowSource, TurnLists } from "../turn/current/turn-keys.ts";
 import type { AllKeyNames } from "../turn/sorted/all-key-names.ts";
 import type { Sleeper } from "../turn/sorted/sleeper-format.ts";
 import type { Sleepers } from "../turn/sorted/sleepers.ts";
@@ -36,7 +30,8 @@ import { ListGroup, ListUnion } from "./list-group.ts";
 import { countRows } from "./list-pages.ts";
 import { ListScans, type ScanSources } from "./list-scans.ts";
 import { SelectedRows } from "./list-selection.ts";
-import { hashOfFunction, haveSameStamp } from "./rebuild/list-identity.ts";
+import { chooseList, listRefused } from "./list-access.ts";
+import { StaleReads } from "./rebuild/stale-reads.ts";
 import { Corrections } from "./rebuild/corrections.ts";
 import { ListPasses } from "./rebuild/list-passes.ts";
 import { ListReview } from "./rebuild/list-review.ts";
@@ -67,6 +62,7 @@ export class Lists implements TurnLists<ActiveTurn> {
   readonly passes: ListPasses;
   readonly review: ListReview;
   readonly corrections: Corrections;
+  readonly staleReads: StaleReads;
   readonly rangeWarnings = new RangeWarnings();
   readonly scans: ListScans;
   readonly #kinds: Kinds;
@@ -89,12 +85,14 @@ export class Lists implements TurnLists<ActiveTurn> {
     this.passes = new ListPasses(this.stored);
     this.review = new ListReview(this.stored, this.passes);
     this.corrections = new Corrections(this.stored, this.passes);
+    this.staleReads = new StaleReads(this.passes);
   }
 
   /** Call it when a turn is over, however it has ended. */
   forgetTurn(): void {
     this.#staged = undefined;
     this.corrections.forgetTurn();
+    this.staleReads.forgetTurn();
     this.rangeWarnings.forgetTurn();
     this.scans.cache.forgetTurn();
   }
@@ -375,12 +373,12 @@ export class Lists implements TurnLists<ActiveTurn> {
   // ---- reading
 
   open(turn: ActiveTurn, definition: ListDefinition, group: readonly unknown[]): ListGroup {
-    const { id, owner } = this.#choose(turn, definition);
+    const { id, owner } = chooseList(turn, definition);
     return new ListGroup(id, owner, groupText(id, owner, group));
   }
 
   openUnion(turn: ActiveTurn, definition: ListDefinition, groups: unknown): ListUnion {
-    const { id, owner } = this.#choose(turn, definition);
+    const { id, owner } = chooseList(turn, definition);
     const refuse = (what: string): Error =>
       new MaceKenError("MK_USAGE", `anyOf of the list ${id} was given ${what}`, {
         remedy: `Pass up to ${maxGroups} groups, each as an array: anyOf([["open"], ["waiting"]]).`,
@@ -398,58 +396,14 @@ export class Lists implements TurnLists<ActiveTurn> {
     return new SelectedRows(this.scans, rows, filter);
   }
 
-  /** The list that the running service means, and whose it is. */
-  #choose(turn: ActiveTurn, definition: ListDefinition): { readonly id: string; readonly owner: string | undefined } {
-    const reader = this.#readerOf(turn);
-    const { id, isGlobal } = this.#listFor(definition, reader, turn.keys!.isUndivided);
-    return { id, owner: isGlobal ? undefined : (reader as KindKey).params[0] };
-  }
-
   /** Whether a global list cannot be read until more rows of this part have arrived. */
   awaitsRows(state: NodeState, part: number): boolean {
     return [...(state.lists?.values() ?? [])].some((list) => incompleteParts(state, list).includes(part));
   }
 
-  #readerOf(turn: ActiveTurn): Reader {
-    const { currentKey } = turn.entered;
-    const name = currentKey === undefined ? turn.code.constructing : turn.knownName(currentKey);
-    if (name === undefined || !turn.keys!.isKeyed(name)) return "named";
-    return this.#kinds.keyOf(name) ?? "unnamed";
-  }
-
-  /** Subclasses inherit lists, so several kinds may have the same one. */
-  #listFor(definition: ListDefinition, reader: Reader, isUndivided: boolean): DeclaredList {
-    const declared = this.#declaredAs(definition);
-    const readable = declared.filter((list) => (isUndivided && list.isGlobal) || mayRead(reader, list));
-    if (readable.length === 1) return readable[0]!;
-    if (readable.length > 1)
-      throw refused(
-        `${readable.map(({ id }) => id).join(" and ")} are the same list`,
-        "Declare the list in each class.",
-      );
-    const [list] = declared;
-    if (list === undefined) throw listOfNoKind();
-    const who =
-      reader === "named" ? "a named service" : reader === "unnamed" ? "a key" : `a key of ${reader.kind.path}`;
-    if (list.isGlobal)
-      throw refused(
-        `${who} cannot read the global list ${list.id}`,
-        "Read it in a named service, and call that service. In an app without tenants, write app({ version, parts: false }).",
-      );
-    throw refused(
-      `${who} cannot read the list ${list.id}, which belongs to each key of ${list.kind.owner!.path}`,
-      "Call the owner, or declare a second list with { global: true } and read that in a named service.",
-    );
-  }
-
-  /** A retired module has its own copy of a list, which stands for the declared one while their functions are the same. */
-  #declaredAs(definition: ListDefinition): DeclaredList[] {
-    const all = [...this.#kinds.lists.values()];
-    const exact = all.filter((list) => list.definition === definition);
-    if (exact.length > 0) return exact;
-    const alike = all.filter((list) => list.definition.isGlobal === definition.isGlobal);
-    const sameText = alike.filter((list) => hashOfFunction(list.definition) === hashOfFunction(definition));
-    return sameText.length > 0 ? sameText : alike.filter((list) => haveSameStamp(list.definition, definition));
+  isStale(turn: ActiveTurn, id: string, owner: string | undefined): boolean {
+    const list = this.#kinds.lists.get(id);
+    return list !== undefined && this.#isIndexed && this.staleReads.admit(turn, list, owner);
   }
 
   count(turn: ActiveTurn, id: string, owner: string | undefined, group: string): number {
@@ -458,7 +412,7 @@ export class Lists implements TurnLists<ActiveTurn> {
 
   sources(turn: ActiveTurn, id: string, query: PageQuery): PageSources {
     const rows = this.#storedRows(turn, id, query.owner);
-    if (rows.isComplete) return rows;
+    if (rows.isComplete || rows.isStale === true) return rows;
     const list = this.#kinds.lists.get(id)!;
     const page = new ComputedPage(turn, this.#freshRows(turn), this.passes.wantedGroups, list, query);
     const computed = page.sources(() => this.#withStaged(turn, list, [storedList(turn.state, id)]));
@@ -469,18 +423,21 @@ export class Lists implements TurnLists<ActiveTurn> {
   /** A selection looks at the values of all rows in its range, so it also waits for a rebuild that keeps the groups. */
   #rowsToScan(turn: ActiveTurn, id: string, owner: string | undefined): ScanSources {
     const rows = this.#storedRows(turn, id, owner);
-    if (!rows.isComplete) throw waitForRebuild(turn, this.#kinds.lists.get(id)!, owner);
-    return rows;
+    if (rows.isComplete || rows.isStale === true) return rows;
+    throw waitForRebuild(turn, this.#kinds.lists.get(id)!, owner);
   }
 
-  /** Postpones the turn unless at least the groups are right. */
+  /** Postpones the turn unless at least the groups are right, or it may read stale rows. */
   #storedRows(turn: ActiveTurn, id: string, owner: string | undefined): ReadableRows {
     if (turn.code.pureCode !== undefined)
-      throw refused(`${turn.code.pureCode} cannot read the list ${id}`, "Read the list in a handler.");
+      throw listRefused(`${turn.code.pureCode} cannot read the list ${id}`, "Read the list in a handler.");
     const list = this.#kinds.lists.get(id);
     // A suspended call may still hold a group of an earlier version of the app.
     if (list === undefined || list.isGlobal !== (owner === undefined))
-      throw refused(`the list ${id} no longer exists as it was when its group was chosen`, "Call the handler again.");
+      throw listRefused(
+        `the list ${id} no longer exists as it was when its group was chosen`,
+        "Call the handler again.",
+      );
     if (!this.#isIndexed) throw waitFor(turn, { kind: "list" }, `a standby cannot read the list ${id}`);
     const stored = storedList(turn.state, id);
     const copies = [...(stored.copies?.values() ?? [])];
@@ -500,17 +457,25 @@ export class Lists implements TurnLists<ActiveTurn> {
       return complete([this.#computeNow(turn, list, prefix, () => this.stored.names.withPrefix(list.kind, prefix))]);
     }
     if (owner !== undefined && this.#hasErasedOwner(turn, list, owner)) return complete([]);
-    const awaited = { kind: "list", topic: listTopic(id, prefix) } as const;
+    const isStale = this.staleReads.admit(turn, list, owner);
+    if (!isStale) this.#requireRightGroups(turn, list, owner, isDone);
+    const tables = [stored, ...copies];
+    const sources = this.#withStaged(turn, list, tables);
+    return { sources, tables: this.#staged?.has(list) === true ? undefined : tables, isComplete: isDone, isStale };
+  }
+
+  /** `isDone`: no rebuild has yet to reach a key of the owner. */
+  #requireRightGroups(turn: ActiveTurn, list: DeclaredList, owner: string | undefined, isDone: boolean): void {
+    const { id } = list;
+    const stored = storedList(turn.state, id);
     // The keys of other parts are out of reach, and their rows are sent anew.
     if (!isDone && (!keepsGroups(stored) || stored.copies !== undefined)) throw waitForRebuild(turn, list, owner);
     if (stored.comparison?.awaitsSample === true) throw waitForComparison(turn, list, sampleTopic(id));
     // A turn that writes could decide on a row that `upgraded` has yet to change.
     if (stored.comparison?.holds === "writers" && !turn.request.onlyReads) this.#requireCompared(turn, list, owner);
     const [part] = incompleteParts(turn.state, stored);
-    if (part !== undefined) throw waitFor(turn, awaited, `the list ${id} waits for the rows of part ${part}`);
-    const tables = [stored, ...copies];
-    const isStaged = this.#staged?.has(list) === true;
-    return { sources: this.#withStaged(turn, list, tables), tables: isStaged ? undefined : tables, isComplete: isDone };
+    if (part !== undefined)
+      throw waitFor(turn, { kind: "list", topic: listTopic(id) }, `the list ${id} waits for the rows of part ${part}`);
   }
 
   /** Postpones the turn until the keys of the owner are compared. */
@@ -572,7 +537,7 @@ export class Lists implements TurnLists<ActiveTurn> {
   }
 }
 
-interface ReadableRows extends ScanSources {
+interface ReadableRows extends ScanSources, PageSources {
   /** False if a rebuild has yet to give some of the rows their new values or their new order. */
   readonly isComplete: boolean;
 }
@@ -609,15 +574,6 @@ interface KeyInLists {
   readonly isKept: boolean;
 }
 
-/** Who reads a list: the key of a kind, a key of `keyed(make)`, or a named service. */
-type Reader = KindKey | "unnamed" | "named";
-
-/** The rule is the same in a node in one piece as in parts, so dividing a node breaks no program. */
-function mayRead(reader: Reader, { isGlobal, kind }: DeclaredList): boolean {
-  if (isGlobal) return reader === "named";
-  return typeof reader === "object" && (reader.kind.owner ?? reader.kind) === kind.owner;
-}
-
 function groupText(id: string, owner: string | undefined, group: readonly unknown[]): string {
   const refuse = (what: string): Error =>
     new MaceKenError("MK_USAGE", `the list ${id} was asked for ${what}`, {
@@ -629,8 +585,4 @@ function groupText(id: string, owner: string | undefined, group: readonly unknow
 /** It says neither the value nor the key that has it. */
 function notUnique({ id }: DeclaredList): Rejection {
   return new Rejection(`another key already has this value in the list ${id}`, { code: "MK_NOT_UNIQUE", list: id });
-}
-
-function refused(message: string, remedy: string): MaceKenError {
-  return new MaceKenError("MK_LIST_REFUSED", message, { remedy });
 }

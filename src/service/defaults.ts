@@ -212,6 +212,17 @@ export const defaultsTable = {
     ],
     keep: "catch the error",
   },
+  mergesEqualMatches: {
+    since: "0.8",
+    before: [false, "a selection over `anyOf` sees only one of a key's rows with the same order"],
+    after: [true, "a selection over `anyOf` sees all rows, and merges only the matches with an equal `row`"],
+    keep: "give these rows the same `row` and `text`",
+  },
+  searchVersion: {
+    since: "0.8",
+    before: [1, "a search heeds apostrophes, leading zeros and keyboards, and `best` ranks by BM25 alone"],
+    after: [2, "a search finds more spellings, and `best` puts whole words first. Lists with `text` are rebuilt"],
+  },
 } as const satisfies Record<string, DefaultRow>;
 
 type Table = typeof defaultsTable;

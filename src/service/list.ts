@@ -61,6 +61,18 @@ export interface Bounds<O> {
 }
 
 /**
+ * One page of rows.
+ * @group Supporting types
+ */
+export type ListPage<R> = {
+  rows: R[];
+  /** The cursor for the next page. It is absent on the last page. */
+  next?: string;
+  /** True while some rows may be those of earlier code, in a list with `staleReads`. Otherwise it is absent. */
+  isStale?: boolean;
+};
+
+/**
  * The rows of a list that have the same group, as they were after the previous turn, with the changes of the direct calls that have returned.
  * @group Supporting types
  */
@@ -68,7 +80,7 @@ export interface Group<O, R> {
   /** The number of rows in the whole group. */
   count(): number;
   /** One page. `next` is absent on the last page. Throws a Rejection if `after` is not a cursor, or a rebuild has since moved the rows. */
-  page(bounds?: Bounds<O>): { rows: R[]; next?: string };
+  page(bounds?: Bounds<O>): ListPage<R>;
   /**
    * All pages, each in a turn of its own, so not in a `readOnly` message. A row that stays in its place is seen once. A row that moves during the
    * loop may be missed or seen twice. If a rebuild of the list moves rows of the group during the loop, the loop throws MK_LIST_REFUSED.
@@ -91,7 +103,7 @@ export type List<G extends readonly Sortable[], O, R> = (...group: G) => Group<O
  */
 export interface Pageable<O, R> {
   /** Like `page` of a group. `offset` skips up to 10,000 rows behind `after`, by reading them. */
-  page(bounds?: Bounds<Prefix<O>> & { readonly offset?: number | undefined }): { rows: R[]; next?: string };
+  page(bounds?: Bounds<Prefix<O>> & { readonly offset?: number | undefined }): ListPage<R>;
 }
 
 /**
@@ -138,6 +150,7 @@ export interface ListDefinition {
   readonly entry: (service: object) => unknown;
   readonly isGlobal: boolean;
   readonly isUnique: boolean;
+  readonly allowsStaleReads: boolean;
   readonly stamp: ListStamp | undefined;
 }
 
@@ -158,6 +171,9 @@ export function definitionOfList(value: unknown): ListDefinition | undefined {
  *
  * With `unique`, each group has at most one key. A key that enters the group of another is rejected with `{ code: "MK_NOT_UNIQUE", list }`. A global
  * list can be unique only in an app with `parts: false`.
+ *
+ * With `staleReads`, `readOnly` messages and live queries do not wait while the list is rebuilt. They get the stored
+ * rows, old or new, and their pages and selections have `isStale`. A read that throws on these rows waits instead.
  * @example
  * class Task extends Service {
  *   static readonly lists = {
@@ -187,9 +203,13 @@ export function definitionOfList(value: unknown): ListDefinition | undefined {
  */
 export function list<T, R, const G extends readonly Sortable[] = [], O extends Order = never>(
   entry: (service: T) => Listed<G, O, R> | readonly (Listed<G, O, R> | TupleHint)[] | undefined,
-  options: { readonly global?: true | undefined; readonly unique?: true | undefined } = {},
+  options: {
+    readonly global?: true | undefined;
+    readonly unique?: true | undefined;
+    readonly staleReads?: boolean | undefined;
+  } = {},
 ): KindList<G, O, R> {
-  const [unknownOption] = Object.keys(options).filter((name) => name !== "global" && name !== "unique");
+  const [unknownOption] = Object.keys(options).filter((name) => !["global", "unique", "staleReads"].includes(name));
   if (typeof entry !== "function" || unknownOption !== undefined) {
     const why = unknownOption === undefined ? "needs a function" : `has no option ${JSON.stringify(unknownOption)}`;
     throw new MaceKenError("MK_SERVICE_INVALID", `list ${why}`, {
@@ -202,6 +222,7 @@ export function list<T, R, const G extends readonly Sortable[] = [], O extends O
     entry: entry as (service: object) => unknown,
     isGlobal: options.global === true,
     isUnique: options.unique === true,
+    allowsStaleReads: options.staleReads === true,
     stamp: stamp?.shortWords === undefined ? undefined : stamp,
   };
   const read = (...group: G): object => runningTurn("a list").openList(definition, group);
@@ -232,12 +253,11 @@ export interface ListFilter<O, R> extends Pick<Bounds<O>, "from" | "below"> {
  * @group Supporting types
  */
 export interface ListSelection<R> {
+  /** True while some rows may be those of earlier code, in a list with `staleReads`. Otherwise it is undefined. */
+  readonly isStale?: boolean | undefined;
   /** One page in the order of the list, with the list's cursors. Every page but the last is full. `offset` skips up to 10,000 matches. */
-  page(bounds?: Omit<Bounds<never>, "from" | "below"> & { readonly offset?: number | undefined }): {
-    rows: R[];
-    next?: string;
-  };
-  /** The rows that are most relevant to `search`, by BM25: 20 by default, and at most 1,000. Ties keep the order of the list. */
+  page(bounds?: Omit<Bounds<never>, "from" | "below"> & { readonly offset?: number | undefined }): ListPage<R>;
+  /** The rows that are most relevant to `search`: 20 by default, and at most 1,000. Ties keep the order of the list. */
   best(limit?: number): R[];
   /** The number of matching rows. */
   count(): number;
@@ -251,7 +271,8 @@ export interface ListSelection<R> {
  * Filters, searches and sums a group of a list, or the groups of `anyOf`. It sees the same rows as `page`, also in a live query, and wakes no key.
  *
  * It uses no index, but scans the rows between `from` and `below`, so its time grows with their number. A call that would pass 100,000 rows
- * or 64 MiB throws MK_LIST_REFUSED, and never returns a partial answer. While the rows are being rebuilt, the turn waits.
+ * or 64 MiB throws MK_LIST_REFUSED, and never returns a partial answer. While the rows are being rebuilt, the turn waits,
+ * unless the list has `staleReads`.
  * @example
  * class Expense extends Service {
  *   static readonly lists = {

@@ -326,12 +326,20 @@ test("a search finds pieces of words, and each title once through the index of w
   await using system: Anything = await startSystem({ a: await appOf("search/library") });
   const north = system.client("a/libraries")("north");
   await north.open();
-  for (const [id, title] of ["Anna Müller", "Anne and Anna", "Jo Weiß", "한".repeat(100)].entries())
+  for (const [id, title] of [
+    "Anna Müller",
+    "Anne and Anna",
+    "Jo Weiß",
+    "한".repeat(100),
+    "Łódź हिन्दी தமிழ் O’Brien INV0042",
+  ].entries())
     await system.client("a/books")("north", `${id}`).name(title);
   for (const [typed, ids] of Object.entries({ LLER: "0", nn: "0,1", "ull nna": "0", eiss: "2", tom: "" }))
     assert.equal(String(await north.findInside(typed)), ids, typed);
   for (const [typed, ids] of Object.entries({ ann: "0,1", "mu anna": "0", weiss: "2", ller: "", "?": "" }))
     assert.equal(String(await north.findByIndex(typed)), ids, typed);
+  for (const typed of ["lodz", "हिन्दी", "தமிழ்", "obrien", "o'bri", "brien", "42", "inv-0042"])
+    assert.deepEqual(await north.findByIndex(typed), ["4"], typed);
 });
 
 test("only single words without quotes are cut to their stems", async () => {

@@ -1,5 +1,16 @@
 /** What a program does with a value: in calls of its node, in handlers, in effects and in hooks. */
-import { finalCall, MaceKenError, nodeOf, peer, peerKeys, ref, Rejection, serviceOf, select } from "#maceken/index.js";
+import {
+  finalCall,
+  MaceKenError,
+  nodeOf,
+  peer,
+  peerKeys,
+  ref,
+  Rejection,
+  searchWords,
+  serviceOf,
+  select,
+} from "#maceken/index.js";
 import { chosen, Item, Org } from "./app.ts";
 import type { TriedNode } from "./trial.ts";
 import type { Use, Uses } from "./values.ts";
@@ -134,6 +145,7 @@ export const turnUses: Uses<TriedNode> = {
   "the filter of a selection": inTurn((value) => select(rows(), value).count()),
   "the search of a selection": inTurn((value) => select(rows(), { search: value }).best()),
   "the bounds of a selection's page": inTurn((value) => select(rows()).page(value)),
+  "the text of searchWords": inTurn((value) => searchWords(value)),
   "the label of a sum": inTurn((value) => select(rows()).sumBy(() => value)),
   ...Object.fromEntries(bounds),
 };

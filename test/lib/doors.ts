@@ -127,6 +127,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "throttled",
     "turn-context",
     "widened",
+    "words",
   ],
   turn: [
     "active-turn",
@@ -232,6 +233,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "group-census",
     "list-audit",
     "list-group",
+    "list-identity",
     "list-pages",
     "list-passes",
     "list-samples",

@@ -3,6 +3,7 @@ import type { TestContext } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, direct, list, type Messages, Rejection, Service } from "#maceken/index.js";
 import { ListPass } from "#maceken/keys/pass/list-pass.js";
+import type { AppDefinition } from "#maceken/service/app.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
 import { limitBatches } from "../lib/batch-size.ts";
 import { KernelOnFiles, type RequestOptions } from "../lib/kernel-on-files.ts";
@@ -228,7 +229,7 @@ export class SlowNode {
   #batches = 0;
 
   /** A batch that may not run waits as if for the disk. The upgrades of sleepers wait behind it. */
-  constructor(t: TestContext) {
+  constructor(t: TestContext, program?: AppDefinition) {
     Object.assign(outside, { version: 1, restarts: 0, brokenTitle: "", oddRank: 0 });
     const mayRun = (): boolean => this.#batches-- > 0;
     ListPass.prototype.step = function (turn) {
@@ -239,7 +240,7 @@ export class SlowNode {
       ListPass.prototype.step = step;
       limitBatches();
     });
-    this.node = new KernelOnFiles(cardsApp("plain"), { sleepsNow: () => this.sleeps, audit: "off" });
+    this.node = new KernelOnFiles(program ?? cardsApp("plain"), { sleepsNow: () => this.sleeps, audit: "off" });
   }
 
   get isRebuilding(): boolean {

@@ -70,6 +70,8 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   movesSchedules: () => true,
   rebuildsOnSuspicion: (app) => app.kinds.lists.size > 0,
   samplesFewKeys: (app) => app.kinds.lists.size > 0,
+  mergesEqualMatches: (app) => app.kinds.lists.size > 0,
+  searchVersion: (app) => app.kinds.lists.size > 0,
   renewsVolatiles: (app) => app.hasSleepingKeys,
   postponesVolatiles: (app) => app.hasSleepingKeys,
   passesHeldMessages: hasFairOwners,

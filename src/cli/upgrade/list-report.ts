@@ -3,6 +3,7 @@ import type { ListDuplicates, ListWait, ComparisonWait } from "../../lists/group
 import type { UpgradeTrial } from "./try-upgrade.ts";
 
 const maxGroupLength = 100;
+const inWritingTurns = "in turns that may write, ";
 
 type RebuildWait = ListWait | ListWait<"selection">;
 
@@ -25,7 +26,10 @@ export function listWaitRows(trial: UpgradeTrial): string[] {
   const rebuildWaits = [...selectionWaits, ...listWaits];
   const rows = rebuiltLists.flatMap(({ name, keys }) => {
     const waits = rebuildWaits.filter(({ list }) => list === name).map((wait) => formatWait(wait, keys));
-    if (!listWaits.some(({ list }) => list === name)) waits.push("nobody else: its pages are computed from their keys");
+    if (rebuildWaits.some(({ list, staysOpen }) => list === name && staysOpen))
+      waits.push("`readOnly` messages and live queries do not wait, and get stale rows");
+    else if (!listWaits.some(({ list }) => list === name))
+      waits.push("nobody else: its pages are computed from their keys");
     return waits.map((wait) => `${name}  ${wait}`);
   });
   rows.push(...comparisonWaits.map((wait) => `${wait.list}  ${formatComparisonWait(wait)}`));
@@ -40,6 +44,8 @@ export function listWaitRows(trial: UpgradeTrial): string[] {
     "A request that has waited for 10 seconds gets 503.",
     "To avoid the wait, add the list under a new name first, and switch its readers in the next deployment.",
   );
+  if (allWaits.some(({ staysOpen }) => !staysOpen))
+    rows.push("With `staleReads: true`, `readOnly` messages get the old rows of an existing list instead of waiting.");
   const reasons = rebuiltLists.flatMap(({ name, reason }) =>
     rebuildWaits.some(({ list }) => list === name) ? reason : [],
   );
@@ -50,16 +56,16 @@ export function listWaitRows(trial: UpgradeTrial): string[] {
   return rows;
 }
 
-function formatWait({ cause, includesWriters, keysOfOwner }: RebuildWait, keys: number): string {
-  const who = `${readersByCause[cause]}${includesWriters ? ", and writers that enter a group," : ""}`;
+function formatWait({ cause, includesWriters, keysOfOwner, staysOpen }: RebuildWait, keys: number): string {
+  const who = `${staysOpen ? inWritingTurns : ""}${readersByCause[cause]}${includesWriters ? ", and writers that enter a group," : ""}`;
   if (keysOfOwner === undefined) return `${who} wait for the rebuild of ${formatKeys(keys)}`;
   return `${who} wait for the rebuild of their owner, which has up to ${formatKeys(keysOfOwner)}`;
 }
 
-function formatComparisonWait({ cause, keysOfOwner }: ComparisonWait): string {
+function formatComparisonWait({ cause, keysOfOwner, staysOpen }: ComparisonWait): string {
   const keys = keysOfOwner === undefined ? "all its keys" : `their owner, which has up to ${formatKeys(keysOfOwner)}`;
   if (cause === "groups")
-    return `its readers may have to wait for the rebuild of ${keys}, as soon as \`upgraded\` changes a row`;
+    return `${staysOpen ? inWritingTurns : ""}its readers may have to wait for the rebuild of ${keys}, as soon as \`upgraded\` changes a row`;
   const who = cause === "writers" ? "turns that may write" : "turns that enter a group";
   return `${who} wait for the comparison of ${keys}`;
 }

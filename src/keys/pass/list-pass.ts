@@ -14,7 +14,7 @@ import { listTopic, sampleTopic } from "../../lists/rows/batches.ts";
 import { isSearching, searchBatch, searchFrom } from "../../lists/rows/duplicates.ts";
 import { generationOf, orderOf, takeMovedGroups } from "../../lists/rows/generations.ts";
 import { isReplicated, sendRequests, sendToFirstPart } from "../../lists/rows/global-rows.ts";
-import { doneUpTo, storedList, type StoredLists } from "../../lists/rows/stored-lists.ts";
+import { doneUpTo, staysOpen, storedList, type StoredLists } from "../../lists/rows/stored-lists.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import { waitFor } from "../../turn/running/needs.ts";
 import type { PassCursor, Sleeper } from "../../turn/state/key-tables.ts";
@@ -185,7 +185,7 @@ export class ListPass {
       const { list, cursor, isRebuild } = each;
       const stored = storedList(state, list.id);
       if (isRebuild && cursor.after === "" && isReplicated(state, stored))
-        sendToFirstPart(turn, ["begin", list.id, state.part!.index, stored.source]);
+        sendToFirstPart(turn, ["begin", list.id, state.part!.index, stored.source, staysOpen(list, stored)]);
       if (isComplete && prefix === "") finish(turn, each);
       else advance(turn, cursor, prefix, isComplete ? afterAll : last, doneCount);
     }

@@ -5,10 +5,17 @@
 import { MaceKenError } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { DeclaredList } from "../../service/kinds.ts";
-import { nextGeneration, noteCorrectedMove, takeMovedGroups } from "../rows/generations.ts";
+import { nextGeneration, noteCorrectedMove, raiseGeneration, takeMovedGroups } from "../rows/generations.ts";
 import { isReplicated, sendToFirstPart } from "../rows/global-rows.ts";
 import { areSameRows, type ListedKey } from "../rows/row-format.ts";
-import { awaitsRebuild, isAheadOf, storedList, type StoredLists, tryComputeRows } from "../rows/stored-lists.ts";
+import {
+  awaitsRebuild,
+  isAheadOf,
+  staysOpen,
+  storedList,
+  type StoredLists,
+  tryComputeRows,
+} from "../rows/stored-lists.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import { awaitsUpgrade } from "../../turn/sorted/code-tags.ts";
 import { isSharedTag } from "../../turn/sorted/shared-objects.ts";
@@ -20,7 +27,7 @@ import type { Slice } from "../../service/list.ts";
 export class Corrections {
   readonly #lists: StoredLists;
   readonly #passes: ListPasses;
-  /** That of the moves which comparisons cause in the running turn. */
+  /** That of the moves which the running turn makes in lists that are read meanwhile. */
   #generation: number | undefined;
   /** The compared lists in which `upgraded` has changed a row in the running turn, with the first slice that differs. */
   #upgraded: Map<DeclaredList, Slice> | undefined;
@@ -34,7 +41,11 @@ export class Corrections {
   note(turn: ActiveTurn, list: DeclaredList, key: ListedKey, rows: RebuiltRows, sleeper: Sleeper | undefined): void {
     if (areSameRows(rows.before, rows.after)) return;
     const stored = storedList(turn.state, list.id);
-    if (awaitsRebuild(list, stored, key)) return noteRebuiltRows(turn, list, key, rows);
+    if (awaitsRebuild(list, stored, key)) {
+      if (staysOpen(list, stored) && groupsOfMove(rows).length > 0)
+        raiseGeneration(stored.rebuild!, this.#generationOf(turn));
+      return noteRebuiltRows(turn, list, key, rows);
+    }
     if (!isAheadOf(stored.comparison, list, key)) return;
     this.#noteMove(turn, list, key, groupsOfMove(rows));
     if (stored.comparison!.holds === "writers" && this.hasUpgradeChanged(turn, list, sleeper, rows.after)) {
@@ -62,12 +73,16 @@ export class Corrections {
     if (groups.length === 0) return;
     const { state } = turn;
     const stored = storedList(state, list.id);
-    this.#generation ??= nextGeneration(state);
-    noteCorrectedMove(stored, list.isGlobal ? null : key.params[0]!, groups, this.#generation);
+    noteCorrectedMove(stored, list.isGlobal ? null : key.params[0]!, groups, this.#generationOf(turn));
     if (!isReplicated(state, stored)) return;
     // The cursors of a global list are in part 0, which learns of moves at the end of a rebuild.
     if (stored.rebuild !== undefined) touch(stored.rebuild).hasMoved = true;
     else sendToFirstPart(turn, ["end", list.id, state.part!.index, true, stored.source, takeMovedGroups(stored)]);
+  }
+
+  #generationOf({ state }: ActiveTurn): number {
+    this.#generation ??= nextGeneration(state);
+    return this.#generation;
   }
 
   /** When the turn has written all its rows. Returns whether a rebuild may have begun, which the caller then schedules. */
@@ -91,7 +106,7 @@ function noteRebuiltRows(turn: ActiveTurn, list: DeclaredList, key: ListedKey, r
   noteRebuilt(state, stored, key, rows);
   // The readers in part 0 must wait from the first moved row on, and the rebuild may not have told them yet.
   if (isReplicated(state, stored) && after === "" && stored.rebuild!.hasMoved !== hasMoved)
-    sendToFirstPart(turn, ["begin", list.id, state.part!.index, stored.source]);
+    sendToFirstPart(turn, ["begin", list.id, state.part!.index, stored.source, staysOpen(list, stored)]);
 }
 
 function reportFirstCorrection({ state, outputs }: ActiveTurn, { id }: DeclaredList): void {

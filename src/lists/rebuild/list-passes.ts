@@ -8,7 +8,7 @@ import { type Slice, slices } from "../../service/list.ts";
 import { sampleTopic } from "../rows/batches.ts";
 import { nextGeneration, orderOf } from "../rows/generations.ts";
 import { isReplicated } from "../rows/global-rows.ts";
-import { doneUpTo, storedList, type StoredLists } from "../rows/stored-lists.ts";
+import { doneUpTo, storedList, type StoredLists, wasComplete } from "../rows/stored-lists.ts";
 import type { ActiveTurn } from "../../turn/running/active-turn.ts";
 import type { Comparison, PassCursor, StoredList } from "../../turn/state/key-tables.ts";
 import { WantedGroups } from "./wanted-groups.ts";
@@ -51,6 +51,7 @@ export class ListPasses {
       ...(outdated !== "group" && { outdated }),
       groupGeneration: nextGeneration(turn.state),
       ...(slice === "row" && outdated === "order" && { continuesOrder: orderOf(stored.rebuild)! }),
+      ...(wasComplete(stored) && { hasOldRows: true }),
       ...(hasRightRows && { isForUpgrade: true }),
       ...(stored.rebuild?.hasMoved === true && { hasMoved: true }),
     };

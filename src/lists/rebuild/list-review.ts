@@ -1,6 +1,7 @@
 /**
  * Decides in the first turn of a process what becomes of each list. A list whose rows are known or likely to be outdated is *rebuilt*, and
- * its readers get no old rows. A list whose rows only may have changed is *compared* with its keys, and is read meanwhile.
+ * its readers get no old rows unless it has `staleReads`. A list whose rows only may have changed is *compared* with
+ * its keys, and is read meanwhile.
  */
 import { touch } from "../../heap/changes/barrier.ts";
 import type { DeclaredList, KindDefinition } from "../../service/kinds.ts";
@@ -19,15 +20,25 @@ import {
   noKeyChanges,
   seemsSelfContained,
 } from "./changed-fields.ts";
-import { compareFunction, type FunctionChange, hashOfFunction, stampToStore } from "./list-identity.ts";
+import {
+  compareFunction,
+  type FunctionChange,
+  hashOfFunction,
+  searchVersionOf,
+  stampToStore,
+} from "./list-identity.ts";
 import { firstOf, type ListPasses, pendingSlice, type Doubt, upgradedChangesRows } from "./list-passes.ts";
 import { checkSample, findSharingFields } from "./list-samples.ts";
+
+const otherWords = "`defaults` has other rules for the words of `text`";
 
 export class ListReview {
   readonly #lists: StoredLists;
   readonly #passes: ListPasses;
   /** The lists whose function is new in this process. */
   readonly #edited = new Set<DeclaredList>();
+  /** The lists whose words, if they have any, were folded by other rules. */
+  readonly #refolded = new Set<DeclaredList>();
   /** What the first turn does to the keys of each kind with stored lists, at once or when they wake. */
   readonly #changes = new Map<KindDefinition, KeyChanges>();
   readonly #doubts = new Map<DeclaredList, Doubt>();
@@ -47,6 +58,7 @@ export class ListReview {
     }
     if (state.lists === undefined) touch(state).lists = new Map();
     const lists = state.lists!;
+    const { searchVersion } = turn.keys!.defaults;
     for (const id of [...lists.keys()]) if (!declared.has(id)) lists.delete(id);
     // The earliest data of record format 5 have tables of rows without a number.
     for (const rows of tablesOf(state)) if (rows.table === undefined) touch(rows).table = newTable(state).table;
@@ -63,7 +75,10 @@ export class ListReview {
         if (changesOf === undefined) startWithEmptyCopies(state, made);
         else this.#beginNew(turn, list, made);
       } else this.#review(turn, list, stored, changesOf!(list.kind));
-      storeStamp(lists.get(list.id)!, stampToStore(list.definition, ports.programHash, ports.helpersHash));
+      storeStamp(
+        lists.get(list.id)!,
+        stampToStore(list.definition, ports.programHash, ports.helpersHash, searchVersion),
+      );
       planRequests(state, lists.get(list.id)!);
       reviewDuplicates(list, lists.get(list.id)!);
     }
@@ -74,6 +89,7 @@ export class ListReview {
     noteMoveOfAll(stored, nextGeneration(turn.state));
     this.#edited.add(list);
     this.#passes.rebuild(turn, list, "it is new");
+    delete stored.rebuild?.hasOldRows;
   }
 
   #review(turn: ActiveTurn, list: DeclaredList, stored: StoredList, changes: KeyChanges): void {
@@ -82,8 +98,10 @@ export class ListReview {
     if (isEdited) this.#edited.add(list);
     this.#changes.set(list.kind, changes);
     this.#rebuildIfOutdated(turn, list, change, changes);
+    if (searchVersionOf(stored) !== turn.keys!.defaults.searchVersion) this.#refolded.add(list);
     const doubt = findDoubt(turn, list, change, changes);
-    if (doubt !== undefined) this.#doubts.set(list, doubt);
+    if (this.#refolded.has(list) && !isSerious(doubt)) this.#doubts.set(list, { reason: otherWords });
+    else if (doubt !== undefined) this.#doubts.set(list, doubt);
 
     const source = hashOfFunction(list.definition);
     if (isEdited) touch(stored).source = source;
@@ -128,6 +146,7 @@ export class ListReview {
     for (const kind of this.#lists.kinds.all.values()) if (kind.lists.length > 0) this.#finishKind(turn, kind);
     this.#changes.clear();
     this.#doubts.clear();
+    this.#refolded.clear();
   }
 
   #finishKind(turn: ActiveTurn, kind: KindDefinition): void {
@@ -147,7 +166,9 @@ export class ListReview {
     });
     for (const list of kind.lists.filter((each) => changed.has(each))) {
       const suspected = changedAsleep.has(list) ? undefined : this.#doubts.get(list)?.suspected;
-      if (suspected === undefined) this.#passes.rebuild(turn, list, "its function returns other rows than are stored");
+      if (this.#refolded.has(list) && changed.get(list) === "row") this.#passes.rebuild(turn, list, otherWords, "row");
+      else if (suspected === undefined)
+        this.#passes.rebuild(turn, list, "its function returns other rows than are stored");
       else this.#passes.rebuild(turn, list, upgradedChangesRows, firstOf([suspected, changed.get(list)]), true);
     }
     const hasSleepers = this.#lists.names.count(kind) > this.#lists.names.awake.count(kind);

@@ -121,6 +121,15 @@ export function noteCorrectedMove(
   else noteMoveOfOwner(list, owner, generation);
 }
 
+/** Lets the next moves of a rebuild outdate the cursors of stale pages. Its provisional positions stay valid. */
+export function raiseGeneration(rebuild: Rebuild, generation: number): void {
+  if ((generationOf(rebuild) ?? 0) >= generation) return;
+  const written = touch(rebuild);
+  written.continuesOrder = orderOf(rebuild) ?? generation;
+  written.groupGeneration = generation;
+  delete written.generation;
+}
+
 export function noteMoveOfAll(list: StoredList, generation: number): void {
   if (generation > (list.movedIn ?? 0)) touch(list).movedIn = generation;
 }

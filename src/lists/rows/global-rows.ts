@@ -26,7 +26,7 @@ import { listTopic } from "./batches.ts";
 
 /** What another part says to part 0 about the list `id`. */
 export type CopyMessage =
-  | readonly [method: "begin", id: string, part: number, source: string]
+  | readonly [method: "begin", id: string, part: number, source: string, keepsRows?: boolean]
   | readonly [method: "rows", id: string, part: number, name: string, rows: StoredRows | undefined, hasMore?: true]
   // A part that runs 0.4.0 does not say whether its rebuild has moved a row. Before 0.6.0, no part repeats its source or names the groups.
   | readonly [
@@ -38,6 +38,7 @@ export type CopyMessage =
       groups?: readonly number[] | undefined,
     ];
 
+type BeginMessage = Extract<CopyMessage, { 0: "begin" }>;
 type RowsMessage = Extract<CopyMessage, { 0: "rows" }>;
 
 /** The messages that each turn sends when it commits. Only then is it known which rows are the last. */
@@ -103,16 +104,28 @@ export function receiveCopy(turn: ActiveTurn, store: SortedStore, message: CopyM
   const list = state.lists?.get(id);
   const copies = list?.copies;
   if (method === "end" && message[3] === true && copies !== undefined) noteMovesOfPart(state, list!, message[5]);
-  if (method === "begin") {
-    copies?.set(part, { source: message[3], isComplete: false, ...newTable(state) });
-    return;
-  }
+  if (method === "begin") return beginCopy(turn, message);
   const copy = copies?.get(part);
   if (copy === undefined) return;
   touch(copy).isComplete = true;
   if (message[4] === list!.source) touch(copy).source = list!.source;
   outputs.signal("list", listTopic(id));
   turn.liveReads.publish(topics.lists);
+}
+
+/** The copy of a list that stays open is corrected row by row, as in a comparison. Any other begins empty. */
+function beginCopy({ state, liveReads }: ActiveTurn, [, id, part, source, keepsRows]: BeginMessage): void {
+  const copies = state.lists?.get(id)?.copies;
+  const copy = copies?.get(part);
+  if (keepsRows === true && hasAllKeys(copy) && copy!.pending === undefined) {
+    Object.assign(touch(copy!), { source, isComplete: false, hasOldRows: true });
+    liveReads.publish(topics.lists);
+  } else copies?.set(part, { source, isComplete: false, ...newTable(state) });
+}
+
+/** Whether the copy has rows, old or new, for all keys of its part. */
+export function hasAllKeys(copy: ListCopy | undefined): boolean {
+  return copy?.isComplete === true || copy?.hasOldRows === true;
 }
 
 function receiveRows(turn: ActiveTurn, store: SortedStore, [, id, part, name, rows, hasMore]: RowsMessage): void {

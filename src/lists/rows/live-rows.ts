@@ -4,6 +4,11 @@ import type { StoredRows } from "../../turn/state/key-tables.ts";
 import { LiveRead, type RowRange, topics } from "../../turn/state/live-reads.ts";
 import { groupOfRow, rowsIn } from "./row-format.ts";
 
+/** The turn depends on the progress of rebuilds. */
+export function noteListsRead({ request: { mustRead }, liveReads }: ActiveTurn): void {
+  if (mustRead instanceof LiveRead) liveReads.subscribe(mustRead, topics.lists);
+}
+
 /** Without a range, the turn has read the number of rows in the group. */
 export function noteRowsRead(
   { request: { mustRead }, liveReads }: ActiveTurn,

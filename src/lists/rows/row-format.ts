@@ -6,9 +6,12 @@
  * The first sequence is the *group*, and the second the *position* (sortable.ts). The state and the index in memory share these texts,
  * so a row costs no objects, and a changed row is found by comparing texts.
  *
- * A row with the field `text` has this in place of the value. Each of its words (words.ts) has a space on both sides.
+ * A row with the field `text` has this in place of the value. Each of its words (service/words.ts) has a space on both sides.
  *
  *   0x7F   the length of the value, in two bytes   the value   the words
+ *
+ * The words end with as many spaces as the version of their rules. So all such rows differ between two versions, and
+ * the sample of a start finds that the list needs a rebuild, even in a release that knows only version 1.
  */
 import { MaceKenError, nameAndMessageOf, stackOf } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
@@ -27,7 +30,7 @@ import { refuseThenable } from "../../turn/running/call-handler.ts";
 import type { StoredRows } from "../../turn/state/key-tables.ts";
 import { decodeSequence, encodeSortable, endOfSequence, terminator } from "./sortable.ts";
 import { listFunction } from "../../turn/current/turn-keys.ts";
-import { foldedWords } from "./words.ts";
+import { foldedWords, type SearchVersion } from "../../service/words.ts";
 import { requireVolatiles } from "../../turn/state/postponed-volatiles.ts";
 
 const maxRowBytes = 4096;
@@ -51,7 +54,8 @@ const rowBytes = new Uint8Array(maxRowBytes);
 
 /** The key's rows in a list; undefined if it has none. Errors: MK_LIST_FAILED. */
 export function computeRows(turn: ActiveTurn, list: DeclaredList, key: ListedKey): StoredRows | undefined {
-  const compute = (): StoredRows | undefined => encodeRows(list, key.params, list.definition.entry(key.service));
+  const compute = (): StoredRows | undefined =>
+    encodeRows(list, key.params, list.definition.entry(key.service), turn.keys!.defaults.searchVersion);
   try {
     requireVolatiles(key.service);
     return turn.code.within("pureCode", listFunction, () => whileReading(list.id, compute));
@@ -85,7 +89,12 @@ export function listFailed(list: DeclaredList, name: string, why: string, cause?
   });
 }
 
-function encodeRows(list: DeclaredList, params: readonly string[], returned: unknown): StoredRows | undefined {
+function encodeRows(
+  list: DeclaredList,
+  params: readonly string[],
+  returned: unknown,
+  version: SearchVersion,
+): StoredRows | undefined {
   if (returned === undefined || returned === null) return undefined;
   refuseThenable(returned, list.id);
   const listed: readonly unknown[] = Array.isArray(returned) ? returned : [returned];
@@ -109,7 +118,7 @@ function encodeRows(list: DeclaredList, params: readonly string[], returned: unk
     if (texts !== undefined) textLength += texts.reduce((sum, text) => sum + text.length, 0);
     if (textLength > maxTextLength)
       throw new InvalidRow(`returned more than ${maxTextLength} characters (UTF-16 code units) as \`text\``);
-    const value = texts === undefined ? encodeValue(row) : withWords(encodeValue(row), texts);
+    const value = texts === undefined ? encodeValue(row) : withWords(encodeValue(row), texts, version);
     // Joining makes one flat string, where `+` would keep all pieces in memory.
     return [sortText, keyText, duplicate === 0 ? "" : encodeSortable(duplicate), terminator, value].join("");
   });
@@ -149,9 +158,10 @@ function checkedTexts(text: unknown): string[] {
 }
 
 /** Two spaces separate the texts, so that no phrase reaches from one into the next. */
-function withWords(value: string, texts: readonly string[]): string {
+function withWords(value: string, texts: readonly string[], version: SearchVersion): string {
   const header = String.fromCharCode(tag.rowWithWords, value.length >> 8, value.length & 0xff);
-  return `${header}${value} ${texts.map(foldedWords).join("  ")} `;
+  const words = texts.map((text) => foldedWords(text, version)).join("  ");
+  return `${header}${value} ${words}${" ".repeat(version)}`;
 }
 
 function invalidSortable(what: string): Error {
@@ -256,6 +266,11 @@ export function valueBehind(row: string, positionEnd: number): unknown {
   const start = end === row.length ? positionEnd : positionEnd + headerLength;
   for (let at = start; at < end; at++) rowBytes[at - start] = row.charCodeAt(at);
   return readMessageValue(new Reader(rowBytes, 0, end - start));
+}
+
+export function encodedValueBehind(row: string, positionEnd: number): string {
+  const end = startOfWords(row, positionEnd);
+  return row.slice(end === row.length ? positionEnd : positionEnd + headerLength, end);
 }
 
 /** The index of the space before the first word. For a row without the field `text`, it is the length of the row. */

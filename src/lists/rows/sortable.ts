@@ -86,3 +86,8 @@ export function endOfSequence(text: string, start: number): number {
   }
   return -1;
 }
+
+/** A quick test, which a text can pass too. `end` is the index behind the terminator of a sequence. */
+export function mayEndWithNumber(text: string, end: number): boolean {
+  return text[end - 10] === tag.number;
+}

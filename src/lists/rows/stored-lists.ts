@@ -184,6 +184,16 @@ export function awaitsPass(list: DeclaredList, stored: StoredList, key: Pick<Lis
   return isAheadOf(stored.rebuild, list, key) || isAheadOf(stored.comparison, list, key);
 }
 
+/** Whether the list has once been complete, so that each key has stored rows, old or new. */
+export function wasComplete({ rebuild }: StoredList): boolean {
+  return rebuild === undefined || rebuild.hasOldRows === true;
+}
+
+/** Whether `readOnly` messages get the stored rows of the list during its rebuild. */
+export function staysOpen({ definition }: DeclaredList, stored: StoredList): boolean {
+  return definition.allowsStaleReads && wasComplete(stored);
+}
+
 /** Whether any list is being rebuilt or compared. */
 export function hasPass({ lists }: NodeState): boolean {
   if (lists === undefined) return false;

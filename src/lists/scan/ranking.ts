@@ -1,6 +1,7 @@
-/** Ranks the rows that match a search by BM25. The statistics come from the scan itself, so none are stored. */
+/** Ranks the rows that match a search by their whole words, and then by BM25. All statistics come from the scan. */
 import { firstItems } from "../../base/first-items.ts";
 import type { ScannedRow } from "./scanned-row.ts";
+import type { Occurrences } from "./search-term.ts";
 import type { TextSearch } from "./text-search.ts";
 
 /** BM25's usual parameters, for the saturation of a term's frequency and for the influence of a text's length. */
@@ -9,12 +10,22 @@ const b = 0.75;
 
 interface Candidate {
   readonly row: Pick<ScannedRow, "value">;
-  readonly frequencies: readonly number[];
+  readonly texts: readonly MatchedText[];
+}
+
+interface MatchedText {
+  readonly terms: readonly Occurrences[];
   /** The length of its words, in bytes. */
   readonly length: number;
 }
 
+interface Rank {
+  readonly tier: number;
+  readonly score: number;
+}
+
 export class Ranking {
+  readonly #prefersWholeWords: boolean;
   readonly #search: TextSearch;
   /** For each term, the number of rows that have it. */
   readonly #rowsWithTerm: number[];
@@ -22,7 +33,8 @@ export class Ranking {
   #rowCount = 0;
   #totalLength = 0;
 
-  constructor(search: TextSearch) {
+  constructor(search: TextSearch, prefersWholeWords: boolean) {
+    this.#prefersWholeWords = prefersWholeWords;
     this.#search = search;
     this.#rowsWithTerm = search.terms.map(() => 0);
   }
@@ -43,22 +55,47 @@ export class Ranking {
     return foundTerms >= minTerms;
   }
 
-  addCandidate(row: ScannedRow): void {
-    const frequencies = this.#search.terms.map((term) => term.frequencyIn(row));
-    this.#candidates.push({ row: row.withoutWords(), frequencies, length: row.length - row.wordsStart });
+  /** `equals`: the rows that were merged with this one. The best of their texts counts. */
+  addCandidate(row: ScannedRow, equals: readonly ScannedRow[] = []): void {
+    const texts = [row, ...equals].map((each) => ({
+      terms: this.#search.terms.map((term) => term.occurrencesIn(each)),
+      length: each.length - each.wordsStart,
+    }));
+    this.#candidates.push({ row: row.withoutWords(), texts });
   }
 
-  /** The values of the best candidates. Those with the same score keep their order. */
+  /** The values of the best candidates. Those with the same rank keep their order. */
   best(limit: number): unknown[] {
     const rarities = this.#rowsWithTerm.map((count) => Math.log((this.#rowCount + 1) / (count + 0.5)));
-    const scores = this.#candidates.map((candidate) => this.#score(candidate, rarities));
-    const { first } = firstItems(scores.keys(), limit, (one, other) => scores[other]! - scores[one]! || one - other);
+    const rankOf = (text: MatchedText): Rank => ({ tier: this.#tier(text), score: this.#score(text, rarities) });
+    const ranks = this.#candidates.map(({ texts }) => texts.map(rankOf).reduce(betterRank));
+    const { first } = firstItems(
+      ranks.keys(),
+      limit,
+      (one, other) => compareRanks(ranks[one]!, ranks[other]!) || one - other,
+    );
     return first.map((at) => this.#candidates[at]!.row.value());
   }
 
-  /** `rarities`: the inverse document frequency of each term. */
-  #score({ frequencies, length }: Candidate, rarities: readonly number[]): number {
-    const saturation = k1 * (1 - b + (b * length * this.#rowCount) / this.#totalLength);
-    return frequencies.reduce((sum, frequency, at) => sum + (rarities[at]! * frequency) / (frequency + saturation), 0);
+  /** With `anyTerm`, counting the whole words would put many common words above a rare one. */
+  #tier({ terms }: MatchedText): number {
+    if (!this.#prefersWholeWords) return 0;
+    const wholeCount = terms.reduce((count, { hasWholeWord }) => count + Number(hasWholeWord), 0);
+    return this.#search.minTerms === terms.length || wholeCount === terms.length ? wholeCount : Math.min(wholeCount, 1);
   }
+
+  /** `rarities`: the inverse document frequency of each term. */
+  #score({ terms, length }: MatchedText, rarities: readonly number[]): number {
+    const saturation = k1 * (1 - b + (b * length * this.#rowCount) / this.#totalLength);
+    return terms.reduce((sum, { frequency }, at) => sum + (rarities[at]! * frequency) / (frequency + saturation), 0);
+  }
+}
+
+/** Sorts the better rank first. */
+function compareRanks(one: Rank, other: Rank): number {
+  return other.tier - one.tier || other.score - one.score;
+}
+
+function betterRank(one: Rank, other: Rank): Rank {
+  return compareRanks(one, other) <= 0 ? one : other;
 }

@@ -96,5 +96,5 @@ class TwoWayMerge implements RowCursor {
 /** Rows with the same position are ordered by their values, as in a page of `anyOf`. */
 function isBefore(a: ScannedRow, b: ScannedRow): boolean {
   const order = comparePositions(a, b);
-  return order === 0 ? a.encoded.slice(a.positionEnd) < b.encoded.slice(b.positionEnd) : order < 0;
+  return order === 0 ? a.content < b.content : order < 0;
 }

@@ -51,11 +51,16 @@ export function boundsOfRow(row: string, group: string): SpanBounds {
   return { from, below: `${from}\x01` };
 }
 
+export function clipBounds(span: SpanBounds, bounds: SpanBounds): SpanBounds {
+  const from = bounds.from > span.from ? bounds.from : span.from;
+  const below = bounds.below < span.below ? bounds.below : span.below;
+  return { from, below };
+}
+
 /** The piece of a span that lies within the bounds. */
 export function clipSpan(span: RowSpan, bounds: SpanBounds): RowSpan {
   if (bounds.from <= span.from && span.below <= bounds.below) return span;
-  const from = bounds.from > span.from ? bounds.from : span.from;
-  const below = bounds.below < span.below ? bounds.below : span.below;
+  const { from, below } = clipBounds(span, bounds);
   const indexOf = (bound: string): number => partitionPoint(span.rows, ({ encoded }) => encoded < bound);
   return { from, below, rows: span.rows.slice(indexOf(from), indexOf(below)) };
 }

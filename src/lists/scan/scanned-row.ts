@@ -1,5 +1,5 @@
 /** A row as a scan sees it. While it is in the scan cache, it memoizes its decoded value and the signature of its words. */
-import { startOfWords, valueBehind } from "../rows/row-format.ts";
+import { encodedValueBehind, startOfWords, valueBehind } from "../rows/row-format.ts";
 import { endOfSequence } from "../rows/sortable.ts";
 import { copyTree, measureTree } from "./plain-trees.ts";
 import { signatureBytes, signatureOfWords } from "./word-signature.ts";
@@ -42,6 +42,19 @@ export class ScannedRow {
   /** The position without its terminator. */
   get position(): string {
     return this.encoded.slice(this.positionStart, this.positionEnd - 1);
+  }
+
+  get group(): string {
+    return this.encoded.slice(0, this.positionStart);
+  }
+
+  get encodedValue(): string {
+    return encodedValueBehind(this.encoded, this.positionEnd);
+  }
+
+  /** The encoded value with the words. */
+  get content(): string {
+    return this.encoded.slice(this.positionEnd);
   }
 
   /** The most memory that the row takes in the cache. */

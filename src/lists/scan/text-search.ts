@@ -1,53 +1,16 @@
-/** Splits what a user has typed into terms, and finds them among the words of rows (rows/words.ts). No row is decoded for that. */
+/** Splits what a user has typed into terms, and finds them among the words of rows (service/words.ts). No row is decoded for that. */
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection } from "../../base/rejection.ts";
-import { foldedWords } from "../rows/words.ts";
+import { foldedWords, type SearchVersion } from "../../service/words.ts";
 import type { ScannedRow } from "./scanned-row.ts";
-import { bitsOfTerm, hasAllBits } from "./word-signature.ts";
+import { SearchTerm } from "./search-term.ts";
 
 const maxTerms = 32;
 const maxSearchLength = 1_000;
 /** Matches a text in quotes, or else one without spaces and quotes. So a quote that is never closed is skipped. */
 const typedTerm = /["“”„](?<quoted>[^"“”„]*)["“”„]|[^\s"“”„]+/g;
-/** How much a word counts that only begins with the term. */
-const prefixWeight = 0.5;
-const space = 32;
-
-/** One word, or a sequence of them. Unless the term ends with a space, its last word is a prefix. */
-export class SearchTerm {
-  readonly #words: string;
-  readonly #wordsAfterSpace: string;
-  readonly #isWhole: boolean;
-  readonly #bits: readonly number[];
-
-  constructor(words: string) {
-    this.#words = words;
-    this.#wordsAfterSpace = ` ${words}`;
-    this.#isWhole = words.endsWith(" ");
-    this.#bits = bitsOfTerm(words);
-  }
-
-  isIn(row: ScannedRow, signature: string | undefined): boolean {
-    if (signature !== undefined && !hasAllBits(signature, this.#bits)) return false;
-    return this.#find(row.encoded, row.wordsStart) >= 0;
-  }
-
-  frequencyIn({ encoded, wordsStart }: ScannedRow): number {
-    const { length } = this.#words;
-    let frequency = 0;
-    for (let at = this.#find(encoded, wordsStart); at >= 0; at = this.#find(encoded, at + length))
-      frequency += this.#isWhole || encoded.charCodeAt(at + length) === space ? 1 : prefixWeight;
-    return frequency;
-  }
-
-  /** The engine stops at each occurrence of the first character, and spaces are frequent. So the first attempt leaves the space out. */
-  #find(encoded: string, from: number): number {
-    const at = encoded.indexOf(this.#words, from);
-    if (at < 0 || encoded.charCodeAt(at - 1) === space) return at;
-    const spaceAt = encoded.indexOf(this.#wordsAfterSpace, at);
-    return spaceAt < 0 ? -1 : spaceAt + 1;
-  }
-}
+/** In version 2, a quote behind a digit opens nothing, because it stands for inches. */
+const typedTermWithInches = new RegExp(`(?<!\\p{N})${typedTerm.source}`, "gu");
 
 export class TextSearch {
   readonly terms: readonly SearchTerm[];
@@ -84,16 +47,21 @@ export class TextSearch {
 }
 
 /** Undefined for a blank text, which selects all rows. The text comes from callers, so one beyond the limits throws a Rejection. */
-export function parseSearch(list: string, typed: string, anyTerm: boolean): TextSearch | undefined {
+export function parseSearch(
+  list: string,
+  typed: string,
+  anyTerm: boolean,
+  version: SearchVersion,
+): TextSearch | undefined {
   if (typed.length > maxSearchLength) throw searchTooLong();
   if (typed.trim() === "") return undefined;
   const distinct = new Set<string>();
-  for (const match of typed.matchAll(typedTerm)) {
-    const words = foldedWords(match[0]);
+  for (const match of typed.matchAll(version === 1 ? typedTerm : typedTermWithInches)) {
+    const words = foldedWords(match[0], version);
     if (words !== "") distinct.add(match.groups!["quoted"] === undefined ? words : `${words} `);
   }
   if (distinct.size > maxTerms) throw searchTooLong();
-  const terms = Array.from(distinct, (words) => new SearchTerm(words));
+  const terms = Array.from(distinct, (words) => new SearchTerm(words, version));
   return new TextSearch(list, terms, anyTerm);
 }
 

@@ -9,32 +9,48 @@ export const signatureBytes = 64;
 /** Nearly every row has the shorter prefixes, and the longer ones would only fill the filter. */
 const minPrefixLength = 3;
 const maxPrefixLength = 6;
-const space = 32;
+const joint = 39;
+const zero = 48;
 const filter = new Uint8Array(signatureBytes);
 
-/** The signature of the words from the index `start` on. */
+type CharacterClass = "separator" | "digit" | "letter";
+
+/** The signature of the words from the index `start` on. A term can begin with each run of letters or of digits. */
 export function signatureOfWords(words: string, start: number): string {
   filter.fill(0);
-  let hash = 0;
-  let length = 0;
+  let previous: CharacterClass = "separator";
   for (let at = start; at < words.length; at++) {
-    const code = words.charCodeAt(at);
-    length++;
-    if (code === space) {
-      hash = 0;
-      length = 0;
-    } else if (length <= maxPrefixLength) {
-      hash = Math.imul(hash ^ code, 0x9e3779b1);
-      const bit = hash >>> 23;
-      if (length >= minPrefixLength) filter[bit >> 3]! |= 1 << (bit & 7);
-    }
+    const current = classOf(words.charCodeAt(at));
+    if (current !== previous && current !== "separator") addPrefixes(words, at, current);
+    previous = current;
   }
   return readNarrow(filter);
 }
 
+/** Skips joints and leading zeros, as terms do. */
+function addPrefixes(words: string, start: number, runClass: CharacterClass): void {
+  let hash = 0;
+  let length = 0;
+  for (let at = start; at < words.length && length < maxPrefixLength; at++) {
+    const code = words.charCodeAt(at);
+    if (length === 0 ? code === zero : code === joint) continue;
+    if (classOf(code) !== runClass) return;
+    length++;
+    hash = Math.imul(hash ^ code, 0x9e3779b1);
+    const bit = hash >>> 23;
+    if (length >= minPrefixLength) filter[bit >> 3]! |= 1 << (bit & 7);
+  }
+}
+
+function classOf(code: number): CharacterClass {
+  if (code < zero) return "separator";
+  return code < zero + 10 ? "digit" : "letter";
+}
+
 /** The numbers of the bits that are set for every row with this term. */
 export function bitsOfTerm(term: string): number[] {
-  const signature = signatureOfWords(term, 0);
+  // A row may have a space or nothing in the place of a joint, so the rest of that word tells nothing.
+  const signature = signatureOfWords(term.replace(/'[^ ]*/g, ""), 0);
   const bits: number[] = [];
   for (let bit = 0; bit < 8 * signatureBytes; bit++) if (hasBit(signature, bit)) bits.push(bit);
   return bits;

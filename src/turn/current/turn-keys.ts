@@ -56,6 +56,8 @@ export interface TurnLists<Turn> {
   openUnion(turn: Turn, list: ListDefinition, groups: unknown): object;
   /** Returns the selection for the program. Errors: MK_USAGE. */
   select(rows: unknown, filter: unknown): object;
+  /** Whether the running code gets rows that may be outdated, because the list has `staleReads`. */
+  isStale(turn: Turn, id: string, owner: string | undefined): boolean;
   /** The number of rows in a group, in part 0 with those of the other parts. Postpones the turn if a rebuild may change it. */
   count(turn: Turn, id: string, owner: string | undefined, group: string): number;
   /** The rows from which a page is read. During a rebuild it computes them, or else postpones the turn. */
@@ -73,6 +75,7 @@ export interface PageSources {
   readonly sources: readonly RowSource[];
   /** Names the order of the rows, if a rebuild has yet to store it (lists/rows/generations.ts). */
   readonly computedIn?: number | undefined;
+  readonly isStale?: boolean;
 }
 
 /** Rows in order, as lists/rows/row-format.ts writes them. */

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, list, type Messages, ref, select, Service } from "maceken";
 import { nameOfPath } from "#maceken/base/service-key.js";
-import { foldedWords } from "#maceken/lists/rows/words.js";
+import { foldedWords } from "#maceken/service/words.js";
 import { ExactSum } from "#maceken/lists/scan/exact-sum.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { Random } from "../../lib/random.ts";
@@ -53,7 +53,7 @@ test("a search finds the beginnings of words in any case, accent and script, and
 test("a text in ASCII has the same words as with a further separator beyond ASCII", () => {
   const ascii = String.fromCharCode(...new Array(128).keys());
   for (const text of [ascii, [...ascii].join("x"), "", " ", "A"])
-    assert.equal(foldedWords(text), foldedWords(`${text}…`));
+    for (const version of [1, 2] as const) assert.equal(foldedWords(text, version), foldedWords(`${text}…`, version));
 });
 
 test("a field `text` inside `row` is an ordinary field, and is not searched", () => {

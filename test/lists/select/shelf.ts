@@ -44,10 +44,13 @@ export const { byTag } = Note.lists;
 export const note = (id: number) => direct(Note, "a", `${id}`);
 export const noteName = (id: number): string => nameOfPath(["owners", "a", "notes", `${id}`]);
 
+export function shelfApp(defaults?: "0.7" | "0.8") {
+  return app({ version: 1, defaults }).keyed("owners/:owner", Owner).keyed("owners/:owner/notes/:id", Note);
+}
+
 export class Shelf extends KernelOnFiles {
-  constructor(setting: KernelSetting = {}) {
-    const shelf = app({ version: 1 }).keyed("owners/:owner", Owner).keyed("owners/:owner/notes/:id", Note);
-    super(shelf, { audit: "off", ...setting });
+  constructor(setting: KernelSetting = {}, defaults?: "0.7" | "0.8") {
+    super(shelfApp(defaults), { audit: "off", ...setting });
     this.run((owner) => {
       owner.kept = null;
     });

@@ -17,6 +17,7 @@ test(`after the edits of 100 seeds from ${first}, each list is what the model co
   assert.deepEqual([...seen].sort(), [
     "comparisons",
     "kills during a pass",
+    "stale reads",
     "turned into rebuilds",
     "with corrections",
   ]);

@@ -42,6 +42,7 @@ export type Event =
 export interface Program {
   readonly seed: number;
   readonly defaults: "0.6" | "0.7";
+  readonly staleReads: boolean;
   readonly parts: number;
   readonly keys: number;
   readonly batchSize: number;
@@ -97,10 +98,11 @@ export function drawProgram(seed: number): Program {
     if (random.chance(50)) history.push({ op: "audit" });
   }
   const defaults = random.chance(60) ? "0.7" : "0.6";
-  return { seed, defaults, parts, keys, batchSize: random.from([2, 3, 7]), history };
+  return { seed, defaults, parts, keys, batchSize: random.from([2, 3, 7]), history, staleReads: random.chance(40) };
 }
 
 export function* simplerPrograms(program: Program): Iterable<Program> {
   for (const history of shorter(program.history)) yield { ...program, history };
+  if (program.staleReads) yield { ...program, staleReads: false };
   if (program.parts > 1) yield { ...program, parts: 1 };
 }

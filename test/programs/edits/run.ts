@@ -34,6 +34,9 @@ class Run {
   readonly #parts: SimulatedNode[];
   readonly #violations: Violation[] = [];
   #killsInPass = 0;
+  #staleReads = 0;
+  /** The keys that have existed at the last audit and ever since. */
+  #lasting: number[] = [];
   #sleeps = false;
   /** Since the last audit, a deployment has had a change of which these readers may get old rows. */
   readonly #mayBeStale = new Set<"read" | "decide">();
@@ -54,7 +57,7 @@ class Run {
   }
 
   #loadApp() {
-    return programVersion(sourceOf(this.#model.edition, this.#program.defaults));
+    return programVersion(sourceOf(this.#model.edition, this.#program));
   }
 
   #optionsOf(index: number) {
@@ -81,7 +84,11 @@ class Run {
         "set",
         ids.flatMap((id) => (ownerOf(id) === owner ? [[id, id]] : [])),
       );
-    for (const event of this.#program.history) this.#perform(event);
+    if (this.#program.staleReads) this.#audit();
+    for (const event of this.#program.history) {
+      this.#perform(event);
+      if (this.#program.staleReads) this.#readStale("key" in event ? ownerOf(event.key) : undefined);
+    }
     this.#audit();
     for (const id of ids) this.#perform({ op: "peek", key: id });
     const notes = this.#parts.flatMap((part) => part.notes);
@@ -90,6 +97,7 @@ class Run {
     const count = (text: string) => notes.filter(({ message }) => message.includes(text)).length;
     const counts = {
       "kills during a pass": this.#killsInPass,
+      "stale reads": this.#staleReads,
       comparisons: count("is compared with"),
       "with corrections": count("has found outdated rows"),
       "turned into rebuilds": count("`upgraded` changes its rows"),
@@ -121,7 +129,8 @@ class Run {
       case "read":
       case "decide": {
         const rows = this.#call([ownerOf(event.key)], event.op);
-        if (this.#mayBeStale.has(event.op)) return this.#expect("a reader is answered", Array.isArray(rows), true);
+        if (this.#mayBeStale.has(event.op) || (event.op === "read" && this.#program.staleReads))
+          return this.#expect("a reader is answered", Array.isArray(rows), true);
         return this.#expect(`\`${event.op}\` gets the new rows during a pass`, rows, model.read(ownerOf(event.key)));
       }
       case "run":
@@ -143,6 +152,19 @@ class Run {
     }
   }
 
+  /** Without an owner, it reads the global list, in which the changes of other parts arrive late. */
+  #readStale(owner: string | undefined): void {
+    const answer = this.#call(owner === undefined ? [] : [owner], "ids");
+    const { ids, isStale, lines } = answer as { ids: number[]; isStale?: true; lines: string[] };
+    this.#lasting = this.#lasting.filter((id) => this.#model.items.has(id));
+    const own = this.#lasting.filter((id) => owner === undefined || ownerOf(id) === owner);
+    const wrong = own.filter((id) => ids.filter((each) => each === id).length !== 1);
+    this.#expect("a list that stays open has each key once", wrong, []);
+    if (isStale) this.#staleReads++;
+    else if (owner !== undefined && !this.#mayBeStale.has("decide"))
+      this.#expect("rows without `isStale` are new", lines, this.#model.read(owner).slice(0, 4));
+  }
+
   #deploy(edit: Edit): void {
     if ((edit.helper ?? edit.constant ?? edit.method ?? edit.data) !== undefined)
       this.#mayBeStale.add("read").add("decide");
@@ -159,6 +181,7 @@ class Run {
   #audit(): void {
     this.#world.run(10_000);
     this.#mayBeStale.clear();
+    this.#lasting = [...this.#model.items.keys()];
     this.#expect("each pass ends", this.#parts.some(isInPass), false);
     const rule = "each list ends as it is computed from the keys";
     for (const owner of owners) this.#expect(rule, this.#call([owner], "read"), this.#model.read(owner));

@@ -1,6 +1,6 @@
 /** The text of each edition of the program. */
 import type { Modules } from "../../lib/program-version.ts";
-import type { Edition, Step } from "./program.ts";
+import type { Edition, Program, Step } from "./program.ts";
 
 const codeOfSteps: Record<Step["does"], string> = {
   unlisted: "this.spare++",
@@ -13,7 +13,7 @@ const codeOfSteps: Record<Step["does"], string> = {
   ends: "if (this.id % 5 === 4) this.turn.erase()",
 };
 
-export function sourceOf(edition: Edition, defaults: string): Modules {
+export function sourceOf(edition: Edition, { defaults, staleReads }: Program): Modules {
   const { helper, constant, method, data, row, order, group, steps } = edition;
   const upgraded = steps.map(
     ({ does, every }, at) =>
@@ -25,10 +25,14 @@ export function sourceOf(edition: Edition, defaults: string): Modules {
       exports.groupOf = (item, shift) => (item.id === ${helper} || item.id === ${data} ? 3 : (item.value + item.marks.length + shift) % 3);
       exports.raise = (item) => { item.value += 1; };`,
     "shop/app": `
-      const { app, direct, list, Service } = require("maceken");
+      const { app, direct, list, select, Service } = require("maceken");
       const { groupOf, raise } = require("./helpers");
       const first = ${constant};
       const rowsOf = (rows) => [0, 1, 2, 3].map((group) => rows(group).count() + ": " + rows(group).page().rows.join(" "));
+      const idsOf = (rows) => {
+        const page = select(rows.anyOf([[0], [1], [2], [3]])).page();
+        return { ids: page.rows.map((row) => parseInt(row)), isStale: page.isStale, lines: rowsOf(rows) };
+      };
       class Stage { static open = new Stage(); }
       const terms = Object.freeze({ days: 14 });
       const office = { rate: 5 };
@@ -43,8 +47,8 @@ export function sourceOf(edition: Edition, defaults: string): Modules {
       class Item extends Service {
         static messages = { set: { creates: true }, erase: true, peek: { readOnly: true } };
         static lists = {
-          own: list(${entry}),
-          all: list(${entry}, { global: true }),
+          own: list(${entry}, { staleReads: ${staleReads} }),
+          all: list(${entry}, { global: true, staleReads: ${staleReads} }),
           plain: list((item) => ({ group: [item.id % 4], order: item.id, row: item.value })),
           shown: list((item) => ({ group: [item.id % 4], order: item.id, row: +item })),
           single: list((item) => ({ group: [item.id, groupOf(item, 0)], row: item.id }), { unique: true }),
@@ -66,14 +70,16 @@ export function sourceOf(edition: Edition, defaults: string): Modules {
         ${steps.length === 0 ? "" : `upgraded(from) { ${upgraded.join("\n")} }`}
       }
       class Owner extends Service {
-        static messages = { set: { creates: true }, read: { readOnly: true }, decide: true };
+        static messages = { set: { creates: true }, read: { readOnly: true }, ids: { readOnly: true }, decide: true };
         constructor(name) { super(); this.name = name; }
         set(values) { for (const [id, value] of values) direct(Item, this.name, String(id).padStart(2, "0")).set(value); }
         read() { return [...rowsOf(Item.lists.own), ...rowsOf(Item.lists.plain), ...rowsOf(Item.lists.shown)]; }
+        ids() { return idsOf(Item.lists.own); }
         decide() { return this.read(); }
       }
       class Desk extends Service {
-        static messages = { read: { readOnly: true } };
+        static messages = { read: { readOnly: true }, ids: { readOnly: true } };
+        ids() { return idsOf(Item.lists.all); }
         read() { return rowsOf(Item.lists.all); }
       }
       exports.default = app({ version: ${steps.length + 1}, defaults: "${defaults}" })

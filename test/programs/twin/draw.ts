@@ -102,7 +102,7 @@ class Drawing {
         ...births,
         ...this.#some(6, 18, () => ({ ...this.#event(), ...(random.chance(20) && { kill: this.#kill() }) })),
       ],
-      ...(random.chance(50) && { defaults: "0.7" }),
+      ...(random.chance(50) && { defaults: random.from(["0.7", "0.8", "0.8"] as const) }),
     };
   }
 

@@ -190,7 +190,7 @@ export class ModelTurn {
       page: (query) => this.#page(path, query),
       select: (selection) => {
         const keys = this.#listed(selection.kind, ownerOf(path)).map((each) => ({ path: each.path, ...each.listed! }));
-        return judgeSelection(keys, selection);
+        return judgeSelection(keys, selection, this.#world.program.defaults === "0.8");
       },
       count: (kind, group) => this.#page(path, { kind, groups: [group], limit: Infinity }).length,
       holders: (kind, label) => this.#holders(path, kind, label),

@@ -149,7 +149,7 @@ export interface Program {
   /** The app has `parts: false`: keys call the keys of other owners and read global lists, and the items' unique list is global. */
   readonly isUndivided?: true;
   readonly fair?: true;
-  readonly defaults?: "0.7";
+  readonly defaults?: "0.7" | "0.8";
   /** The unique value that `born()` gives each task. */
   readonly bornLabel?: string;
   /** The live queries. */

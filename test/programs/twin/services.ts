@@ -26,7 +26,7 @@ import {
 } from "./interpreter.ts";
 import { alarmTickAfter, kindOf, moments, paths, tickMs, timerGapMs } from "./program.ts";
 import type { Message, Program, Query, Script, Selection, Work } from "./program.ts";
-import { groupsOf, summandOf, topics } from "./selection-judge.ts";
+import { groupsOf, summandOf, topics, valueIn } from "./selection-judge.ts";
 
 /** What the services know of the present run, and report to it. No undo and no crash touches it. */
 export interface Stage {
@@ -233,7 +233,7 @@ class Member extends Service<typeof effects> {
       case "alarm": {
         const tick = this.alarm?.tick ?? alarmTickAfter(this.tick);
         // With "0.7", another period counts from when the timer was first set, so it may differ only by a millisecond.
-        const continued = outside.stage.program.defaults === "0.7" ? this.alarm : undefined;
+        const continued = outside.stage.program.defaults !== undefined ? this.alarm : undefined;
         const periodMs = continued === undefined ? this.msUntil(tick, moments.alarms) : continued.periodMs ^ 1;
         this.alarm = { tick, periodMs, timer: this.turn.every(this.ring, { name: "alarm", periodMs }) };
         return;
@@ -445,7 +445,7 @@ const tooLong = "x".repeat(5_000);
 const byLabel = ({ path, data }: Member) => (data.label === "" ? undefined : { group: [data.label], row: path });
 const byAlias = ({ path, data }: Member) => (data.alias === "" ? undefined : { group: [data.alias], row: path });
 
-function listsOf(version: number, isGlobal: boolean) {
+function listsOf(version: number, isGlobal: boolean, hasLines: boolean) {
   return {
     unique: list(version % 2 === 1 ? byLabel : byAlias, { unique: true, ...(isGlobal && { global: true }) }),
     byValue: list(({ path, data: { value } }: Member) => ({
@@ -458,7 +458,7 @@ function listsOf(version: number, isGlobal: boolean) {
         group: [group],
         order: value % 5,
         text: topics[topic]!.text,
-        row: { path, value },
+        row: { path, value: hasLines ? valueIn(group, { value, topic }) : value },
       })),
     ),
     overflowing: list(({ data }: Member) => (data.overflows ? { row: tooLong } : undefined)),
@@ -477,12 +477,12 @@ export function shopOf(version: number, program: Program, sleep: boolean) {
   itemClass = JSON.stringify(program).includes("restless") ? RestlessItem : Item;
   taskClass = itemClass === Item ? Task : RestlessTask;
   Item.lists = {
-    ...listsOf(version, isUndivided === true),
+    ...listsOf(version, isUndivided === true, defaults === "0.8"),
     even: globalList(0),
     odd: globalList(1),
     all: globalList(0, 1),
   };
-  Task.lists = listsOf(version, false);
+  Task.lists = listsOf(version, false, defaults === "0.8");
   return app({ version, fair, ...(defaults && { defaults }), ...(isUndivided && { parts: false }) })
     .service("hub", () => new Hub())
     .keyed("orgs/:org", Org, { sleep })

@@ -1,0 +1,125 @@
+/**
+ * Passes the matching rows of a scan to its visitor. In the groups of `anyOf`, a key can have several rows with one
+ * order, which are called *siblings*. They may be one thing under several tags, or the different lines of a bill.
+ */
+import { compareTexts } from "../../base/first-items.ts";
+import { afterAll } from "../../turn/state/sorted-texts.ts";
+import { decodeSequence, encodeSortable, mayEndWithNumber, terminator } from "../rows/sortable.ts";
+import { clipBounds, partitionPoint, type ScanRange, type SpanBounds } from "./row-spans.ts";
+import { comparePositions, type ScannedRow } from "./scanned-row.ts";
+
+export interface RowVisitor {
+  matches(row: ScannedRow): boolean;
+  /** Gets each match, with the rows that were merged into it. Returns true to end the scan. */
+  visit(row: ScannedRow, equals?: readonly ScannedRow[]): boolean | void;
+}
+
+/** A sink may hold rows back until `flush`. Both methods return whether the visitor has ended the scan. */
+export interface RowSink {
+  /** `repeated`: the previous row, if it has the same position. */
+  add(row: ScannedRow, repeated: ScannedRow | undefined): boolean;
+  flush(): boolean;
+}
+
+/** Takes the first row at each position. That is right for one group, and the rule for `anyOf` before "0.8". */
+export class FirstRowSink implements RowSink {
+  /** Whether it has dropped a row with another value or other words. */
+  hasLostRow = false;
+  readonly #visitor: RowVisitor;
+
+  constructor(visitor: RowVisitor) {
+    this.#visitor = visitor;
+  }
+
+  add(row: ScannedRow, repeated: ScannedRow | undefined): boolean {
+    if (repeated === undefined) return this.#visitor.matches(row) && this.#visitor.visit(row) === true;
+    this.hasLostRow ||= row.content !== repeated.content;
+    return false;
+  }
+
+  flush(): boolean {
+    return false;
+  }
+}
+
+/** Merges the matching siblings that have an equal value and different groups. It needs all siblings of each row. */
+export class MergingSink implements RowSink {
+  readonly #visitor: RowVisitor;
+  readonly #groups: readonly string[];
+  readonly #range: Omit<ScanRange, "group">;
+  /** The matches among the siblings that the scan is passing. */
+  #siblings: ScannedRow[] = [];
+  #isLastMatch = false;
+
+  /** `range`: the places (`placeOf`) of the matches that the visitor gets. */
+  constructor(visitor: RowVisitor, groups: readonly string[], range: Omit<ScanRange, "group">) {
+    this.#visitor = visitor;
+    this.#groups = groups;
+    this.#range = range;
+  }
+
+  add(row: ScannedRow, repeated: ScannedRow | undefined): boolean {
+    const first = this.#siblings[0];
+    if (first !== undefined && !areSiblings(first, row) && this.flush()) return true;
+    if (repeated === undefined || repeated.content !== row.content) this.#isLastMatch = this.#visitor.matches(row);
+    if (this.#isLastMatch) this.#siblings.push(row);
+    return false;
+  }
+
+  flush(): boolean {
+    const siblings = this.#siblings;
+    if (siblings.length === 1) return this.#visit(siblings.pop()!);
+    this.#siblings = [];
+    const merged = mergeEquals(siblings);
+    if (this.#range.reverse) merged.reverse();
+    return merged.some(([row, ...equals]) => this.#visit(row!, equals));
+  }
+
+  #visit(row: ScannedRow, equals?: readonly ScannedRow[]): boolean {
+    const { from, below } = this.#range;
+    const isBounded = from !== "" || below !== afterAll;
+    const place = isBounded ? placeOf(row, this.#groups) : "";
+    return from <= place && place < below && this.#visitor.visit(row, equals) === true;
+  }
+}
+
+/** A union of multisets: the n-th row with a value in one group is merged with the n-th in each other group. */
+function mergeEquals(siblings: ScannedRow[]): ScannedRow[][] {
+  siblings.sort((a, b) => comparePositions(a, b) || compareTexts(a.group, b.group));
+  const counts = new Map<string, number>();
+  const merged = new Map<string, ScannedRow[]>();
+  for (const row of siblings) {
+    const { group, encodedValue } = row;
+    const count = counts.get(group + encodedValue) ?? 0;
+    counts.set(group + encodedValue, count + 1);
+    const equals = merged.get(`${count} ${encodedValue}`) ?? [];
+    equals.push(row);
+    merged.set(`${count} ${encodedValue}`, equals);
+  }
+  return [...merged.values()];
+}
+
+/** A *place* is a position with the number of a group, so that a page can end between two rows with one position. */
+export function placeOf({ position, group }: ScannedRow, sortedGroups: readonly string[]): string {
+  return position + terminator + String.fromCharCode(partitionPoint(sortedGroups, (each) => each < group));
+}
+
+/** Extends the bounds that cursors have set to all siblings of their rows, within the bounds of the filter. */
+export function withAllSiblings({ from, below }: SpanBounds, filter: SpanBounds): SpanBounds {
+  const start = from === filter.from ? from : orderAndKeyOf(from);
+  const end = below === filter.below ? below : orderAndKeyOf(below) + afterAll;
+  return clipBounds({ from: start, below: end }, filter);
+}
+
+function areSiblings(a: ScannedRow, b: ScannedRow): boolean {
+  if (comparePositions(a, b) === 0) return true;
+  const isNumbered = mayEndWithNumber(a.encoded, a.positionEnd) || mayEndWithNumber(b.encoded, b.positionEnd);
+  return isNumbered && orderAndKeyOf(a.position) === orderAndKeyOf(b.position);
+}
+
+/** Cuts a position behind the last parameter of its key. The siblings within one group have a number there. */
+function orderAndKeyOf(position: string): string {
+  const values = decodeSequence(position);
+  const length = values.findLastIndex((value) => typeof value === "string") + 1;
+  return values.slice(0, length).map(encodeSortable).join("");
+}

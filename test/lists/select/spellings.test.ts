@@ -1,0 +1,111 @@
+/** Goal: from `defaults: "0.8"` on, a search finds what people type. Method: examples, and drawn texts for the caches. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { select } from "maceken";
+import { sampleSizes } from "#maceken/lists/rebuild/list-samples.js";
+import { foldedWords } from "#maceken/service/words.js";
+import type { ScannedRow } from "#maceken/lists/scan/scanned-row.js";
+import { SearchTerm } from "#maceken/lists/scan/search-term.js";
+import { signatureOfWords } from "#maceken/lists/scan/word-signature.js";
+import { Random } from "../../lib/random.ts";
+import { firstSeedOf } from "../../lib/seed.ts";
+import { byTag, Shelf, shelfApp } from "./shelf.ts";
+
+const count = (shelf: Shelf, search: string): number => shelf.run(() => select(byTag("t"), { search }).count());
+
+test("the spellings of a word find each other", () => {
+  const shelf = new Shelf({}, "0.8");
+  const spellings = [
+    ["OBrien", ...[..."'’‘`´\u02bb\u02bc\u02b9′＇"].map((mark) => `O${mark}Brien`)],
+    ["\u02bbohana", "'ohana", "ohana"],
+    ["INV0042", "inv-42", "INV42", "inv/042"],
+    ["2027-01-05", "2027/1/5"],
+    ["1'000", "1000"],
+    ["1403", "۱۴۰۳", "١٤٠٣", "१४०३", "๑๔๐๓", "１４０３", "𝟙𝟜𝟘𝟛"],
+    ["\u0639\u0644\u064a", "\u0639\u0644\u06cc", "\u0639\u0644\u0649"],
+    ["\u0645\u0643\u0629", "\u0645\u06a9\u0647", "\u0645\u06a9\u06c1"],
+    ["می\u200cروم", "میروم"],
+    ["Þórður", "thordur", "thor\u200ddur", "\u200ethor\u2060dur"],
+    ["葛\u{e0100}城", "葛城"],
+    ["\ufdfa".repeat(900)],
+  ];
+  for (const alike of spellings)
+    for (const text of alike) {
+      shelf.fill([{ text }]);
+      for (const typed of alike) assert.equal(count(shelf, typed) + count(shelf, `"${typed}"`), 2, `${typed}: ${text}`);
+    }
+});
+
+test("a text is found at each keystroke, by its pieces, and not by other numbers", () => {
+  const shelf = new Shelf({}, "0.8");
+  const cases: [text: string, found: string[], missed: string[]][] = [
+    ["Conan O'Brien's", ["brien", "o brien", '"conan obrien"', '"o brien"'], ["rien", "conanobrien"]],
+    ["INV0042 10kg", ["42", "0042", "004", "kg", '"10 kg"'], ["2", "420", "0004", '"4"']],
+    ["1042 4200", ["42"], ["042", '"42"', "200"]],
+    ["1\ufe0f\u20e3Onboarding \u2139\ufe0fHolidays #\u20e3Tags", ["onboarding", "holidays", "tags"], ["i"]],
+    ['Pipe 1/2" to 3/4"', ['3/4" pipe 1/2"'], ["12"]],
+  ];
+  for (const [text, found, missed] of cases) {
+    shelf.fill([{ text }]);
+    const keystrokes = text.split("").map((_, at) => text.slice(0, at + 1));
+    for (const typed of [...found, ...keystrokes]) assert.equal(count(shelf, typed), 1, typed);
+    for (const typed of missed) assert.equal(count(shelf, typed), 0, typed);
+  }
+});
+
+test("neither the fast path for ASCII nor a signature changes a result, and each text finds itself", () => {
+  const random = new Random(firstSeedOf(1));
+  const pieces = ["a", "aB", "0", "00", "1", "10", "'", "`", "-"];
+  const draw = (max: number): string => Array.from({ length: random.below(max) }, () => random.from(pieces)).join("");
+  const texts = Array.from({ length: 400 }, (_, at) => draw(at % 2 === 0 ? 6 : 30));
+  for (const version of [1, 2] as const) {
+    const all = texts.map((text) => foldedWords(text, version));
+    assert.deepEqual(
+      texts.map((text) => foldedWords(`${text}…`, version)),
+      all,
+    );
+    const terms = new Map(all.filter(Boolean).map((words) => [words, new SearchTerm(words, version)]));
+    for (const [words, own] of terms) {
+      const row = { encoded: ` ${words} `, wordsStart: 0 } as ScannedRow;
+      const signature = signatureOfWords(row.encoded, 0);
+      assert.ok(own.isIn(row, undefined), words);
+      for (const [typed, term] of terms)
+        assert.equal(term.isIn(row, signature), term.isIn(row, undefined), `${typed}: ${words}`);
+    }
+  }
+});
+
+test("whole words rank above beginnings, however long their text is", () => {
+  const texts = ["INV-40 Acme", "INV-41 Acme", `INV-4 Acme ${"paid late ".repeat(20)}`].map((text) => ({ text }));
+  for (const [defaults, first] of [
+    ["0.7", 0],
+    ["0.8", 2],
+  ] as const) {
+    const shelf = new Shelf({}, defaults).fill(texts);
+    for (const filter of [{ search: "inv-4" }, { search: "ac inv-4" }, { search: "inv-4 none", anyTerm: true }])
+      assert.deepEqual(
+        shelf.run(() => select(byTag("t"), filter).best(1)),
+        [first],
+        filter.search,
+      );
+  }
+});
+
+test("another setting folds the stored words again, even outside of the sample, and rebuilds no other list", (t) => {
+  const { full } = sampleSizes;
+  Object.assign(sampleSizes, { full: 2 });
+  t.after(() => Object.assign(sampleSizes, { full }));
+  for (const others of [{ text: "plain" }, {}]) {
+    const shelf = new Shelf({}, "0.7");
+    shelf.fill(Array.from({ length: 9 }, (_, id) => (id === 7 ? { text: "O'Brien" } : { ...others, group: ["u"] })));
+    for (const defaults of ["0.8", "0.7", "0.8"] as const) {
+      shelf.restart(shelfApp(defaults));
+      shelf.pass(1_000);
+      assert.deepEqual([count(shelf, "brien"), count(shelf, "obrien")], [1, Number(defaults === "0.8")]);
+    }
+    assert.equal(
+      shelf.notes.some(({ message }) => message.includes("is rebuilt")),
+      "text" in others,
+    );
+  }
+});
