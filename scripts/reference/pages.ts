@@ -94,7 +94,7 @@ function commandsPage(specs: readonly CommandSpec[]): string {
 const exitCodes: Readonly<Record<keyof typeof exitCode, readonly [meaning: string, restart: string]>> = {
   ok: ["stopped cleanly", ""],
   failure: ["an error without a code of its own", ""],
-  usage: ["the command line is wrong; nothing was done", "no"],
+  usage: ["the command line is wrong; nothing was done, except with the other IDs of `calls` or `dead`", "no"],
   directoryLocked: ["another process uses the data", "when that process has ended"],
   logDamaged: ["the data are damaged", "no: look at them first"],
   diskFailed: ["the disk failed", "when it is repaired"],

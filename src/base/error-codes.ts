@@ -91,7 +91,7 @@ export const errorCodes = {
   ),
   MK_CLASS_AMBIGUOUS: code("Give each class its own `static persistentName`."),
   MK_METHOD_MISSING: code(
-    "Keep the method until no pending work calls it: timers, `when` callbacks, deferred messages and messages of the service to itself.",
+    "Keep the method until no pending work calls it: timers, `when` callbacks, deferred messages and messages of the service to itself. `maceken timers cancel` ends periodic timers.",
     false,
     false,
   ),

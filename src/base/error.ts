@@ -221,6 +221,12 @@ function isError(thrown: unknown): thrown is Error {
   }
 }
 
+/** The `code` of an error, such as `MK_TIMED_OUT` or `ECONNRESET`, if it is a short word. */
+export function codeOfThrown(thrown: unknown): string | undefined {
+  const code = isError(thrown) ? textOf(thrown, "code") : undefined;
+  return code !== undefined && /^[\w.-]{1,64}$/.test(code) ? code : undefined;
+}
+
 function textOf(thrown: object, key: "name" | "message" | "stack" | "code"): string | undefined {
   const text = propertyOf(thrown, key);
   return typeof text === "string" ? text : undefined;

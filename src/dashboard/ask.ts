@@ -1,5 +1,6 @@
 /** The page's HTTP client, which sends commands to the node. Keeps the token for as long as the tab is open. */
 import type { DashboardRequest } from "../node/operators/dashboard-data.ts";
+import type { WorkFilter } from "../observe/state/work-filter.ts";
 
 /** The commands of the command line that the page uses (node/operators/command-table.ts). */
 export type Command =
@@ -19,6 +20,7 @@ export type Command =
       readonly command: "dead ls" | "frames ls" | "deferred ls" | "timers ls" | "effects ls";
       readonly after?: number;
       readonly afterKey?: string;
+      readonly filter?: WorkFilter | undefined;
     }
   | { readonly command: "effects pause" | "effects resume"; readonly names: readonly string[] }
   | { readonly command: "dead retry" | "dead drop" | "effects retry" | "effects drop"; readonly ids: readonly number[] }

@@ -25,11 +25,14 @@ export function PartChoice({
   parts,
   chosen,
   view,
+  filter,
   countOf,
 }: {
   readonly parts: readonly PartSummary[];
   readonly chosen: number;
   readonly view: string;
+  /** The fields of the address that also apply to other parts. */
+  readonly filter: Readonly<Record<string, string>>;
   readonly countOf: CountOf | undefined;
 }) {
   return (
@@ -41,7 +44,7 @@ export function PartChoice({
         return (
           <a
             key={part}
-            href={linkToView(view, {}, part)}
+            href={linkToView(view, filter, part)}
             aria-current={part === chosen ? "true" : undefined}
             aria-label={note === "" ? undefined : `Part ${part}, ${note}`}
           >

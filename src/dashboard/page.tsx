@@ -21,6 +21,7 @@ import { TurnsView } from "./turns-view.tsx";
 import { updates, useAnswer, type Asked } from "./use-answer.ts";
 import { CallsView, DeadView, EffectsView, TimersView } from "./waiting-view.tsx";
 import { counted, shown, shownWithKeys, spanText } from "./format.ts";
+import { hasFilters } from "./filter-form.tsx";
 
 const everyMs = 2_000;
 /** After this time without an answer, the page reports that the node is silent. */
@@ -130,10 +131,10 @@ function Page() {
     ),
     peers: () => <PeersView />,
     backlog: () => <BacklogView />,
-    calls: () => <CallsView />,
+    calls: () => <CallsView query={query} />,
     effects: () => <EffectsView />,
-    dead: () => <DeadView />,
-    timers: () => <TimersView />,
+    dead: () => <DeadView query={query} />,
+    timers: () => <TimersView query={query} />,
   };
   return (
     <>
@@ -161,7 +162,13 @@ function Page() {
       <main>
         {silence !== undefined && <p class="trouble">{silence}</p>}
         {isOfPart && (
-          <PartChoice parts={parts} chosen={chosen} view={view} countOf={titles.find(([name]) => name === view)![2]} />
+          <PartChoice
+            parts={parts}
+            chosen={chosen}
+            view={view}
+            filter={hasFilters(view) ? Object.fromEntries(query) : {}}
+            countOf={titles.find(([name]) => name === view)![2]}
+          />
         )}
         {/* IDs and pages of one part mean nothing in another. */}
         <Fragment key={viewed.part}>{(views[view] ?? views["overview"])!()}</Fragment>

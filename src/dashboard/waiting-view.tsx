@@ -16,6 +16,7 @@ import { useAnswer, type Asked } from "./use-answer.ts";
 import { shown, shownWithKeys, spanText, timeText } from "./format.ts";
 import { Value } from "./value.tsx";
 import { formatPause, resumeCommand } from "../observe/format/pauses.ts";
+import { type FilteredView, FilterForm, filterInAddress } from "./filter-form.tsx";
 
 const everyMs = 5_000;
 const maxLetterLength = 200;
@@ -100,6 +101,9 @@ function RetryOrDrop({
   );
 }
 
+type Cursors = readonly ({ after: number } | { afterKey: string })[];
+const firstPage: Cursors = [{ after: 0 }];
+
 /** A paged list in the order of IDs, in which the entries of sleeping keys come last. `none` is the text for an empty list. */
 function List<
   T extends { readonly more: boolean; readonly sleepers?: { readonly afterKey: string } },
@@ -108,6 +112,7 @@ function List<
   title,
   none,
   command,
+  filtered,
   rowsOf,
   news,
   children,
@@ -118,13 +123,18 @@ function List<
   /** The announcement for a new row. */
   news?(row: Row): string;
   readonly command: "dead ls" | "frames ls" | "deferred ls" | "timers ls" | "effects ls";
+  readonly filtered?: FilteredView;
   rowsOf(answer: T): readonly Row[];
   children(rows: readonly Row[], again: () => Promise<void>): ComponentChildren;
   /** The content above the list, which is also shown if the list is empty. */
   before?(answer: T, again: () => Promise<void>): ComponentChildren;
 }) {
-  const [after, setAfter] = useState<readonly ({ after: number } | { afterKey: string })[]>([{ after: 0 }]);
-  const { answer, error, again }: Asked<T> = useAnswer<T>({ command, ...after.at(-1) }, everyMs);
+  const filter = filtered && filterInAddress(filtered);
+  const filterText = JSON.stringify(filter);
+  const [paging, setPaging] = useState({ filterText, cursors: firstPage });
+  const after = paging.filterText === filterText ? paging.cursors : firstPage;
+  const setAfter = (cursors: Cursors): void => setPaging({ filterText, cursors });
+  const { answer, error, again }: Asked<T> = useAnswer<T>({ command, filter, ...after.at(-1) }, everyMs);
   const rows = answer === undefined ? [] : rowsOf(answer);
   const afterKey = answer?.sleepers?.afterKey;
   const next = afterKey !== undefined ? { afterKey } : answer?.more && rows.length > 0 && { after: rows.at(-1)!.id };
@@ -132,6 +142,9 @@ function List<
   /** The highest ID that was seen. Infinity while there are several pages, because new rows cannot be recognised then. */
   const seen = useRef<number>(undefined);
   useEffect(() => {
+    // A filter may match nothing in many sleeping keys, so the page reads on until it has a row.
+    if (filter !== undefined && afterKey !== undefined && rows.length === 0) setAfter(after.with(-1, { afterKey }));
+    if (answer === undefined) seen.current = undefined;
     if (answer === undefined || after.length > 1) return;
     const fresh = seen.current === undefined ? [] : rows.filter(({ id }) => id > seen.current!);
     seen.current = next ? Infinity : Math.max(0, ...rows.map(({ id }) => Number(id) || 0));
@@ -141,11 +154,18 @@ function List<
   return (
     <>
       <h2>{title}</h2>
+      {filtered !== undefined && command !== "deferred ls" && <FilterForm {...filtered} />}
       <ErrorMessage error={error} />
       {answer === undefined && error === undefined && <p class="soft">Reading …</p>}
       {answer !== undefined && before?.(answer, again)}
       {answer !== undefined && rows.length === 0 && (
-        <p>{afterKey === undefined ? none : "None so far. The next page reads more sleeping keys."}</p>
+        <p>
+          {afterKey === undefined
+            ? filter
+              ? "Nothing matches the filter."
+              : none
+            : "None so far. The next page reads more sleeping keys."}
+        </p>
       )}
       {rows.length > 0 && children(rows, again)}
       {(after.length > 1 || next) && (
@@ -163,21 +183,24 @@ function List<
   );
 }
 
-export function CallsView() {
+type ViewAddress = Pick<FilteredView, "query">;
+
+export function CallsView({ query }: ViewAddress) {
   return (
     <>
-      <SuspendedCalls />
-      <DeferredCalls />
+      <SuspendedCalls query={query} />
+      <DeferredCalls query={query} />
     </>
   );
 }
 
-function DeferredCalls() {
+function DeferredCalls({ query }: ViewAddress) {
   return (
     <List
       title="Deferred calls"
       none="No call waits behind a guard or an exclusive group."
       command="deferred ls"
+      filtered={{ view: "calls", query }}
       rowsOf={(answer: DeferredReports) => answer.deferred}
     >
       {(calls) => (
@@ -197,17 +220,18 @@ function DeferredCalls() {
   );
 }
 
-function SuspendedCalls() {
+function SuspendedCalls({ query }: ViewAddress) {
   return (
     <List
       title="Calls that wait"
       none="No call is suspended at an await."
       command="frames ls"
+      filtered={{ view: "calls", query }}
       rowsOf={(answer: SuspendedCallReports) => answer.calls}
     >
       {(calls, again) => (
         <Table name="Calls" heads={["ID", "Call", "Waits", ""]}>
-          {calls.map(({ id, what, service, since, waitsFor, join, functions }) => (
+          {calls.map(({ id, what, service, since, waitingSince, waitsFor, join, functions }) => (
             <tr key={id}>
               <th scope="row" class="id">
                 {idInPart(id)}
@@ -228,8 +252,9 @@ function SuspendedCalls() {
                 ))}
               </td>
               <td>
-                {since !== null && <b>{spanText(Date.now() - Date.parse(since))}</b>} for{" "}
+                {waitingSince && <b>{spanText(Date.now() - Date.parse(waitingSince))}</b>} for{" "}
                 {shownWithKeys(waitText(waitsFor, join))}
+                {since !== null && since !== waitingSince && <div class="soft">the call began {timeText(since)}</div>}
               </td>
               <td class="actions">
                 <ActionButton
@@ -272,50 +297,56 @@ export function EffectsView() {
     >
       {(effects, again) => (
         <Table name="Effects" heads={["ID", "Effect", "State", " Tries", ""]}>
-          {effects.map(({ id, what, service, state, paused: isPaused, since, tries, nextTry, error, stack = [] }) => (
-            <tr key={id}>
-              <th scope="row" class="id">
-                {idInPart(id)}
-              </th>
-              <td class="what">
-                <code>{shownWithKeys(what)}</code>
-                <div class="soft">
-                  {service !== null && `for ${shown(formatName(service))}`}
-                  {since !== null && ` since ${timeText(since)}`}
-                </div>
-              </td>
-              <td>
-                <span class={`state ${state}`}>{isPaused === true && state === "waits" ? "paused" : state}</span>
-                {nextTry !== undefined && <> until {timeText(nextTry)}</>}
-                {error !== undefined && (
-                  <div class="error">
-                    {shown(formatErrorText(error))}
-                    {stack.map((line) => (
-                      <div key={line} class="frame">
-                        {shown(line)}
-                      </div>
-                    ))}
+          {effects.map(
+            ({ id, what, service, state, paused: isPaused, since, tries, triesSince, nextTry, error, stack = [] }) => (
+              <tr key={id}>
+                <th scope="row" class="id">
+                  {idInPart(id)}
+                </th>
+                <td class="what">
+                  <code>{shownWithKeys(what)}</code>
+                  <div class="soft">
+                    {service !== null && `for ${shown(formatName(service))}`}
+                    {since !== null && ` since ${timeText(since)}`}
                   </div>
-                )}
-              </td>
-              <td class="number">{tries ?? ""}</td>
-              <td class="actions">
-                <RetryOrDrop list="effects" id={id} what={what} again={again} />
-              </td>
-            </tr>
-          ))}
+                </td>
+                <td>
+                  <span class={`state ${state}`}>{isPaused === true && state === "waits" ? "paused" : state}</span>
+                  {nextTry !== undefined && <> until {timeText(nextTry)}</>}
+                  {error !== undefined && (
+                    <div class="error">
+                      {shown(formatErrorText(error))}
+                      {stack.map((line) => (
+                        <div key={line} class="frame">
+                          {shown(line)}
+                        </div>
+                      ))}
+                    </div>
+                  )}
+                </td>
+                <td class="number">
+                  {tries ?? ""}
+                  {triesSince !== undefined && <div class="soft">since the restart</div>}
+                </td>
+                <td class="actions">
+                  <RetryOrDrop list="effects" id={id} what={what} again={again} />
+                </td>
+              </tr>
+            ),
+          )}
         </Table>
       )}
     </List>
   );
 }
 
-export function DeadView() {
+export function DeadView({ query }: ViewAddress) {
   return (
     <List
       title="Dead letters"
       none="There are no dead letters."
       command="dead ls"
+      filtered={{ view: "dead", query }}
       rowsOf={(answer: DeadLetterReports) => answer.letters}
       news={({ id, what }) => `New letter ${id}, ${shownWithKeys(what)}`}
     >
@@ -358,12 +389,13 @@ export function DeadView() {
   );
 }
 
-export function TimersView() {
+export function TimersView({ query }: ViewAddress) {
   return (
     <List
       title="Timers"
       none="No timer is set by schedule or every."
       command="timers ls"
+      filtered={{ view: "timers", query }}
       rowsOf={(answer: TimerReports) => answer.timers}
       before={({ ofCalls }) => ofCalls !== undefined && <p>{timersOfCallsText(ofCalls)}</p>}
     >

@@ -123,12 +123,13 @@ export class InputConsumer {
   #keepLetter(
     turn: ActiveTurn,
     kept: DeadInput,
-    { error, attempts, refused, endsTimer = false }: NonNullable<ParkOptions["letter"]>,
+    { error, code, attempts, refused, endsTimer = false }: NonNullable<ParkOptions["letter"]>,
     timer: TimerState | undefined,
   ): void {
     const before = timer?.letter === undefined ? undefined : removeLetter(turn.state, timer.letter);
     const isRefused = refused !== undefined && (kept.kind === "request" || kept.kind === "call");
     turn.addLetter(isRefused ? { ...kept, refused } : kept, error, attempts + (before?.attempts ?? 0));
+    if (code !== undefined) turn.state.dead.get(turn.lastId)!.code = code;
     if (kept.kind === "timer") turn.state.dead.get(turn.lastId)!.hasStoppedTimer = endsTimer;
     if (timer !== undefined && timer.periodMs > 0) touch(timer).letter = turn.lastId;
   }

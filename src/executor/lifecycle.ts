@@ -23,6 +23,7 @@ import type { TurnClock } from "../turn/contract/turn-ports.ts";
 import { InputRuns } from "../turn/current/input-runs.ts";
 import { watchAssertions } from "../base/assert.ts";
 import { StaleVolatiles } from "../keys/life/stale-volatiles.ts";
+import { warnOfDoubledTimers } from "../turn/work/doubled-timers.ts";
 
 export class TurnLifecycle {
   /** Whether all that turns change is undone when they end: the state belongs to another process. */
@@ -123,6 +124,7 @@ export class TurnLifecycle {
     turn.sends.finish(this.#replies.sent);
     if (turn.outputs.droppedCalls.length > 0) this.#replies.dropped(turn.outputs.droppedCalls);
     this.#keyed?.didCommit(turn, this.#replies);
+    if (turn.outputs.timers.length > 0) warnOfDoubledTimers(turn);
     if (turn.liveReads.isActive) publishServices(turn);
     this.#noteEnd(turn);
     const result = { kind: "committed", outputs: turn.outputs, lastId: turn.lastId } as const;

@@ -1,6 +1,6 @@
 /**
  * The system turns in which an operator changes a node's state: retry or drop dead letters, drop, pause or resume effects, cancel a
- * call, rebuild a list.
+ * call or a timer, rebuild a list.
  */
 import { touch } from "../heap/changes/barrier.ts";
 import type { SortedFileInfo } from "../base/sorted-files.ts";
@@ -17,13 +17,15 @@ import { beginRebuild, cancelLater, retryLater } from "../keys/life/upkeep.ts";
 import { forgetMovedGroups } from "../lists/rows/generations.ts";
 import { wasComplete } from "../lists/rows/stored-lists.ts";
 import { activeTurn, type ActiveTurn } from "../turn/running/active-turn.ts";
-import { findWaitingCall } from "../turn/state/waiting-calls.ts";
+import { findWaitingCall, type WaitingCall } from "../turn/state/waiting-calls.ts";
 import { absentServiceOf } from "../turn/work/letter-view.ts";
 import { effectEntryKey, type EffectOfSleeper, findEffectOfSleeper } from "../turn/sorted/effect-entries.ts";
 import { sendUpkeep } from "../turn/running/upkeep-messages.ts";
 import { keyOfWork, serviceOfCall, type Work } from "../turn/work/key-of-work.ts";
 import { storedKinds } from "../keys/view/key-view.ts";
 import { lastNameOf } from "../turn/state/service-table.ts";
+import { removeSleepingTimer } from "../keys/sleep/remove-timer.ts";
+import { promiseOfTimer } from "../turn/state/suspended-call.ts";
 
 export { anyEffectName } from "../turn/work/failed-effects.ts";
 export { flushedEntries } from "../keys/sleep/stored-upkeep.ts";
@@ -40,8 +42,10 @@ export type StateOperation =
   /** With `owner`, it is only about the effects of that owner, and an empty `name` stands for all of them. */
   | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string; readonly owner?: string | undefined }
   | { readonly kind: "rebuildList"; readonly id: string }
-  /** `id` identifies the suspended call, as `maceken calls ls` shows it. */
-  | { readonly kind: "cancelCall"; readonly id: number }
+  /** `id` identifies the suspended call, as `maceken calls ls` shows it. `find` runs in the turn, in place of a search. */
+  | { readonly kind: "cancelCall"; readonly id: number; find?(): WaitingCall | undefined }
+  /** `name` is that of the timer's service, which may be asleep. */
+  | { readonly kind: "cancelTimer"; readonly name: string; readonly id: number; onFound?(): void }
   /** For a key that may be asleep. `token` identifies the call within the key (keys/sleep/sleeper-operations.ts). */
   | { readonly kind: "cancelCallOfKey"; readonly name: string; readonly token: string };
 
@@ -68,9 +72,11 @@ function actionOf(node: OperatedState, operation: StateOperation): SystemInput["
     case "dropEffect":
       return { name: "effects drop", findKey: () => keyOfEffect(node, operation) };
     case "cancelCall":
-      return { name: "calls cancel", findKey: () => keyOfCall(node.state, operation.id) };
+      return { name: "calls cancel", findKey: () => keyOfCall(node.state, findCall(node, operation)) };
     case "cancelCallOfKey":
       return { name: "calls cancel", findKey: () => operation.name };
+    case "cancelTimer":
+      return { name: "timers cancel", findKey: () => operation.name };
     default:
       return undefined;
   }
@@ -84,8 +90,14 @@ function keyOfEffect(node: OperatedState, meant: MeantEffect): string | undefine
   return findAsleep(node, node.sleepers, meant)?.name ?? keyOf(node, node.state.effects.get(meant.key));
 }
 
-function keyOfCall(state: NodeState, id: number): string | undefined {
-  const found = findWaitingCall(state, id);
+function findCall(
+  { state }: OperatedState,
+  { id, find }: Extract<StateOperation, { kind: "cancelCall" }>,
+): WaitingCall | undefined {
+  return find === undefined ? findWaitingCall(state, id) : find();
+}
+
+function keyOfCall(state: NodeState, found: WaitingCall | undefined): string | undefined {
   const service = found && serviceOfCall(state, found.promise);
   return service && lastNameOf(service);
 }
@@ -131,6 +143,7 @@ function turnFor(node: OperatedState, operation: StateOperation): SystemInput {
       return {
         kind: "system",
         what: "retry an effect",
+        label: `retry an effect ${operation.key}`,
         run: () => wakeEffect(activeTurn("effects retry"), node.sleepers, operation),
       };
     case "pauseEffect":
@@ -154,10 +167,20 @@ function turnFor(node: OperatedState, operation: StateOperation): SystemInput {
       return {
         kind: "system",
         what: "cancel a call",
-        run: () => cancelWaiting(activeTurn("calls cancel"), findWaitingCall(node.state, operation.id)),
+        run: () => cancelWaiting(activeTurn("calls cancel"), findCall(node, operation)),
       };
     case "cancelCallOfKey":
-      return { kind: "system", what: "cancel a call", run: () => cancelOfKey(activeTurn("calls cancel"), operation) };
+      return {
+        kind: "system",
+        what: "cancel a call",
+        run: () => cancelOfKey(activeTurn("calls cancel"), node, operation),
+      };
+    case "cancelTimer":
+      return {
+        kind: "system",
+        what: "cancel a timer",
+        run: () => cancelTimer(activeTurn("timers cancel"), node, operation),
+      };
     case "rebuildList":
       return {
         kind: "system",
@@ -220,7 +243,24 @@ function wakeEffect(turn: ActiveTurn, sleepers: Sleepers, meant: MeantEffect): v
   if (found !== undefined) turn.keys?.wake(turn, found.name);
 }
 
-function cancelOfKey(turn: ActiveTurn, { name, token }: { readonly name: string; readonly token: string }): void {
-  if (turn.state.keyed?.has(name) === true) cancelCallOfKey(turn, name, token);
+function cancelOfKey(
+  turn: ActiveTurn,
+  { keyIndexes }: OperatedState,
+  { name, token }: { readonly name: string; readonly token: string },
+): void {
+  if (turn.state.keyed?.has(name) === true) cancelCallOfKey(turn, keyIndexes, name, token);
   else cancelLater(turn, name, token);
+}
+
+function cancelTimer(
+  turn: ActiveTurn,
+  { sleepers, keyIndexes }: OperatedState,
+  { name, id, onFound }: Extract<StateOperation, { kind: "cancelTimer" }>,
+): void {
+  const awake = turn.state.timers.get(id);
+  const timer = awake ?? removeSleepingTimer(sleepers, name, id);
+  if (timer === undefined || promiseOfTimer(timer) !== undefined) return;
+  if (awake === undefined) keyIndexes?.cache.delete(name);
+  else turn.cancelTimer(awake);
+  onFound?.();
 }

@@ -2,7 +2,7 @@
  * How an input is consumed when its handler has failed at every try: the outcome for its caller, and its dead letter.
  * The kernel (kernel/waiting/parking.ts) and the model checker decide when to give up; both pass the result to the executor.
  */
-import { MaceKenError, messageOf, stackOf } from "../base/error.ts";
+import { codeOfThrown, MaceKenError, messageOf, stackOf } from "../base/error.ts";
 import type { Outcome } from "../base/rejection.ts";
 import type { ParkOptions } from "../turn/contract/turn-options.ts";
 import { publicError } from "../turn/state/payload.ts";
@@ -37,7 +37,10 @@ export function parkingOf(
     : { ok: false, error: new MaceKenError("MK_PARKED", `the handler failed ${attempts} times: ${message}`) };
   return {
     outcome,
-    options: { mustRecord: true, letter: { error: stackOf(error) ?? message, attempts, holds } },
+    options: {
+      mustRecord: true,
+      letter: { error: stackOf(error) ?? message, code: codeOfThrown(error), attempts, holds },
+    },
   };
 }
 

@@ -35,7 +35,7 @@ test("the page is one file that names no other, with the licences of what is in 
     /default-src 'none'; script-src 'sha256-[^']+'; style-src 'sha256-[^']+'; connect-src 'self' http: https:;/,
   );
   assert.match(page, /preact:\n.*MIT.*uplot:\n.*MIT/s);
-  assert.ok(page.length < 144_000, `${page.length} bytes`);
+  assert.ok(page.length < 148_000, `${page.length} bytes`);
 });
 
 const program = findBrowser();
@@ -211,6 +211,25 @@ describe("in a browser", {
     await becomes(`document.querySelector(".found a")`);
     await browser.evaluate(`document.querySelector(".found a").click()`);
     await until(/All services.*balance\s+90/s);
+  });
+
+  test("calls, dead letters and timers are filtered, and the filter is in the address", async () => {
+    await open("calls");
+    await until(/Calls that wait.*relay\.call/s);
+    await browser.evaluate("document.querySelector('[name=olderThan]').focus()");
+    for (const key of [..."1h", "Enter"]) await browser.press(key);
+    await until(/Nothing matches the filter.*Deferred calls/s);
+    assert.equal(await browser.evaluate("location.hash"), "#calls?olderThan=1h");
+    for (const [view, pattern] of [
+      ["calls?service=relay&method=call&olderThan=1ms", /relay\.call/],
+      ["calls?olderThan=soon", /The age is ignored/],
+      ["dead?code=TypeError", /Dead letters.*Nothing matches/s],
+      ["dead?code=Error&service=faulty", /faulty\.run/],
+      ["timers?method=other", /Timers.*Nothing matches/s],
+    ] as const) {
+      await open(view);
+      await until(pattern);
+    }
   });
 
   test("dead letters are dropped by keyboard, after a question, and the focus goes on to the next one", async () => {

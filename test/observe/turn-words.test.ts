@@ -15,6 +15,7 @@ import { firstDefaults } from "#maceken/service/defaults.js";
 import { TestWorld, type TestNode } from "../lib/test-world.ts";
 import { appOf, Counter } from "../lib/services.ts";
 import { programVersion } from "../lib/program-version.ts";
+import { Kinds } from "#maceken/service/kinds.js";
 
 /** A program whose service does `bodies`, each as a method. */
 const programOf = (bodies: readonly string[]): string => `
@@ -41,6 +42,7 @@ function wordsOf(a: TestNode, first = 1): TurnDescription[] {
     missingMethods: "refuse",
     factories: new Map(),
     effects: {},
+    kinds: new Kinds(),
   } as unknown as AppDefinition;
   const kernel = new Kernel({
     name: "a",

@@ -6,7 +6,7 @@ export const exitCode = {
   ok: 0,
   /** A failure without an exit code of its own. For `verify`, see `logDamaged`. */
   failure: 1,
-  /** The command line is wrong; nothing was done. */
+  /** The command line is wrong; nothing was done. Only an action on several IDs may have taken the others. */
   usage: 2,
   directoryLocked: 3,
   /** Data in the log or the directory were damaged or lost: do not restart the node, but investigate. */

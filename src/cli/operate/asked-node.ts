@@ -24,7 +24,8 @@ import { type CopyNeeds, withNode } from "../command/log-option.ts";
 import { errorAsJson } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
 import { ask, type LoadedState, type NodeAnswer, type Done, operate, type SendOrder } from "./ask.ts";
-import { KeyProgress } from "./long-output.ts";
+import { CountProgress } from "./long-output.ts";
+import type { WorkFilter } from "../../observe/state/work-filter.ts";
 
 /** A part, or all of a node in one piece. */
 export interface AskedPart {
@@ -55,6 +56,10 @@ export interface ReadOptions {
   readonly app?: string | undefined;
   /** Sends one request to a part, for a command that has its own timeouts. */
   readonly send?: (part: AskedPart, request: ControlRequest) => Promise<NodeAnswer<unknown>>;
+}
+
+interface ListOptions extends Pick<ReadOptions, "app"> {
+  readonly filter?: WorkFilter | undefined;
 }
 
 export interface PartResult<T> extends NodeAnswer<T> {
@@ -110,9 +115,9 @@ export class AskedNode {
   async list<Entry extends { readonly id: EntryId }>(
     command: "timers ls" | "frames ls",
     visit: (entry: InPart<Entry>) => void,
-    { app }: Pick<ReadOptions, "app"> = {},
+    options: ListOptions = {},
   ): Promise<object[]> {
-    const progress = new KeyProgress();
+    const progress = new CountProgress("sleeping keys read");
     const totals = new Map<AskedPart, number>();
     let count = 0;
     return await this.each((part) => {
@@ -125,7 +130,7 @@ export class AskedNode {
         );
       };
       const onEntry = (entry: Entry): void => visit(part.index === undefined ? entry : { ...entry, part: part.index });
-      return listPart(part, command, app, onEntry, onPage);
+      return listPart(part, command, options, onEntry, onPage);
     }).finally(() => progress.end());
   }
 
@@ -264,7 +269,7 @@ export interface ChosenIds<Id extends EntryId = number> {
 async function listPart<Entry extends { readonly id: EntryId }>(
   part: AskedPart,
   command: "timers ls" | "frames ls",
-  app: string | undefined,
+  { app, filter }: ListOptions,
   visit: (entry: Entry) => void,
   onPage: (sleepers: SleeperCursor) => void,
 ): Promise<object> {
@@ -277,18 +282,19 @@ async function listPart<Entry extends { readonly id: EntryId }>(
     return result.answer as Readonly<Record<string, unknown>>;
   };
   try {
-    const first = (await readAllPages(command, {}, send)) as Readonly<Record<string, unknown>>;
+    const first = (await readAllPages(command, { filter }, send)) as Readonly<Record<string, unknown>>;
     for (let page = first; ; ) {
       for (const entry of page[field] as Entry[]) visit(entry);
       const sleepers = page["sleepers"] as SleeperCursor | undefined;
       if (sleepers === undefined) break;
       onPage(sleepers);
-      page = await send({ command, afterKey: sleepers.afterKey });
+      page = await send({ command, filter, afterKey: sleepers.afterKey });
+      requireFiltered({ filter }, page);
     }
     if (first["sleepers"] === undefined || loaded !== undefined) return first;
     // A key that has woken before the listing came to it is in the heap now.
     const listed = new Set((first[field] as Entry[]).map(({ id }) => id));
-    const awake = (await readAllPages(command, { awake: true }, send)) as Readonly<Record<string, unknown>>;
+    const awake = (await readAllPages(command, { filter, awake: true }, send)) as Readonly<Record<string, unknown>>;
     for (const entry of awake[field] as Entry[]) if (!listed.has(entry.id)) visit(entry);
     return first;
   } finally {
@@ -309,11 +315,20 @@ export async function readAllPages<N extends ReadCommand>(
   let after: EntryId | undefined;
   for (;;) {
     const page = (await send({ ...request, after } as ControlRequest)) as Readonly<Record<string, unknown>>;
+    requireFiltered(args as ListOptions, page);
     const entries = page[listField] as (typeof pages)[number];
     pages.push(entries);
     if (page["more"] !== true) return { ...page, [listField]: pages.flat() } as CommandAnswer<N>;
     after = entries.at(-1)?.id ?? after;
   }
+}
+
+/** Errors: MK_USAGE if the node has ignored the filter. */
+function requireFiltered({ filter }: ListOptions, page: Readonly<Record<string, unknown>>): void {
+  if (filter === undefined || page["isFiltered"] === true) return;
+  throw new MaceKenError("MK_USAGE", "the node runs a release before 0.8.0, which has no filters", {
+    remedy: "Upgrade the node, or stop it and repeat the command.",
+  });
 }
 
 function partAt({ index, place }: PartLog): AskedPart {

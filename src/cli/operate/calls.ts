@@ -7,7 +7,7 @@ import type { EntryId, InPart } from "../../node/operators/listing.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { type DeferredReport, deferredText } from "../../observe/state/deferred.ts";
 import { suspendedCallText, type SuspendedCallReport } from "../../observe/state/suspended.ts";
-import { type SendOrder, runningField } from "./ask.ts";
+import type { SendOrder } from "./ask.ts";
 import { type AskedNode, type AskedPart, type ChosenIds, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson } from "../command/output.ts";
@@ -16,6 +16,18 @@ import { compareTexts } from "../../base/first-items.ts";
 import { callIdSeparator } from "../../observe/state/key-reports.ts";
 import { batchesOf, printJsonItems } from "./long-output.ts";
 import { Spool } from "./spool.ts";
+import { type CancelAnswer, noSuchCall } from "../../node/operators/cancel-commands.ts";
+import type { WorkFilter } from "../../observe/state/work-filter.ts";
+import {
+  cancelAll,
+  type CancelTarget,
+  countText,
+  filterOf,
+  filterOptions,
+  idsText,
+  noteDryRun,
+  printCancelled,
+} from "./by-filter.ts";
 
 export const command: CommandSpec = {
   name: "calls",
@@ -25,7 +37,10 @@ export const command: CommandSpec = {
     "them only if you add --deferred.",
     "`ls` also works when the node is not running; give --app then to see the source lines.",
     "`cancel` throws MK_CANCELLED at the `await`, so catch and finally blocks run. If the node is",
-    "not running, this happens when it starts.",
+    "not running, this happens when it starts. It takes IDs or filters, and goes on past calls that have ended",
+    "(`ended` in JSON). If such a call was named by its ID, the exit code is 2.",
+    "The method of a call is its handler, or the method that was started with `void`.",
+    "--older-than never takes deferred calls, or waits that began under a release before 0.8.0: they have no age.",
     "A call of a sleeping key has an ID such as orders/17@k3x9ab, which stays valid when the key wakes. Only `cancel` wakes the key.",
     "`maceken frames` is the same command.",
   ].join("\n"),
@@ -41,6 +56,14 @@ export const command: CommandSpec = {
   ],
   options: {
     app: { type: "string", value: "FILE", help: "the app's module; only needed when the node is not running" },
+    "older-than": {
+      type: "number",
+      unit: "s",
+      min: 0,
+      value: "TIME",
+      help: 'only calls with a present wait that is at least this old, such as "1 h"',
+    },
+    ...filterOptions,
     deferred: { type: "boolean", help: "list only the deferred calls" },
     json: { type: "boolean", help: "print JSON" },
   },
@@ -51,40 +74,79 @@ export const command: CommandSpec = {
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const ids = node.ids<EntryId>(command, input.lists["ID"]!, 1, (id) => id.includes(callIdSeparator));
   const isJson = input.flags["json"] === true;
-  if (input.arguments["ACTION"] === "cancel") {
+  const filter = filterOf(command, input);
+  const isCancel = input.arguments["ACTION"] === "cancel";
+  if (isCancel) {
     if (input.flags["deferred"] === true)
       throw usage(command, "a deferred call has not begun, and cannot be cancelled");
-    if (ids.all.length === 0) throw usage(command, "calls cancel needs the ID of a call");
-    if (ids.parts.length > 1) node.assertListed(ids, await chosenCalls(node, ids, undefined), "suspended call");
-    const cancel = async (order: SendOrder, part: AskedPart): Promise<void> => {
-      for (const id of ids.of(part)) await order({ command: "frames cancel", id });
-    };
-    const { running } = await node.operate(cancel, ids.parts);
-    const done = node.inAnswered(ids.all);
-    const parts = node.whole === undefined ? {} : { parts: done.map(({ part }) => part) };
-    if (isJson) await printJson({ cancelled: done.map(({ id }) => id), ...parts, ...runningField(running) });
-    else
-      await print(
-        `cancelled ${formatNames(done.map(idText).join(", "))}${running ? "" : "; they end when the node starts"}\n`,
-      );
-    return;
+    if (ids.all.length === 0 && filter === undefined)
+      throw usage(command, "calls cancel needs the ID of a call, or --older-than, --service or --method");
+    if (input.flags["dry-run"] !== true) return cancel(node, ids, filter, isJson);
   }
   const { app } = input.values;
   if (input.flags["deferred"] === true) {
-    const deferred = await deferredCalls(node, app);
+    const deferred = await deferredCalls(node, app, filter);
     if (isJson) await printJson(deferred);
     else await print(formatNames(deferred.map(deferredText).join("")) || "no deferred calls\n");
     return;
   }
   const calls = new Spool<Call>(compareCalls);
-  if (ids.all.length === 0) await node.list<Call>("frames ls", (call) => calls.add(call), { app });
+  if (ids.all.length === 0) await node.list<Call>("frames ls", (call) => calls.add(call), { app, filter });
   else for (const call of await chosenCalls(node, ids, app)) calls.add(call);
+  if (isCancel) noteDryRun(calls.count, "call", "cancelled");
   // Scripts pass the IDs in this list to `cancel`, so it has only suspended calls.
   if (isJson) return printJsonItems(calls.drain());
-  const deferred = ids.all.length > 0 ? [] : await deferredCalls(node, app).catch(noneIfUnknown);
+  const deferred =
+    ids.all.length > 0 || isCancel
+      ? []
+      : await deferredCalls(node, app, filter).catch((error) => ignoreRefusal(error) ?? []);
   for (const batch of batchesOf(calls.drain())) await print(formatNames(batch.map(callText).join("")));
   if (deferred.length > 0) await print(formatNames(deferred.map(deferredText).join("")));
-  else if (calls.count === 0) await print("no suspended calls\n");
+  else if (calls.count === 0) await print(`no suspended calls${filter === undefined ? "" : " match"}\n`);
+}
+
+async function cancel(
+  node: AskedNode,
+  ids: ChosenIds<EntryId>,
+  filter: WorkFilter | undefined,
+  isJson: boolean,
+): Promise<void> {
+  const targets = filter === undefined ? ids.all : await matchingCalls(node, filter);
+  const result = await cancelAll(
+    node,
+    targets,
+    ({ id, idInKey }) => (typeof id === "number" && idInKey !== undefined ? [id, idInKey] : [id]),
+    (order, batch) => sendCancel(order, batch, filter),
+  );
+  const { cancelled, ended, running } = result;
+  const what = filter === undefined ? idsText(cancelled) : countText(cancelled.length, "call");
+  if (filter !== undefined || cancelled.length > 0)
+    await printCancelled(node, result, `cancelled ${what}${running ? "" : "; they end when the node starts"}`, isJson);
+  if (filter === undefined && ended.length > 0) throw noSuchCall(ended.map(idText).join(", "));
+}
+
+/** A call whose key wakes or falls asleep during the listing comes with both sorts of ID, and must be cancelled once. */
+async function matchingCalls(node: AskedNode, filter: WorkFilter): Promise<CancelTarget[]> {
+  const calls: CancelTarget[] = [];
+  const asleep = new Set<string | undefined>();
+  const add = ({ id, part, idInKey }: Call): void => {
+    calls.push({ id, idInKey, ...(part !== undefined && { part }) });
+    if (typeof id === "string") asleep.add(idInKey);
+  };
+  await node.list<Call>("frames ls", add, { filter });
+  return calls.filter(({ id, idInKey }) => typeof id === "string" || !asleep.has(idInKey));
+}
+
+/** A node of a release before 0.8.0 cancels one call for each request. */
+async function sendCancel(
+  order: SendOrder,
+  ids: readonly EntryId[],
+  filter: WorkFilter | undefined,
+): Promise<CancelAnswer> {
+  const answer = await order<CancelAnswer>({ command: "calls cancel", ids, filter }).catch(ignoreRefusal);
+  if (answer !== undefined) return answer;
+  const single = await order({ command: "frames cancel", id: ids[0]! }).catch(ignoreRefusal);
+  return { results: [single !== undefined] };
 }
 
 type Call = InPart<SuspendedCallReport<EntryId>>;
@@ -120,12 +182,16 @@ async function chosenCalls(node: AskedNode, ids: ChosenIds<EntryId>, app: string
   return calls;
 }
 
-async function deferredCalls(node: AskedNode, app: string | undefined): Promise<readonly DeferredReport[]> {
-  return (await node.read("deferred ls", {}, { app })).answer.deferred;
+async function deferredCalls(
+  node: AskedNode,
+  app: string | undefined,
+  filter: WorkFilter | undefined,
+): Promise<readonly DeferredReport[]> {
+  return (await node.read("deferred ls", { filter }, { app })).answer.deferred;
 }
 
-/** A node of an earlier version does not know the command. */
-function noneIfUnknown(error: unknown): DeferredReport[] {
-  if (error instanceof MaceKenError && error.code === "MK_USAGE") return [];
+/** For a request that the node may refuse, as an earlier version does with a command that it does not know. */
+function ignoreRefusal(error: unknown): undefined {
+  if (error instanceof MaceKenError && error.code === "MK_USAGE") return undefined;
   throw error;
 }

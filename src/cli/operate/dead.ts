@@ -4,7 +4,12 @@
  */
 import { visibleLine } from "../../base/visible-text.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
-import type { DeadAnswer, DeadLetterReport, LetterChoice } from "../../node/operators/dead-letters.ts";
+import {
+  type DeadAnswer,
+  type DeadLetterReport,
+  type LetterChoice,
+  noSuchLetter,
+} from "../../node/operators/dead-letters.ts";
 import type { InPart } from "../../node/operators/listing.ts";
 import { formatErrorText, formatNames } from "../../observe/format/format-names.ts";
 import { letterText } from "../../observe/format/phrase.ts";
@@ -14,6 +19,8 @@ import { type AskedNode, type AskedPart, type ChosenIds, idText, type Numbered, 
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
+import { endedText, filterOf, filterOptions, noteDryRun } from "./by-filter.ts";
+import { CountProgress } from "./long-output.ts";
 
 export const command: CommandSpec = {
   name: "dead",
@@ -22,7 +29,8 @@ export const command: CommandSpec = {
     "A dead letter is a message whose handler failed at every try, or that may not have reached a peer that was lost.",
     "`ls` shortens the arguments of a message; with an ID it shows the whole letter.",
     "`retry` runs the message again, after all messages that have arrived by now. `drop` deletes letters. Both need either IDs,",
-    "--peer, --owner or --all. Letters that cannot run again, because the peer or the method is gone, remain.",
+    "filters or --all. Letters that cannot run again, because the peer or the method is gone, remain.",
+    "Both go on past letters that are gone (`ended` in JSON). If such a letter was named by its ID, the exit code is 2.",
     "A caller that has already received the error does not get a second answer. A caller that is still waiting gets the answer,",
     "or an error if the letter is dropped.",
     "All this also works when the node is not running: messages then run, and callers get their answers, when the node starts.",
@@ -49,6 +57,12 @@ export const command: CommandSpec = {
       value: "OWNER",
       help: "all letters of this owner and the keys below it, such as orgs/acme",
     },
+    code: {
+      type: "string",
+      value: "CODE",
+      help: "only those whose error has this code or name, such as MK_TIMED_OUT or TypeError",
+    },
+    ...filterOptions,
     all: { type: "boolean", help: "all letters" },
     json: { type: "boolean", help: "print JSON" },
   },
@@ -63,57 +77,104 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const action = input.arguments["ACTION"] as "ls" | "retry" | "drop";
   const ids = node.ids(command, input.lists["ID"]!, 0);
   const { peer, owner } = input.values;
-  const whose = peer ?? owner;
+  const whose: Whose = { peer, owner, filter: filterOf(command, input) };
+  const isJson = input.flags["json"] === true;
   // `--owner X --all` can only mean all letters of that owner.
   const isAll = input.flags["all"] === true && owner === undefined;
   const given = [ids.all.length > 0, peer !== undefined, owner !== undefined, isAll].filter(Boolean).length;
   if (given > 1) throw usage(command, "IDs, --peer, --owner and --all exclude each other");
-  if (given === 0 && action !== "ls")
-    throw usage(command, `dead ${action} needs the ID of a letter, --peer NAME or --all, or else --owner OWNER`);
-  if (action === "ls") await list(node, ids, { peer, owner }, input.flags["json"] === true);
-  else {
-    const request = { command: `dead ${action}`, peer, owner, all: isAll ? true : undefined } as const;
-    if (ids.all.length > 0 && ids.parts.length > 1) {
-      const letters = await lettersOf(node, ids, {});
-      const fit = letters.filter(({ canRetry }) => action === "drop" || canRetry !== false);
-      node.assertListed(ids, fit, action === "drop" ? "dead letter" : "dead letter that can run again with the ID");
-    }
-    const { result, running } = await node.write(
-      request.command,
-      (order, part) => operateOn(order, request, ids.of(part)),
-      ids.parts,
+  if (action === "ls") return list(node, ids, whose, isJson);
+  if (given === 0 && whose.filter === undefined)
+    throw usage(
+      command,
+      `dead ${action} needs the ID of a letter, --peer NAME or --all, or else --owner, --service, --method or --code`,
     );
-    const { done, told = 0, cannotRun } = result;
-    if (input.flags["json"] === true)
-      await printJson({ action, done, ...(action === "retry" ? { told } : {}), cannotRun, ...runningField(running) });
-    else {
-      const remain = `${count(cannotRun)} cannot run again and remain: \`dead drop\` deletes them`;
-      const parts = [doneText(action, done, node.inAnswered(ids.all), whose), ...(cannotRun === 0 ? [] : [remain])];
-      if (!running && done > 0) parts[0] += action === "retry" ? atStart : `; callers that wait get an error${atStart}`;
-      await print(`${parts.join("; ")}\n`);
-      if (action === "retry" && told > 0) await print(warning(told, done));
-      if (action === "retry" && done > 0 && running)
-        await print("whatever fails again is a new dead letter after a few seconds\n");
-    }
-  }
+  if (input.flags["dry-run"] === true) await list(node, ids, whose, isJson, action);
+  else await act(node, action, ids, whose, isJson);
 }
 
-type Whose = Pick<LetterChoice, "peer" | "owner">;
+type Whose = Pick<LetterChoice, "peer" | "owner" | "filter" | "skipsMissing">;
+
+async function act(
+  node: AskedNode,
+  action: "retry" | "drop",
+  ids: ChosenIds,
+  whose: Whose,
+  isJson: boolean,
+): Promise<void> {
+  const hasIds = ids.all.length > 0;
+  const name = whose.peer ?? whose.owner;
+  if (action === "retry" && hasIds && ids.parts.length > 1) {
+    const letters = await lettersOf(node, ids, { skipsMissing: true });
+    const fit = letters.filter(({ canRetry }) => canRetry !== false);
+    node.assertListed({ ...ids, all: letters }, fit, "dead letter that can run again with the ID");
+  }
+  const request = {
+    command: whose.filter === undefined ? (`dead ${action}` as const) : (`dead ${action} matching` as const),
+    ...whose,
+    all: hasIds || name !== undefined ? undefined : true,
+    skipsMissing: true,
+  } as const;
+  const missing = new Set<string | number>();
+  let ended = 0;
+  const actInPart = async (order: SendOrder, part: AskedPart): Promise<DeadAnswer> => {
+    const progress = new CountProgress(`dead letters done${part.index === undefined ? "" : ` in part ${part.index}`}`);
+    const { total, ...sum } = await operateOn(order, request, ids.of(part), progress).finally(() => progress.end());
+    for (const id of sum.missing ?? [])
+      missing.add(idText(part.index === undefined ? { id } : { id, part: part.index }));
+    ended += Math.max(0, total - sum.done - sum.cannotRun);
+    return sum;
+  };
+  const { result, running } = await node.write(request.command, actInPart, ids.parts);
+  const { done, told = 0, cannotRun } = result;
+  const error = hasIds && missing.size > 0 ? noSuchLetter([...missing].join(", ")) : undefined;
+  if (error !== undefined && done === 0) throw error;
+  if (isJson)
+    await printJson({
+      action,
+      done,
+      ...(action === "retry" && { told }),
+      cannotRun,
+      ...(ended > 0 && { ended }),
+      ...runningField(running),
+    });
+  else {
+    const doneIds = node.inAnswered(ids.all).filter((id) => !missing.has(idText(id)));
+    const remain = `${count(cannotRun)} cannot run again and remain: \`dead drop\` deletes them`;
+    const parts = [doneText(action, done, doneIds, name), ...(cannotRun === 0 ? [] : [remain])];
+    if (!running && done > 0) parts[0] += action === "retry" ? atStart : `; callers that wait get an error${atStart}`;
+    await print(`${parts.join("; ")}${endedText(ended)}\n`);
+    if (action === "retry" && told > 0) await print(warning(told, done));
+    if (action === "retry" && done > 0 && running)
+      await print("whatever fails again is a new dead letter after a few seconds\n");
+  }
+  if (error !== undefined) throw error;
+}
 
 async function lettersOf(node: AskedNode, ids: ChosenIds, whose: Whose): Promise<InPart<DeadLetterReport>[]> {
-  const choose = (part: AskedPart) => (ids.all.length === 0 ? whose : { ids: ids.of(part), whole: true });
+  const choose = (part: AskedPart) => (ids.all.length === 0 ? whose : { ...whose, ids: ids.of(part), whole: true });
   const { answer } = await node.read("dead ls", choose, { parts: ids.parts });
   return [...answer.letters];
 }
 
-async function list(node: AskedNode, ids: ChosenIds, whose: Whose, json: boolean): Promise<void> {
+/** `tried` is the action of a dry run. */
+async function list(
+  node: AskedNode,
+  ids: ChosenIds,
+  whose: Whose,
+  json: boolean,
+  tried?: "retry" | "drop",
+): Promise<void> {
   const letters = await lettersOf(node, ids, whose);
   if (node.whole !== undefined) letters.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
   if (json) await printJson(letters);
   else if (ids.all.length > 0) await print(letters.map(formatLetter).join("\n"));
-  else if (letters.length === 0) await print(`no dead letters${ofText(whose.peer ?? whose.owner)}\n`);
+  else if (letters.length === 0)
+    await print(`no dead letters${ofText(whose.peer ?? whose.owner)}${whose.filter ? " match" : ""}\n`);
   else await print(listText(letters, process.stdout.columns));
   const final = letters.filter(({ canRetry }) => canRetry === false).length;
+  if (tried === "retry") noteDryRun(letters.length - final, "dead letter", "retried");
+  if (tried === "drop") noteDryRun(letters.length, "dead letter", "dropped");
   if (!json && final > 0)
     process.stderr.write(
       `${count(final)} cannot be retried: see whether the work was done, repeat it if not, and then use \`dead drop\`\n`,
@@ -135,22 +196,27 @@ export function listText(letters: readonly InPart<DeadLetterReport>[], columns =
   );
 }
 
-/** Sends one part as many requests as its letters need, and adds up the answers. */
+/** Sends one part as many requests as its letters need, and adds up the answers. `total` letters were chosen. */
 async function operateOn(
   order: SendOrder,
-  request: ControlRequest<"dead retry" | "dead drop">,
+  request: ControlRequest<`dead ${"retry" | "drop"}${"" | " matching"}`>,
   ids: readonly number[],
-): Promise<DeadAnswer> {
+  progress: CountProgress,
+): Promise<DeadAnswer & { readonly total: number }> {
+  let total = new Set(ids).size;
   let sum: DeadAnswer = { done: 0, told: 0, cannotRun: 0, more: false, upTo: 0 };
   const send = async (batch: LetterChoice): Promise<void> => {
     const answer = await order<DeadAnswer>({ ...request, ...batch });
+    const { done, told = 0, cannotRun, missing = [], left = 0 } = answer;
+    total ||= done + cannotRun + missing.length + left;
     // The last answer counts all the letters that cannot run, so `cannotRun` is not added.
-    sum = { ...answer, done: sum.done + answer.done, told: (sum.told ?? 0) + (answer.told ?? 0) };
+    sum = { ...answer, done: sum.done + done, told: sum.told! + told, missing: [...(sum.missing ?? []), ...missing] };
+    progress.show(sum.done + cannotRun, total);
   };
   if (ids.length === 0) await send({});
   for (let i = 0; i < ids.length; i += idsAtOnce) await send({ ids: ids.slice(i, i + idsAtOnce) });
   while (sum.more) await send({ upTo: sum.upTo });
-  return sum;
+  return { ...sum, total };
 }
 
 /**

@@ -87,6 +87,8 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     const { shown, parts } = await list();
     if (isJson) return printJson(shown);
     const note = pausedText(parts, isNamed);
+    const restart = shown.find(({ triesSince }) => triesSince !== undefined)?.triesSince;
+    if (restart !== undefined) process.stderr.write(`TRIES may lack the tries before the restart at ${restart}\n`);
     return print(`${shown.length === 0 ? "no effects\n" : listText(shown)}${hasIds ? callsText(shown) : ""}${note}`);
   }
   if (hasIds && ids.parts.length > 1) node.assertListed(ids, (await list()).shown, "effect");

@@ -21,7 +21,7 @@ import { devDashboardsName, readDashboards } from "../command/dashboards-file.ts
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 import { findInOlder } from "./find-older.ts";
-import { KeyProgress } from "./long-output.ts";
+import { CountProgress } from "./long-output.ts";
 import { merged } from "../../observe/state/merged.ts";
 
 export const command: CommandSpec = {
@@ -91,7 +91,7 @@ async function run(input: CommandInput): Promise<number> {
  * searched all of them.
  */
 async function findAtAll(dashboards: readonly NodeDashboard[], word: string, timeoutMs: number): Promise<NodeResult[]> {
-  const progress = new KeyProgress();
+  const progress = new CountProgress("sleeping keys read");
   const searches = new Map<NodeDashboard, NonNullable<NodeResult["sleepers"]>>();
   const findAtOne = async (dashboard: NodeDashboard): Promise<NodeResult> => {
     for (;;) {

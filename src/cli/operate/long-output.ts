@@ -6,19 +6,21 @@ import { progressLine } from "../command/progress-line.ts";
 const printedAtOnce = 1_000;
 const silentSeconds = 1;
 
-/**
- * Shows on stderr how many sleeping keys (those on disk and not in the heap) a command has read. A command that ends
- * soon shows nothing.
- */
-export class KeyProgress {
+/** Shows on stderr how far a command has come. A command that ends soon shows nothing. */
+export class CountProgress {
   readonly #line = progressLine(process.stderr);
   readonly #beganMs = performance.now();
+  readonly #what: string;
+
+  constructor(what: string) {
+    this.#what = what;
+  }
 
   show(count: number, total: number): void {
     const seconds = (performance.now() - this.#beganMs) / 1_000;
     if (seconds < silentSeconds) return;
     const read = Math.min(count, total).toLocaleString("en");
-    this.#line.show(seconds, `${read} of ${total.toLocaleString("en")} sleeping keys read`);
+    this.#line.show(seconds, `${read} of ${total.toLocaleString("en")} ${this.#what}`);
   }
 
   end(): void {

@@ -17,7 +17,7 @@ import { parseMoment } from "../command/moment-option.ts";
 import { atOption, statesOf, warnOfOutdated } from "../command/node-states.ts";
 import { print, printJson, table } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
-import { batchesOf, KeyProgress, printJsonItems } from "./long-output.ts";
+import { batchesOf, CountProgress, printJsonItems } from "./long-output.ts";
 import { kindsOfParts, servicesOfParts } from "./query-services.ts";
 import { Spool } from "./spool.ts";
 import { evaluate, evaluateItems, warnOfConvertedStandIns } from "./query-expression.ts";
@@ -71,7 +71,7 @@ async function run({ arguments: given, values, numbers, flags }: CommandInput, n
   const states: KernelView[] = [];
   for await (const { kernel } of statesOf(node, at)) states.push(kernel.view);
   warnOfOutdated(states.reduce((sum, { keys }) => sum + keys.asleep.countOutdated(), 0));
-  const progress = new KeyProgress();
+  const progress = new CountProgress("sleeping keys read");
   const onProgress = (count: number, total: number): void =>
     count < total ? progress.show(count, total) : progress.end();
   if (values["app"] === undefined) warnOfConvertedStandIns();

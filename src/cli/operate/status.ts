@@ -30,7 +30,8 @@ export const command: CommandSpec = {
     "Asks the node if it is running; otherwise reads the directory from disk.",
     "The data id (`incarnation` in JSON) is new whenever the node starts with an empty or a restored directory.",
     "`awaited replies` (`waitingCalls` in JSON) counts the messages and effects whose outcome the node waits for.",
-    "`suspended handlers` (`suspendedCalls`) leaves out the calls that no code awaits; `maceken calls ls` lists those too.",
+    "`suspended handlers` (`suspendedCalls`) and `unawaited calls`, which were started with `void`, are in `maceken calls ls`.",
+    "A large heap is searched for the latter in the background, so their count may lag, and is missing at first.",
     "A thread that could not start or has died gets a line with the cause (`missingThreads`), until another one works.",
     "A message that does not fit between this app and another gets a line with the reason and a count (`mismatches`).",
     "For a node with parts, it shows the totals, a line for each part and, with --log, a line for each machine.",
@@ -44,7 +45,11 @@ export const command: CommandSpec = {
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const isJson = input.flags["json"] === true;
-  const status = await node.read("status", {}, node.parts.length > 1 ? { send: retryUntilReported() } : {});
+  const status = await node.read(
+    "status",
+    { countsCalls: true },
+    node.parts.length > 1 ? { send: retryUntilReported() } : {},
+  );
   if (node.whole === undefined) await printOnePiece(status.parts[0]!, isJson);
   else await printParts(await describeParts(node, node.whole, status), isJson);
 }

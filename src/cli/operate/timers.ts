@@ -1,4 +1,4 @@
-/** `maceken timers`: lists the durable timers of a node. */
+/** `maceken timers`: lists or cancels the durable timers of a node. */
 import { formatNames } from "../../observe/format/format-names.ts";
 import type { InPart } from "../../node/operators/listing.ts";
 import { compareTexts } from "../../base/first-items.ts";
@@ -9,17 +9,32 @@ import { print, TableLayout } from "../command/output.ts";
 import { batchesOf, printJsonItems } from "./long-output.ts";
 import { Spool } from "./spool.ts";
 import { timersOfCallsText } from "../../observe/format/phrase.ts";
+import type { WorkFilter } from "../../observe/state/work-filter.ts";
+import { usage } from "../command/parse.ts";
+import {
+  cancelAll,
+  type CancelTarget,
+  countText,
+  filterOf,
+  filterOptions,
+  noteDryRun,
+  printCancelled,
+} from "./by-filter.ts";
 
 export const command: CommandSpec = {
   name: "timers",
-  summary: "list durable timers",
+  summary: "list or cancel durable timers",
   description:
-    "Lists what `this.turn.schedule` and `this.turn.every` have set, the next one first. Also works when the node is not running.\nIf sleeping keys have timers, it reads all sleeping keys, and wakes none.\nIt only counts the timers of `sleep` and of time limits. `maceken status` shows the sum of both.",
+    "Lists what `this.turn.schedule` and `this.turn.every` have set, the next one first. Also works when the node is not running.\nIf sleeping keys have timers, it reads all sleeping keys, and wakes none.\nIt only counts the timers of `sleep` and of time limits. `maceken status` shows the sum of both.\n`cancel` needs --name or --method. It wakes no key, and also takes effect at once if the node is not running.\nCode that still calls `every` in `restarted()` sets its timer again.",
   arguments: [
-    { name: "ACTION", choices: ["ls"], help: "ls" },
+    { name: "ACTION", choices: ["ls", "cancel"], help: "ls or cancel" },
     { name: "DIR", help: "the data directory" },
   ],
-  options: { json: { type: "boolean", help: "print JSON" } },
+  options: {
+    name: { type: "string", value: "NAME", help: "only those that `every` has set with this name" },
+    ...filterOptions,
+    json: { type: "boolean", help: "print JSON" },
+  },
   example: "maceken timers ls ./bank-data",
   run: onNode(run),
 };
@@ -30,21 +45,44 @@ const head = ["ID", "DUE", "WHAT", "NAME", "AGAIN"];
 
 async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const isJson = input.flags["json"] === true;
+  const filter = filterOf(command, input);
+  const isCancel = input.arguments["ACTION"] === "cancel";
+  if (isCancel) {
+    if ((filter?.name ?? filter?.method) === undefined) throw usage(command, "timers cancel needs --name or --method");
+    if (input.flags["dry-run"] !== true) return cancel(node, filter!, isJson);
+  }
   const timers = new Spool<Timer>(compareTimers);
   const layout = new TableLayout(head);
-  const pages: Pick<TimerReports, "ofCalls">[] = await node.list<Timer>("timers ls", (timer) => {
+  const add = (timer: Timer): void => {
     timers.add(timer);
     if (!isJson) layout.fit(rowOf(timer));
-  });
+  };
+  const pages: Pick<TimerReports, "ofCalls">[] = await node.list<Timer>("timers ls", add, { filter });
+  if (isCancel) noteDryRun(timers.count, "timer", "cancelled");
   if (isJson) return printJsonItems(withoutRepeats(timers.drain()));
-  const ofCalls = pages.reduce((sum, page) => sum + (page.ofCalls ?? 0), 0);
+  const ofCalls = filter !== undefined ? 0 : pages.reduce((sum, page) => sum + (page.ofCalls ?? 0), 0);
   const others = `${timersOfCallsText(ofCalls)} \`maceken calls ls\` shows the calls.\n`;
-  if (timers.count === 0) return print(ofCalls === 0 ? "no timers\n" : others);
+  if (timers.count === 0) return print(ofCalls === 0 ? `no timers${filter === undefined ? "" : " match"}\n` : others);
   await print(layout.line(head));
   for (const batch of batchesOf(withoutRepeats(timers.drain())))
     await print(batch.map((timer) => layout.line(rowOf(timer))).join(""));
   // Scripts read the table line by line.
   if (ofCalls > 0) process.stderr.write(others);
+}
+
+async function cancel(node: AskedNode, filter: WorkFilter, isJson: boolean): Promise<void> {
+  const targets = new Map<string, CancelTarget>();
+  const add = ({ id, part, idInKey }: Timer): void => {
+    targets.set(idInKey!, { id, idInKey, ...(part !== undefined && { part }) });
+  };
+  await node.list<Timer>("timers ls", add, { filter });
+  const result = await cancelAll(
+    node,
+    [...targets.values()],
+    ({ idInKey }) => [idInKey!],
+    (order, ids) => order({ command: "timers cancel", ids }),
+  );
+  await printCancelled(node, result, `cancelled ${countText(result.cancelled.length, "timer")}`, isJson);
 }
 
 function compareTimers(a: Timer, b: Timer): number {

@@ -13,7 +13,7 @@ import { maySleep } from "../../keys/view/key-view.ts";
 import { inPart, type NodeLogs } from "../command/each-part.ts";
 import type { TurnOrTime } from "../command/moment-option.ts";
 import { statesOf } from "../command/node-states.ts";
-import { KeyProgress } from "../operate/long-output.ts";
+import { CountProgress } from "../operate/long-output.ts";
 import { SpooledTable, UniqueNames } from "./table.ts";
 
 export interface TableRequest {
@@ -77,7 +77,7 @@ function partsOfOwner({ parts }: NodeLogs, owner: string): NodeLogs["parts"] {
 class TableReader {
   /** The tables that were asked for. */
   readonly filled = new Set<SpooledTable>();
-  readonly progress = new KeyProgress();
+  readonly progress = new CountProgress("sleeping keys read");
   outdatedCount = 0;
   readonly #request: TableRequest;
   /** By the first name of the kind, the name of the service, or "" for the keys without a kind. */

@@ -142,9 +142,26 @@ function checkCode(data: StoredData, app: AppDefinition, isRollback: boolean, re
     refusals.add(
       "MK_METHOD_MISSING",
       `stored work needs methods that no longer exist: ${shortList([...countEqual(list), ...sleeping])}`,
-      { details: [...list, ...sleeping] },
+      { details: [...list, ...sleeping], ...remedyForTimers([...list, ...sleeping]) },
     );
   return { lost, resumed, fates, stuck, asleep };
+}
+
+/** A periodic timer never ends, so the usual remedy of waiting for the work is not enough. */
+function remedyForTimers(lost: readonly string[]): { remedy?: string } {
+  const methods = new Set(lost.flatMap((what) => /^timer \S*\.([^.\s]+)/.exec(what)?.[1] ?? []));
+  if (methods.size === 0) return {};
+  const commands = Array.from(methods, (method) => `\`maceken timers cancel DIR --method ${shellWord(method)}\``);
+  return {
+    remedy:
+      `Cancel the timers while the node is stopped, with ${commands.join(" and ")}; --service limits that to one kind. ` +
+      "Otherwise keep the method until no pending work calls it.",
+  };
+}
+
+/** The name of a method may have `#` or `$`, which a shell would interpret. */
+function shellWord(method: string): string {
+  return /^\w+$/.test(method) ? method : `'${method}'`;
 }
 
 export function describeFit({

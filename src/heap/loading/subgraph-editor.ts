@@ -1,5 +1,5 @@
 /**
- * Changes primitive fields in the *image of a subgraph*, the serialised objects of a sleeping key (images/subgraph-image.ts),
+ * Changes fields and roots in the *image of a subgraph*, the serialised objects of a sleeping key (images/subgraph-image.ts),
  * for a tool that has no program. The objects never enter the heap. They keep their shapes, so the new image needs no
  * shape that the log lacks.
  */
@@ -29,7 +29,7 @@ export class SubgraphEditor extends ImageWriter {
     });
   }
 
-  /** Returns the objects of an image, which the caller may change before `write`. */
+  /** Returns the objects of an image, which the caller may change before `write`. The first is the array of its roots. */
   read(image: Uint8Array): object[] {
     this.#placeholders.clear();
     const { roots, objects, shapes } = this.#decoder.decode(new Reader(image));
@@ -56,6 +56,11 @@ export class SubgraphEditor extends ImageWriter {
     // The loop also visits the objects that it adds.
     for (const object of this.#ids.keys()) this.writeContent(object, this.#shapeOf.get(object)!);
     return writer.view();
+  }
+
+  /** The numbers of the shapes in the new image. */
+  writtenShapes(): Set<number> {
+    return new Set(Array.from(this.#ids.keys(), (object) => this.#shapeOf.get(object)!.number));
   }
 
   protected override writeReference(object: object): void {

@@ -2,7 +2,7 @@
  * What an operator can do to a key that sleeps: cancel one of its calls, drop one of its effects, or retry or drop one of its dead letters. The operation only sends a message
  * of the node to itself (upkeep.ts), whose turn wakes the key. So it also works on a stopped node, which has no code to wake a key with.
  */
-import { framesBelow } from "../../async/suspended-calls.ts";
+import { childrenOf, framesBelow } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { hash53 } from "../../base/hash.ts";
 import { splitHandler } from "../../base/service-key.ts";
@@ -15,6 +15,7 @@ import { type NodeState, ReplyState, TimerState, type DeadLetter, type Retrier }
 import { awaitedEvents, type WaitingCall, waitingCalls } from "../../turn/state/waiting-calls.ts";
 import { serviceOfCall } from "../../turn/work/key-of-work.ts";
 import { dropEffect } from "../../turn/work/failed-effects.ts";
+import type { KeyWork } from "../../turn/work/key-work.ts";
 
 /**
  * The suspended calls of a key that is in `state`, each with a *token*. The heap's IDs do not survive a sleep, so the token is a hash of facts
@@ -37,15 +38,16 @@ export function callsOfKey(
     counts.set(hash, (counts.get(hash) ?? 0) + 1);
   }
   return calls.map(({ hash, waiting }) => ({
-    token: counts.get(hash) === 1 ? hash : `${hash}-${awaitedNumberOf(waiting)}`,
+    token: counts.get(hash) === 1 ? hash : longTokenOf(waiting),
     waiting,
   }));
 }
 
 /** A token stays valid when other calls of the key begin or end. */
 export function findCallOfKey(state: NodeState, name: string, token: string): WaitingCall | undefined {
+  // Releases before 0.8.0 have given the number 0 to each call that awaits a join or a time limit.
   const isMeant = (waiting: WaitingCall): boolean =>
-    [hashOf(waiting), `${hashOf(waiting)}-${awaitedNumberOf(waiting)}`].includes(token);
+    [hashOf(waiting), longTokenOf(waiting), `${hashOf(waiting)}-0`].includes(token);
   return callsOfKey(state, name).find(({ waiting }) => isMeant(waiting))?.waiting;
 }
 
@@ -65,10 +67,40 @@ function hashOf({ promise, call }: WaitingCall): string {
   return (hash53(writer.view()) % 36 ** hashDigits).toString(36).padStart(hashDigits, "0");
 }
 
+/** The number of the newest timer or reply that the call waits for. */
 function awaitedNumberOf({ promise }: WaitingCall): number {
-  const source = ([...framesBelow(promise)].at(-1)?.$awaits ?? promise).source;
-  if (source instanceof TimerState) return source.id;
-  return source instanceof ReplyState ? source.call : 0;
+  let newest = 0;
+  const promises = new Set([[...framesBelow(promise)].at(-1)?.$awaits ?? promise]);
+  // The loop also visits the promises that it adds.
+  for (const { source } of promises) {
+    if (source instanceof TimerState) newest = Math.max(newest, source.id);
+    else if (source instanceof ReplyState) newest = Math.max(newest, source.call);
+    else for (const child of source === null ? [] : childrenOf(source)) if (child !== null) promises.add(child);
+  }
+  return newest;
+}
+
+/** The token that a call has among similar ones. It is valid until the call goes on. */
+export function longTokenOf(waiting: WaitingCall): string {
+  return `${hashOf(waiting)}-${awaitedNumberOf(waiting)}`;
+}
+
+export interface WorkIndex {
+  readonly work: KeyWork;
+  readonly isLive: boolean;
+}
+
+/** The state with only the work of one awake key in its tables, so that a search for its calls costs what that key has. */
+export function withWorkOf(state: NodeState, name: string, index: WorkIndex | undefined): NodeState {
+  if (index?.isLive !== true) return state;
+  const { timers, calls, suspended, dead } = index.work;
+  return {
+    ...state,
+    timers: new Map(timers.of(name)),
+    calls: new Map(calls.of(name)),
+    suspended: new Set(suspended.of(name).map(([call]) => call)),
+    dead: new Map(dead.of(name)),
+  };
 }
 
 /** Throws MK_CANCELLED at the `await` of the suspended function, which may catch the error and continue. */
@@ -85,9 +117,9 @@ export function dropEffectOfKey(turn: ActiveTurn, name: string, key: string): vo
   dropEffect(turn, key);
 }
 
-export function cancelCallOfKey(turn: ActiveTurn, name: string, token: string): void {
+export function cancelCallOfKey(turn: ActiveTurn, index: WorkIndex | undefined, name: string, token: string): void {
   turn.keys?.requireAwake(turn, name);
-  cancelWaiting(turn, findCallOfKey(turn.state, name, token));
+  cancelWaiting(turn, findCallOfKey(withWorkOf(turn.state, name, index), name, token));
 }
 
 /** `letter` has left the table. It returns there if it cannot run, unless its key has ended or was erased since. */

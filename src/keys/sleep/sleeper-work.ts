@@ -2,6 +2,7 @@
 import type { Heap } from "../../heap/heap.ts";
 import { type SleeperHeader, sleeperTag, workTag } from "../../turn/sorted/sleeper-format.ts";
 import {
+  DeadLetter,
   DeferredState,
   EffectState,
   EventState,
@@ -14,6 +15,7 @@ import { promiseOfEvent, waitingCalls } from "../../turn/state/waiting-calls.ts"
 import { TimedPromise } from "../../turn/state/timed-promises.ts";
 import { isForwardedEvent } from "../../turn/work/open-answers.ts";
 import { effectTagOf, forgottenEffectTag } from "../../turn/sorted/effect-entries.ts";
+import { promiseOfLetter } from "../../turn/work/letter-view.ts";
 
 /** The tags of a key that has other work than the timers of `schedule` and `every`. */
 export const tagsOfWork: ReadonlySet<string> = new Set([
@@ -44,7 +46,8 @@ export function workTagsOf(roots: readonly object[], objects: readonly object[])
     tags.push(service instanceof TimedPromise ? workTag.awaitedTimer : workTag.timer);
   for (const { promise } of tables.calls.values())
     tags.push(promise === undefined ? workTag.continuation : workTag.awaitedReply);
-  for (const { call } of waitingCalls(tables, objects.map(promiseOfEvent)))
+  const held = roots.filter((root) => root instanceof DeadLetter).map(promiseOfLetter);
+  for (const { call } of waitingCalls(tables, [...objects.map(promiseOfEvent), ...held]))
     tags.push(call === undefined ? workTag.unawaitedCall : workTag.handler);
   for (const effect of tables.effects.values()) tags.push(workTag.effect, effectTagOf(effect));
   if (tables.effects.size > 0) tags.push(sleeperTag.work);

@@ -64,6 +64,7 @@ export function leaveStubs({ dead }: NodeState, name: string, letters: Letters):
     };
     const stub = new DeadLetter(letter.at, input, letter.error, letter.attempts, name);
     if (letter.bytes !== undefined) stub.bytes = letter.bytes;
+    if (letter.code !== undefined) stub.code = letter.code;
     dead.set(id, stub);
   }
 }

@@ -1,7 +1,7 @@
 /** Reads one key for the view, from the heap or from its image. A copy of a sleeper is not added to the node's state, so no key wakes. */
 import { Reader } from "../../codec/reader.ts";
 import { type FieldFilter, type StoredSubgraph, watchSubgraph } from "../../heap/loading/subgraph-reader.ts";
-import { callsOfKey, findCallOfKey } from "../sleep/sleeper-operations.ts";
+import { callsOfKey, findCallOfKey, withWorkOf, type WorkIndex } from "../sleep/sleeper-operations.ts";
 import { workTablesOf } from "../sleep/sleeper-work.ts";
 import { isFrameTag } from "../../turn/sorted/code-tags.ts";
 import { type Sleeper, workTag, lettersOfSleeper } from "../../turn/sorted/sleeper-format.ts";
@@ -20,15 +20,17 @@ export class AwakeKey implements FoundKey {
   readonly storedVersion = undefined;
   readonly #state: NodeState;
   readonly #service: object;
+  readonly #index: WorkIndex | undefined;
 
-  constructor(state: NodeState, name: string, service: object) {
+  constructor(state: NodeState, name: string, service: object, index?: WorkIndex) {
+    this.#index = index;
     this.#state = state;
     this.name = name;
     this.#service = service;
   }
 
   read(): KeyContent {
-    return contentOf(this.#state, this.name, this.#service, undefined);
+    return contentOf(this.#state, this.name, this.#service, undefined, this.#index);
   }
 
   readService(): object {
@@ -106,14 +108,20 @@ export class SleepingKey implements FoundSleeper {
   }
 }
 
-function contentOf(state: NodeState, name: string, service: object, storedVersion: number | undefined): KeyContent {
+function contentOf(
+  state: NodeState,
+  name: string,
+  service: object,
+  storedVersion: number | undefined,
+  index?: WorkIndex,
+): KeyContent {
   return {
     name,
     service,
     state,
     storedVersion,
-    calls: () => callsOfKey(state, name),
-    findCall: (token) => findCallOfKey(state, name, token),
+    calls: () => callsOfKey(withWorkOf(state, name, index), name),
+    findCall: (token) => findCallOfKey(withWorkOf(state, name, index), name, token),
   };
 }
 

@@ -210,7 +210,7 @@ export class KeyView {
   #find(name: string): FoundKey | undefined {
     const { state, sleepers } = this.#source;
     const service = state.keyed?.get(name);
-    if (service !== undefined) return new AwakeKey(state, name, service);
+    if (service !== undefined) return new AwakeKey(state, name, service, this.#indexes);
     const sleeper = sleepers.find(name);
     return sleeper && new SleepingKey(this.#source, sleeper);
   }

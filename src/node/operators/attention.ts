@@ -1,6 +1,6 @@
 /**
  * What an operator should know of a node and do about it, the worst first: requests that are refused, a full disk, peers that are
- * away, slow handlers, calls that are stuck, effects that fail, dead letters. Tables are scanned in short time slices, so that
+ * away, slow handlers, effects that fail, dead letters, calls that are stuck. Tables are scanned in short time slices, so that
  * turns run in between. Where only some troubles of a kind are named, the rest are counted.
  */
 import { statfsSync } from "node:fs";
@@ -15,7 +15,8 @@ import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { waitText } from "../../observe/format/phrase.ts";
-import { suspendedCallReport, waitsForOthers } from "../../observe/state/suspended.ts";
+import { suspendedCallReport } from "../../observe/state/suspended.ts";
+import { oldestWaitAt, presentWaits } from "../../observe/state/waits.ts";
 import { sharingRemedy } from "../../keys/sleep/falling-asleep.ts";
 import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
 import { firstKeys } from "../../keys/view/key-view.ts";
@@ -84,11 +85,12 @@ export async function attentionOf(watched: Watched, nowMs: number): Promise<Atte
   found.push(...(await mismatchReports(kernel)).slice(0, 2 * maxOfKind).map(mismatchNotice));
   found.push(...failingHandlers(watch.failing, nowMs));
   found.push(...slowHandlers(kernel, watch.lately, nowMs));
-  found.push(...(await stuckCalls(kernel, nowMs)));
   found.push(...(await failingEffects(kernel)));
   found.push(...pausedEffects(kernel));
   found.push(...failedLists(kernel));
   found.push(...(await deadLetters(kernel)));
+  // A stuck call is usually the consequence of one of the troubles above.
+  found.push(...(await stuckCalls(kernel, nowMs)));
   const { untrackedWrites } = kernel.counters;
   if (untrackedWrites > 0)
     found.push({
@@ -371,32 +373,40 @@ function* suspendedCalls(kernel: KernelView): Iterable<readonly [SuspendedCall, 
   for (const state of [...sleeping, kernel.state]) for (const call of state.suspended ?? []) yield [call, state];
 }
 
+/** Undefined if the call awaits no answer. It is normal to wait long for an event or a timer. */
+function awaitsAnswerSince(call: SuspendedCall, state: NodeState): number | undefined {
+  const waits = [...presentWaits({ promise: call.promise, call }, state)];
+  const forAnswers = waits.filter(({ kind }) => kind === "call" || kind === "effect");
+  return forAnswers.length === 0 ? undefined : (oldestWaitAt(forAnswers) ?? call.since);
+}
+
 /** Calls of one handler are usually stuck for one reason, so the oldest stands for them. */
 async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[]> {
   const { name, part } = kernel.options;
-  const byHandler = new Map<string, { oldest: SuspendedCall; state: NodeState; count: number }>();
+  const byHandler = new Map<string, { oldest: SuspendedCall; state: NodeState; sinceMs: number; count: number }>();
   let seen = 0;
   await inSlices(suspendedCalls(kernel), ([call, state]) => {
     if (call.since > nowMs - stuckAfterMs) return true;
     seen++;
     if (seen > maxCalls) return false;
-    if (!waitsForOthers(call, state)) return true;
+    const sinceMs = awaitsAnswerSince(call, state);
+    if (sinceMs === undefined || sinceMs > nowMs - stuckAfterMs) return true;
     const group = groupOf(kernel, call.what);
     const known = byHandler.get(group);
-    if (known === undefined) byHandler.set(group, { oldest: call, state, count: 1 });
+    if (known === undefined) byHandler.set(group, { oldest: call, state, sinceMs, count: 1 });
     else {
       known.count++;
-      if (call.since < known.oldest.since) Object.assign(known, { oldest: call, state });
+      if (sinceMs < known.sinceMs) Object.assign(known, { oldest: call, state, sinceMs });
     }
     return true;
   });
   const isPartial = seen > maxCalls || (kernel.state.sleep?.counts.get("calls") ?? 0) > maxSleepingCalls;
   const atLeast = isPartial ? "at least " : "";
-  const all = [...byHandler.values()].sort((a, b) => a.oldest.since - b.oldest.since);
+  const all = [...byHandler.values()].sort((a, b) => a.sinceMs - b.sinceMs);
   const stuck = all
     .slice(0, maxOfKind)
     .filter(({ oldest }) => oldest.promise.state === pending)
-    .map(({ oldest, state, count }): Attention => {
+    .map(({ oldest, state, sinceMs, count }): Attention => {
       const { what, waitsFor, join, functions } = suspendedCallReport({ promise: oldest.promise, call: oldest }, state);
       const { function: title, file, line } = functions.at(-1) ?? { function: "", file: "", line: 0 };
       const location = file === "" ? title : `${title}, ${file.slice(file.lastIndexOf("/") + 1)}:${line}`;
@@ -408,7 +418,7 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
         what: `${what} waits`,
         why: `for ${formatNames(waitText(waitsFor, join))}${location === "" ? "" : ` (${location})`}${others}`,
         remedy: `${whereToLook(waitsFor, next)} Cancel a call only if no answer will ever come.`,
-        sinceMs: oldest.since,
+        sinceMs,
         see: "calls",
         ...(next === undefined ? {} : { next }),
       };

@@ -20,8 +20,8 @@ import { inspectState } from "../../observe/state/inspect.ts";
 import { minOf, merged, type MergeRules } from "../../observe/state/merged.ts";
 import { peerReports } from "../../observe/state/peers.ts";
 import { type SuspendedCallReport, suspendedCallReport } from "../../observe/state/suspended.ts";
-import { countTimersOfCalls, isOfProgram, timerReport } from "../../observe/state/timers.ts";
-import { findWaitingCall, waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
+import { countTimersOfCalls, isOfProgram, type TimerReport, timerReport } from "../../observe/state/timers.ts";
+import { waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
 import {
   type Check,
   exactly,
@@ -49,15 +49,27 @@ import {
   pauseEffects,
 } from "./effect-commands.ts";
 import { keyCommands } from "./key-commands.ts";
-import { type InPart, listing, sleeperArguments } from "./listing.ts";
+import { cancelCalls, cancelTimers, noSuchCall } from "./cancel-commands.ts";
+import { filterBy, type InPart, listing, sleeperArguments } from "./listing.ts";
 import { mergeInspections, mergePeers, type PeerRow } from "./merge-answers.ts";
 import { mergeStatus, statusOf } from "./node-status.ts";
 import { sortedCommands } from "./sorted-commands.ts";
 import type { PartCommands } from "../parts/part-commands.ts";
 import { hasSleepFigures, sleepFigures } from "../../observe/state/sleep-figures.ts";
-import { callReportsOfKey, callSorts, findCallById } from "../../observe/state/key-reports.ts";
+import {
+  callIdSeparator,
+  callReportsOfKey,
+  callSorts,
+  findCallById,
+  idInKeyOf,
+} from "../../observe/state/key-reports.ts";
+import { serviceName } from "../../turn/contract/turn-input.ts";
+import type { NodeState, TimerState } from "../../turn/state/node-state.ts";
 
 const after = optional(naturalNumber);
+
+const callFilter = filterBy("service", "method", "olderThanMs");
+const letterFilter = filterBy("service", "method", "code");
 
 const ownersShown = 20;
 /** A running node counts each source of a backlog for this long, so that its answer comes before the caller's timeout. */
@@ -77,7 +89,11 @@ export const inspectArguments = {
 };
 
 export const commandTable = {
-  status: reads({ arguments: {}, answer: statusOf, merge: mergeStatus }),
+  status: reads({
+    arguments: { countsCalls: optional(exactly(true)) },
+    answer: (node, { countsCalls }) => statusOf(node, countsCalls),
+    merge: mergeStatus,
+  }),
 
   inspect: reads({
     arguments: inspectArguments,
@@ -124,33 +140,44 @@ export const commandTable = {
 
   "timers ls": listing({
     field: "timers",
-    arguments: { after, ...sleeperArguments },
+    arguments: { after, ...sleeperArguments, filter: filterBy("service", "method", "name") },
     entries: ({ kernel }) => kernel.state.timers.values(),
     idOf: (timer) => (isOfProgram(timer) ? timer.id : undefined),
-    report: (timer, { kernel: { state } }) => (state.timers.has(timer.id) ? timerReport(timer, state) : undefined),
+    matches: (timer, matcher, state) => matcher.matchesTimer(timer, state),
+    report: (timer, { kernel: { state } }, { filter }) =>
+      state.timers.has(timer.id) ? listedTimer(timer, state, filter !== undefined) : undefined,
     sleeping: {
       sorts: ["timer"],
-      reports: ({ state }) => [...state.timers.values()].filter(isOfProgram).map((timer) => timerReport(timer, state)),
+      reports: ({ state }, matcher) =>
+        [...state.timers.values()]
+          .filter((timer) => isOfProgram(timer) && matcher?.matchesTimer(timer, state) !== false)
+          .map((timer) => listedTimer(timer, state, matcher !== undefined)),
     },
     extra: ({ kernel }) => countTimersOfCalls(kernel),
   }),
 
+  "timers cancel": writes({ arguments: { ids: listOf(text) }, answer: (node, { ids }) => cancelTimers(node, ids) }),
+
   "deferred ls": listing({
     field: "deferred",
-    arguments: { after },
+    arguments: { after, filter: callFilter },
     entries: ({ kernel }) => kernel.state.deferred.keys(),
     idOf: (id) => id,
+    matches: (id, matcher, { deferred }) => matcher.matchesDeferred(deferred.get(id)!),
     report: (id, { kernel }) => (kernel.state.deferred.has(id) ? deferredReport(id, kernel) : undefined),
   }),
 
   // `frames` is the earlier name of `maceken calls`.
   "frames ls": listing({
     field: "calls",
-    arguments: { after, ...sleeperArguments },
+    arguments: { after, ...sleeperArguments, filter: callFilter },
     entries: ({ kernel }) => waitingCallsByStep(kernel.state),
     idOf: ({ promise }) => idOf(promise),
-    report: (call, { kernel }): SuspendedCallReport<number | string> | undefined =>
-      call.promise.state === pending ? suspendedCallReport(call, kernel.state) : undefined,
+    matches: (call, matcher, state) => matcher.matchesCall(call, state),
+    report: (call, { kernel: { state } }, { filter }): SuspendedCallReport<number | string> | undefined =>
+      call.promise.state === pending
+        ? { ...suspendedCallReport(call, state), ...(filter && idInKeyOf(call, state)) }
+        : undefined,
     sleeping: { sorts: callSorts, reports: callReportsOfKey },
     extra: (_, count) => ({ count }),
   }),
@@ -161,24 +188,23 @@ export const commandTable = {
     answer: ({ kernel }, { ids }) =>
       ids.flatMap((id): InPart<SuspendedCallReport<string>>[] => {
         const found = findCallById(kernel.keys, id);
-        return found === undefined ? [] : [{ ...found.report, id }];
+        return found === undefined ? [] : [{ ...suspendedCallReport(found.waiting, found.key.state), id }];
       }),
     merge: (answers) => answers.flatMap(({ part, answer }) => answer.map((call) => ({ ...call, part }))),
   }),
 
   "frames cancel": writes({
     arguments: { id: callId },
-    async answer({ kernel, operate }, { id }) {
-      if (typeof id === "number") {
-        if (findWaitingCall(kernel.state, id) === undefined) throw noSuchCall(kernel, id);
-        await operate({ kind: "cancelCall", id });
-      } else {
-        const found = findCallById(kernel.keys, id);
-        if (found === undefined) throw noSuchCall(kernel, id);
-        await operate({ kind: "cancelCallOfKey", name: found.name, token: found.token });
-      }
+    async answer(node, { id }) {
+      const { results } = await cancelCalls(node, [id]);
+      if (!results[0]) throw noSuchCall(id);
       return { id };
     },
+  }),
+
+  "calls cancel": writes({
+    arguments: { ids: listOf(callId), filter: callFilter },
+    answer: (node, { ids, filter }) => cancelCalls(node, ids, filter),
   }),
 
   "dead ls": listing({
@@ -188,16 +214,22 @@ export const commandTable = {
       ids: optional(listOf(naturalNumber)),
       peer: optional(text),
       owner: optional(text),
+      filter: letterFilter,
+      skipsMissing: optional(exactly(true)),
       /** True leaves the arguments of a message unshortened, unless they are very large. */
       whole: unchecked<boolean | undefined>(),
     },
     entries: ({ kernel }, choice) => letterIds(kernel.state, choice),
+    matches: (id, matcher, state) => matcher.matchesLetter(state.dead.get(id)!, state),
     idOf: (id) => id,
     report: (id, { kernel }, { whole }) =>
       kernel.state.dead.has(id) ? deadLetterReport(id, kernel, whole) : undefined,
   }),
   "dead retry": letterCommand("retry"),
   "dead drop": letterCommand("drop"),
+  // Releases before 0.8.0 would ignore a filter and take too many letters, so it is sent under names that they refuse.
+  "dead retry matching": letterCommand("retry"),
+  "dead drop matching": letterCommand("drop"),
 
   "effects ls": listing({
     field: "effects",
@@ -266,12 +298,9 @@ async function backlogOf({ kernel, process }: NodeReader, limit: number): Promis
   return count.report(kernel, moment, limit, process?.waits?.() ?? []);
 }
 
-function noSuchCall({ state }: NodeReader["kernel"], id: number | string): MaceKenError {
-  const asleep =
-    typeof id === "number" && state.sleep !== undefined ? " A call gets another ID when its key falls asleep." : "";
-  return new MaceKenError("MK_USAGE", `there is no suspended call ${id}`, {
-    remedy: `\`maceken calls ls DIR\` lists the calls; one that has ended is no longer there.${asleep}`,
-  });
+function listedTimer(timer: TimerState, state: NodeState, isFiltered: boolean): TimerReport {
+  const report = timerReport(timer, state);
+  return isFiltered ? { ...report, idInKey: serviceName(timer.service, state) + callIdSeparator + timer.id } : report;
 }
 
 function letterCommand(action: "retry" | "drop"): WriteRow<LetterChoice, Promise<DeadAnswer>> {
@@ -281,6 +310,8 @@ function letterCommand(action: "retry" | "drop"): WriteRow<LetterChoice, Promise
       peer: optional(text),
       owner: optional(text),
       all: optional(exactly(true)),
+      filter: letterFilter,
+      skipsMissing: optional(exactly(true)),
       upTo: optional(naturalNumber),
     },
     // A request that names no letters must not mean all of them.

@@ -18,7 +18,7 @@ import type { NodeFindings } from "./find-client.ts";
 import { Finder } from "./find.ts";
 import { Past, type PastQuestion } from "./past.ts";
 import { inSlices } from "../process/slices.ts";
-import { waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
+import { UnawaitedCalls } from "./unawaited-calls.ts";
 
 export interface DashboardOptions extends Watched {
   /** Answers an operator's commands (control-commands.ts). */
@@ -40,7 +40,6 @@ export class Dashboard implements DashboardNode {
   readonly #options: DashboardOptions;
   readonly #past: Past | undefined;
   readonly #finder: Finder;
-  readonly #unawaited = new UnawaitedCalls();
   #overview: Promise<Overview> | undefined;
   #overviewAtMs = 0;
 
@@ -83,49 +82,13 @@ export class Dashboard implements DashboardNode {
   overview(): Promise<Overview> {
     if (this.#overview === undefined || wallMs() - this.#overviewAtMs > overviewMs) {
       this.#overviewAtMs = wallMs();
-      this.#overview = overviewOf(this.#options, this.#unawaited);
+      this.#overview = overviewOf(this.#options);
     }
     return this.#overview;
   }
 }
 
-/** An overview waits for a search of up to this many steps, which are timers, awaited replies and objects. */
-const maxSearchedAtOnce = 10_000;
-/** In a larger state, the pause between two searches is this many times as long as a search. */
-const searchPauseFactor = 20;
-
-/**
- * Counts the suspended calls that no code awaits, such as a job that a handler has started. No table lists those of
- * awake keys, so they are found from the timers, replies and events that they wait for. A large state is searched in the
- * background, and its count is that of the last search.
- */
-class UnawaitedCalls {
-  #last = 0;
-  #nextSearchAtMs = 0;
-
-  async count(kernel: KernelView): Promise<number> {
-    if (wallMs() >= this.#nextSearchAtMs)
-      await new Promise<void>((resolve, reject) => this.#search(kernel, resolve).then(resolve, reject));
-    return this.#last;
-  }
-
-  async #search({ state, keys }: KernelView, onLong: () => void): Promise<void> {
-    const beginMs = wallMs();
-    let steps = 0;
-    let count = keys.asleep.countWork(["unawaitedCall"]);
-    await inSlices(waitingCallsByStep(state), (found) => {
-      if (found !== undefined && found.call === undefined) count++;
-      if (found === undefined) steps++;
-      if (steps !== maxSearchedAtOnce + 1) return;
-      this.#nextSearchAtMs = Infinity;
-      onLong();
-    });
-    this.#last = count;
-    this.#nextSearchAtMs = steps > maxSearchedAtOnce ? wallMs() + searchPauseFactor * (wallMs() - beginMs) : 0;
-  }
-}
-
-async function overviewOf(options: DashboardOptions, unawaited: UnawaitedCalls): Promise<Overview> {
+async function overviewOf(options: DashboardOptions): Promise<Overview> {
   const { kernel, refuses } = options;
   const { state, counters, executed, durable } = kernel;
   const atMs = wallMs();
@@ -135,7 +98,7 @@ async function overviewOf(options: DashboardOptions, unawaited: UnawaitedCalls):
   await inSlices(kernel.channels.outboxes(), ({ length }) => {
     messages += length;
   });
-  const unawaitedCalls = await unawaited.count(kernel);
+  const unawaitedCalls = UnawaitedCalls.of(kernel).count() ?? kernel.keys.asleep.countWork(["unawaitedCall"]);
   const totals = kernel.keys.totals();
   return {
     name: kernel.options.name,

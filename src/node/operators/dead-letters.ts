@@ -18,6 +18,7 @@ import { nameOfLetter } from "../../turn/work/key-of-work.ts";
 import { requireOwners } from "./effect-commands.ts";
 import { canRetry, jobOf, summarizeLetter, outdatedFramesOf } from "../../turn/work/letter-view.ts";
 import { fateOf } from "../../turn/work/outdated-frames.ts";
+import { type WorkFilter, WorkMatcher } from "../../observe/state/work-filter.ts";
 
 export interface DeadLetterReport {
   readonly id: number;
@@ -31,6 +32,8 @@ export interface DeadLetterReport {
   /** The node that sent the message, should have received it, or was asked. */
   readonly peer?: string;
   readonly error: string;
+  /** The error's `code`, if it has one. */
+  readonly code?: string;
   /** Where the error was thrown: the lines of its stack. */
   readonly stack?: readonly string[];
   readonly attempts: number;
@@ -63,6 +66,10 @@ export interface LetterChoice {
   /** As an operator types it: `orgs/acme`. */
   readonly owner?: string | undefined;
   readonly upTo?: number | undefined;
+  /** Narrows the choice. */
+  readonly filter?: WorkFilter | undefined;
+  /** An ID in `ids` that does not exist is no error. */
+  readonly skipsMissing?: true | undefined;
 }
 
 export interface DeadAnswer {
@@ -74,6 +81,10 @@ export interface DeadAnswer {
   /** More letters are left than one request handles: ask again with `upTo`. */
   readonly more: boolean;
   readonly upTo: number;
+  /** The chosen letters that were gone when their turn came. Absent if there are none. */
+  readonly missing?: readonly number[];
+  /** Given with `more`: how many of the chosen letters are left. */
+  readonly left?: number;
 }
 
 /** A request for all letters is answered after this time, long before its caller's timeout. */
@@ -85,9 +96,12 @@ const batches = { goalMs: 100, maxCount: 256 };
  * The IDs of the chosen letters, without repetitions. Yields undefined for each other letter, for a caller that scans in slices.
  * Errors: MK_USAGE for an ID in `ids` that does not exist, and for a text that names no owner.
  */
-export function* letterIds(state: NodeState, { ids, peer, owner }: LetterChoice): Iterable<number | undefined> {
+export function* letterIds(
+  state: NodeState,
+  { ids, peer, owner, skipsMissing }: LetterChoice,
+): Iterable<number | undefined> {
   const missing = ids?.find((id) => !state.dead.has(id));
-  if (missing !== undefined) throw noSuchLetter(missing);
+  if (missing !== undefined && !skipsMissing) throw noSuchLetter(missing);
   const owners = owner === undefined ? undefined : requireOwners(state, owner);
   const isChosen = (letter: DeadLetter | undefined): boolean =>
     letter !== undefined &&
@@ -138,16 +152,18 @@ export async function operateOnLetters(
   const chosen: number[] = [];
   // The check may need a read of the letter's sleeping key.
   const isPossible = (letter: DeadLetter): boolean => !isRetry || canRetryLetter(kernel, letter);
+  const matcher = new WorkMatcher(kernel, request.filter);
   await inSlices(letterIds(kernel.state, request), (id) => {
-    if (id === undefined) return;
+    if (id === undefined || !matcher.matchesLetter(dead.get(id)!, kernel.state)) return;
     if (hasIds && !isPossible(dead.get(id)!)) throw cannotRetry(id, dead.get(id)!);
     if (hasIds || id <= upTo) chosen.push(id);
   });
   const counts = { done: 0, told: 0, cannotRun: 0 };
+  const missing = request.ids?.filter((id) => !chosen.includes(id)) ?? [];
   const operateOn = async (id: number): Promise<void> => {
     const letter = dead.get(id);
-    if (letter === undefined) return;
-    if (!hasIds && !isPossible(letter)) counts.cannotRun++;
+    if (letter === undefined) missing.push(id);
+    else if (!hasIds && !isPossible(letter)) counts.cannotRun++;
     else {
       counts.done++;
       if (summarizeLetter(letter).caller === "told") counts.told++;
@@ -160,10 +176,18 @@ export async function operateOnLetters(
     return hasIds || counts.done === 0 || performance.now() < endMs;
   });
   const { done, told, cannotRun } = counts;
-  return { done, ...(told === 0 ? {} : { told }), cannotRun, more: !isComplete, upTo };
+  return {
+    done,
+    ...(told === 0 ? {} : { told }),
+    cannotRun,
+    more: !isComplete,
+    upTo,
+    ...(missing.length > 0 && { missing }),
+    ...(!isComplete && { left: chosen.length - done - cannotRun - missing.length }),
+  };
 }
 
-function noSuchLetter(id: number): MaceKenError {
+export function noSuchLetter(id: number | string): MaceKenError {
   return new MaceKenError("MK_USAGE", `there is no dead letter ${id}`, {
     remedy:
       "`maceken dead ls DIR` shows the letters and their IDs; one that ran again or was dropped is no longer there.",
@@ -200,6 +224,7 @@ export function describeLetter(id: number, letter: DeadLetter, whole: boolean): 
     at: new Date(at).toISOString(),
     ...(peer === undefined ? {} : { peer }),
     attempts,
+    ...(letter.code !== undefined && { code: letter.code }),
     ...(caller === undefined ? {} : { caller }),
   };
   if (input.kind === "undelivered") {

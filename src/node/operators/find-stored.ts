@@ -34,6 +34,8 @@ interface StoredOutbox {
 }
 
 const recentTurns = 1_000;
+/** So many of them are searched however long it takes. */
+const newestTurns = 100;
 /** The searches of sleeping keys, of messages and of turns may each take this long. */
 const timeoutMs = 3_000;
 
@@ -140,20 +142,37 @@ export function findStored(
     if (count > 0) hits.gaps.push(`${count} messages for ${outbox.peer} wait on the disk, and were not searched.`);
   }
   if (!withTurns) return hits;
-  const found: Hit[] = [];
-  const turnsEndMs = performance.now() + timeoutMs;
-  for (const turn of describeTurns(disk, directory, manifest, Math.max(1, durable - recentTurns + 1)).turns) {
-    if (turn.turn > durable) break;
-    if (performance.now() > turnsEndMs) {
-      hits.gaps.push(`Turns from ${turn.turn} on were not searched, because it takes too long.`);
-      break;
+  findInTurns(
+    (first) => describeTurns(disk, directory, manifest, first, { upTo: durable }).turns,
+    durable,
+    matches,
+    hits,
+  );
+  return hits;
+}
+
+/** A log can only be read forwards. If that takes too long, the search skips to the newest turns, which matter most. */
+export function findInTurns(
+  turnsFrom: (first: number) => Iterable<TurnDescription>,
+  last: number,
+  matches: Matches,
+  hits: Hits,
+  maxMs = timeoutMs,
+): void {
+  const endMs = performance.now() + maxMs;
+  const firstOfNewest = last - newestTurns + 1;
+  function* turns(): Iterable<TurnDescription> {
+    for (const turn of turnsFrom(Math.max(1, last - recentTurns + 1))) {
+      if (turn.turn < firstOfNewest && performance.now() > endMs) {
+        hits.gaps.push(`Turns ${turn.turn} to ${firstOfNewest - 1} were not searched, because it takes too long.`);
+        return yield* turnsFrom(firstOfNewest);
+      }
+      yield turn;
     }
-    const hit = turnHit(turn, matches);
-    if (hit !== undefined) found.push(hit);
   }
+  const found = Array.from(turns(), (turn) => turnHit(turn, matches)).filter((hit) => hit !== undefined);
   for (const hit of found.slice(-maxPerKind)) hits.add(hit);
   if (found.length > maxPerKind) hits.haveMore("turn");
-  return hits;
 }
 
 function searchBlock(
@@ -171,9 +190,11 @@ function searchBlock(
   }
 }
 
-/** A turn is searched as `maceken log` prints it, without the numbers of calls. Undefined if it does not match. */
+const internalNumbers = /\b(?:call|dead letter|State \{ (?:call|id):) \d+|^\(node\)\.\w+\[\d+\]/g;
+
+/** A turn is searched as `maceken log` prints it, without the numbers of calls, timers and letters. Undefined if it does not match. */
 function turnHit({ turn, atMs, input, changes, kept, sent }: TurnDescription, matches: Matches): Hit | undefined {
-  const isMeant = (line: string): boolean => matches(line.replace(/\bcall \d+/g, ""));
+  const isMeant = (line: string): boolean => matches(line.replace(internalNumbers, ""));
   const lines = [...changes, ...kept].map(({ text }) => text).concat(sent.map(({ to, text }) => `-> ${to}: ${text}`));
   const about = lines.filter(isMeant);
   if (about.length === 0 && !isMeant(input)) return undefined;

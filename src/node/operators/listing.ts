@@ -11,6 +11,7 @@ import {
   type CheckedArgs,
   type Check,
   exactly,
+  naturalNumber,
   optional,
   type PartAnswer,
   type NodeReader,
@@ -18,6 +19,8 @@ import {
   text,
 } from "./command-row.ts";
 import { inSlices } from "../process/slices.ts";
+import { type WorkFilter, WorkMatcher } from "../../observe/state/work-filter.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 
 export type EntryId = number | string;
 
@@ -29,6 +32,8 @@ export type Page<Field extends string, Report> = { readonly [K in Field]: readon
   readonly more: boolean;
   /** Given if sleeping keys are left to be read. */
   readonly sleepers?: SleeperCursor;
+  /** Confirms the argument `filter`, which releases before 0.8.0 ignore. */
+  readonly isFiltered?: true;
 };
 
 export interface SleeperCursor {
@@ -42,10 +47,29 @@ export interface SleeperCursor {
 /** The arguments of a listing that has `sleeping`. `awake` leaves the sleeping keys out. */
 export const sleeperArguments = { afterKey: optional(text), awake: optional(exactly(true)) };
 
+const filterChecks: Readonly<Record<string, Check<unknown>>> = {
+  service: text,
+  method: text,
+  code: text,
+  name: text,
+  olderThanMs: naturalNumber,
+};
+
+/** A filter with these conditions. Any other condition is refused, because ignoring it would choose too much. */
+export function filterBy(...names: (keyof WorkFilter)[]): Check<WorkFilter | undefined> {
+  const isValid = ([name, value]: [string, unknown]): boolean =>
+    value === undefined || (names.includes(name as never) && filterChecks[name]!.accepts(value));
+  return optional({
+    accepts: (value): value is WorkFilter =>
+      typeof value === "object" && value !== null && Object.entries(value).every(isValid),
+  });
+}
+
 export interface SleeperListing<Report> {
   /** Only keys that have work of one of these sorts have entries, so the others are not decoded. */
   readonly sorts: readonly WorkSort[];
-  reports(key: KeyContent): readonly Report[];
+  /** `matcher` is given in a listing by filter. */
+  reports(key: KeyContent, matcher: WorkMatcher | undefined): readonly Report[];
 }
 
 const maxSleeperEntries = 1_000;
@@ -62,6 +86,8 @@ export interface ListingSpec<Field extends string, C, Entry, Report, Extra> {
   entries(node: NodeReader, args: CheckedArgs<C>): Iterable<Entry | undefined>;
   /** Returns the `id` of the entry's report, or undefined to leave the entry out. */
   idOf(entry: Entry, node: NodeReader, args: CheckedArgs<C>): EntryId | undefined;
+  /** Only in a listing that has the argument `filter`. */
+  matches?(entry: Entry, matcher: WorkMatcher, state: NodeState): boolean;
   /** Returns undefined if the entry has ended since the scan saw it. */
   report(entry: Entry, node: NodeReader, args: CheckedArgs<C>): Report | undefined;
   readonly sleeping?: SleeperListing<Report>;
@@ -86,11 +112,14 @@ export function listing<
     const { after, afterKey, awake } = args as { readonly after?: EntryId } & CheckedArgs<typeof sleeperArguments>;
     const { state, keys } = node.kernel;
     const sleeping = awake || !keys.asleep.mayHaveWork(spec.sleeping?.sorts ?? []) ? undefined : spec.sleeping;
+    const { filter } = args as { readonly filter?: WorkFilter };
+    const matcher = spec.matches && filter && new WorkMatcher(node.kernel, filter);
     const lowest = new FirstItems<readonly [EntryId, Entry]>(maxEntries, ([a], [b]) => compareIds(a, b));
     const visit = (entry: Entry | undefined): void => {
       if (entry === undefined) return;
       const id = spec.idOf(entry, node, args);
-      if (id !== undefined && (after === undefined || id > after)) lowest.add([id, entry]);
+      if (id === undefined || (after !== undefined && id <= after)) return;
+      if (matcher === undefined || spec.matches!(entry, matcher, state)) lowest.add([id, entry]);
     };
     const table = afterKey === undefined ? spec.entries(node, args) : [];
     if (yieldsToTurns) await inSlices(table, visit);
@@ -110,12 +139,13 @@ export function listing<
     if (state.sleep !== undefined) await inSlices(entries, addReport);
     else for (const entry of entries) addReport(entry);
     const more = lowest.count > maxEntries || leftCount > 0;
-    const sleepers = more ? undefined : sleeping && (await addSleepers(node, sleeping, afterKey, reports));
+    const sleepers = more ? undefined : sleeping && (await addSleepers(node, sleeping, matcher, afterKey, reports));
     const count = yieldsToTurns || sleeping !== undefined ? undefined : lowest.count;
     return {
       [field]: reports,
       more,
       ...(sleepers && { sleepers }),
+      ...(matcher && { isFiltered: true }),
       ...(afterKey === undefined && spec.extra?.(node, count)),
     } as Answer;
   }
@@ -135,6 +165,7 @@ export function listing<
 async function addSleepers<Report>(
   { kernel, limits }: NodeReader,
   sleeping: SleeperListing<Report>,
+  matcher: WorkMatcher | undefined,
   after: string | undefined,
   reports: Report[],
 ): Promise<SleeperCursor | undefined> {
@@ -146,7 +177,8 @@ async function addSleepers<Report>(
     kernel.keys.asleep.after(after ?? ""),
     (sleeper) => {
       count++;
-      if (sleeper.hasWork(sleeping.sorts)) for (const report of sleeping.reports(sleeper.read())) reports.push(report);
+      if (matcher?.matchesService(sleeper.name) !== false && sleeper.hasWork(sleeping.sorts))
+        for (const report of sleeping.reports(sleeper.read(), matcher)) reports.push(report);
       if (reports.length < maxEntries && performance.now() < endMs) return true;
       cursor = { afterKey: sleeper.name, count, total: kernel.keys.asleep.count() };
       return false;

@@ -11,6 +11,7 @@ import { isPauseOfLane } from "../../turn/state/node-state.ts";
 import type { MissingThread } from "../watching/missing-threads.ts";
 import type { MergedNode, PartAnswer, NodeReader } from "./command-row.ts";
 import { mergeMismatches, type MismatchReport, mismatchReports } from "./mismatch-reports.ts";
+import { UnawaitedCalls } from "./unawaited-calls.ts";
 
 /** The fields of the answer that code reads; the others are only printed. A stopped node or an older one lacks some. */
 export interface NodeStatus extends Partial<PartView>, KeyFigures {
@@ -31,15 +32,22 @@ export interface NodeStatus extends Partial<PartView>, KeyFigures {
   readonly mismatches?: readonly MismatchReport[];
   readonly pid?: number;
   readonly uptimeMs?: number;
+  /** Absent until the first search of a large heap has ended. */
+  unawaitedCalls?: number;
   parentPid?: number;
   address?: { readonly listen?: unknown };
   key?: string;
   incarnation?: string;
 }
 
-export async function statusOf({ kernel, process }: NodeReader): Promise<NodeStatus> {
+/** A part that takes much longer would be reported as silent. */
+const countCallsMs = 500;
+
+/** `countsCalls` adds `unawaitedCalls`, for which the heap may have to be searched. */
+export async function statusOf({ kernel, process }: NodeReader, countsCalls = false): Promise<NodeStatus> {
+  const unawaitedCalls = countsCalls ? await UnawaitedCalls.of(kernel).countNow(process && countCallsMs) : undefined;
   const mismatches = await mismatchReports(kernel);
-  const figures = { ...storedFigures(kernel), ...(mismatches.length === 0 ? {} : { mismatches }) };
+  const figures = { ...storedFigures(kernel, unawaitedCalls), ...(mismatches.length === 0 ? {} : { mismatches }) };
   if (process === undefined) return figures;
   return { ...figures, ...peersInTrouble(kernel), ...process.status?.() };
 }
@@ -61,6 +69,7 @@ export function mergeStatus(
     ...keyFigureRules,
   };
   const { part: _, missingParts: __, seesOtherVersion: ___, ...totals } = merged<NodeStatus>(all, rules);
+  if (all.some(({ unawaitedCalls }) => unawaitedCalls === undefined)) delete totals.unawaitedCalls;
   const ofPart0 = answers.find(({ part }) => part === 0)?.answer;
   // Scripts wait for this field after a start, so it is there only when one parent has all parts.
   const parentPid = ofPart0?.parentPid;
@@ -79,7 +88,7 @@ export function mergeStatus(
   return totals;
 }
 
-function storedFigures(kernel: KernelView): object {
+function storedFigures(kernel: KernelView, unawaitedCalls: number | undefined): object {
   const { state, channels } = kernel;
   const idempotency = countIdempotencyKeys(state);
   const totals = kernel.keys.totals();
@@ -102,6 +111,7 @@ function storedFigures(kernel: KernelView): object {
     timers: totals.timers,
     waitingCalls: totals.calls,
     suspendedCalls: totals.suspended,
+    ...(unawaitedCalls !== undefined && { unawaitedCalls }),
     deferred: state.deferred.size,
     effects: totals.effects,
     ...throttlingOf(kernel),

@@ -73,13 +73,19 @@ export class LazyHttp {
   async #load(): Promise<NodeHttp> {
     const { app, kernel, figures, dashboard, log, ...options } = this.#options;
     const { part } = kernel.options;
-    const [{ NodeHttp }, { metricsContentType: contentType, metricsOf }, { programMetrics }, forParts] =
-      await Promise.all([
-        import("../server/node-http.ts"),
-        import("../../observe/state/metrics.ts"),
-        import("../../observe/state/program-metrics.ts"),
-        part && import("../operators/whole-node.ts"),
-      ]);
+    const [
+      { NodeHttp },
+      { metricsContentType: contentType, metricsOf },
+      { programMetrics },
+      { UnawaitedCalls },
+      forParts,
+    ] = await Promise.all([
+      import("../server/node-http.ts"),
+      import("../../observe/state/metrics.ts"),
+      import("../../observe/state/program-metrics.ts"),
+      import("../operators/unawaited-calls.ts"),
+      part && import("../operators/whole-node.ts"),
+    ]);
     const note = rareNotes(options.onNote ?? (() => {}));
     const loadDashboard =
       dashboard &&
@@ -89,8 +95,10 @@ export class LazyHttp {
       );
     const program = (): ProgramMetric[] => (!kernel.hasState ? [] : programMetrics(app, kernel, note, options.onNote));
     const answers = { ok: 0, refused: 0, unavailable: 0, failed: 0 };
+    const unawaitedCalls = (): number | undefined => UnawaitedCalls.of(kernel).count();
     const own = {
-      metrics: () => metricsOf(kernel, { ...figures(), answers, live: http.liveFigures, program: program() }),
+      metrics: () =>
+        metricsOf(kernel, { ...figures(), answers, unawaitedCalls, live: http.liveFigures, program: program() }),
       ask: async (question: unknown): Promise<string> => {
         if (loadDashboard === undefined) throw new MaceKenError("MK_HTTP_NOT_FOUND", "this node has no dashboard");
         return (this.#dashboard ?? (await this.#openDashboard(loadDashboard))).answer(question);

@@ -69,6 +69,8 @@ export interface ViewBounds {
 }
 
 export const defaultBounds: ViewBounds = { depth: 4, items: 20, stringUnits: 1000, total: 10_000 };
+/** For the arguments of an effect or a message in JSON. */
+export const argumentBounds: ViewBounds = { depth: 20, items: 200, stringUnits: 1000, total: 1_000 };
 /** The maximum depth of a view, which is built by recursion. */
 export const deepest = 500;
 const hexBytes = 32;

@@ -140,8 +140,8 @@ export class PatchDescriber implements LoaderWatch {
     const changed = [...this.#before];
     this.changed = new Map();
     // Paths are updated first, so that a new object is described by its current path.
-    for (const object of this.#made) eachChild(object, (step, child) => this.paths.note(object, step, child));
     for (const [object] of changed) this.#noteChildren(object);
+    for (const object of this.#made) eachChild(object, (step, child) => this.paths.note(object, step, child));
     const changes: Change[] = [];
     for (const [object, before] of changed) {
       const entries = this.#entries.get(object);

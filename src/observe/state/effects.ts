@@ -8,6 +8,7 @@ import { runOf } from "../../kernel/contract/crash-note.ts";
 import type { EffectProgress } from "../../kernel/kernel-view.ts";
 import { formatName, topOfName } from "../../base/service-key.ts";
 import { formatValueList } from "../format/print-view.ts";
+import { argumentBounds, type View, viewOf } from "../format/view.ts";
 import { triesOf, effectOf, summarizeLetter } from "../../turn/work/letter-view.ts";
 
 export interface EffectReport {
@@ -15,6 +16,8 @@ export interface EffectReport {
   readonly effect: string;
   /** `sendMail("ann")` */
   readonly what: string;
+  /** The arguments, which are shortened only if they are very large. */
+  readonly args?: View;
   /** The service that asked for it; null for an effect of an earlier version of maceken. */
   readonly service: string | null;
   readonly state: "waits" | "runs" | "failed";
@@ -26,6 +29,8 @@ export interface EffectReport {
   readonly key: string;
   /** Includes the tries during which the process ended. Null if the node is not running and there were no such tries. */
   readonly tries: number | null;
+  /** Given if the effect is older than the process: the restart, before which it may have had further tries. */
+  readonly triesSince?: string;
   /** When the next try is due; absent if it runs, has failed, or only waits for others of its kind. */
   readonly nextTry?: string;
   /** The error of the effect, or of its last try. */
@@ -95,7 +100,7 @@ export function* effectsByStep({ effects, dead }: NodeState): Iterable<FoundEffe
 /** What is known of a node's effects: its state, and how often each has ended the process. */
 export interface EffectTables {
   readonly state: NodeState;
-  readonly ledger: { readonly deaths: ReadonlyMap<string, number> };
+  readonly ledger: { readonly deaths: ReadonlyMap<string, number>; readonly beganAt: number };
 }
 
 /** `progress` is undefined if the node is not running, or has not tried the effect yet. */
@@ -109,6 +114,7 @@ export function effectReport(
     id,
     effect: name,
     what: `${name}(${formatValueList(args)})`,
+    args: viewOf(args, argumentBounds),
     service,
     since: at === undefined ? null : new Date(at).toISOString(),
     key: givenKey,
@@ -141,6 +147,7 @@ export function effectReport(
     state: isRunning ? "runs" : "waits",
     ...(state.paused?.has(name) === true || isPausedFor(state, name, topOfName(service ?? "")) ? { paused: true } : {}),
     tries: ended === 0 ? tries : ended + (tries ?? 0),
+    ...(tries !== null && (at ?? 0) < ledger.beganAt && { triesSince: new Date(ledger.beganAt).toISOString() }),
     ...(nextTryAt === undefined ? {} : { nextTry: new Date(nextTryAt).toISOString() }),
     ...(error === undefined ? {} : { error }),
     ...(calls.length === 0 ? {} : { stack: calls }),

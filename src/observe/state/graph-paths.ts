@@ -1,27 +1,37 @@
 /**
  * Finds the paths of objects in a graph that changes: `auction.lots["x"].bids[0]`, `bank.#secret`. For each object it
- * remembers one parent that refers to it, and checks that link when the path is requested. Iterative everywhere, because a
- * graph may be a chain of a million objects.
+ * remembers a few parents that refer to it, and checks those links when the path is requested. A path through the fields
+ * of a service wins over one through a call or a timer. Iterative everywhere, because a graph may be a chain of a million
+ * objects.
  */
 import { isDense } from "../../codec/built-in.ts";
 import { fieldText } from "../format/field-text.ts";
 import { classNameOf, fieldsOf, isArrayKey, keyText } from "../format/view.ts";
+import { DurablePromise } from "../../async/durable-promise.ts";
+import { isFrame } from "../../async/suspended-calls.ts";
+import { DeferredState, NodeState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 
 /** A link from a container to a child: a field, a key or index, or an item of a Set. */
 export type GraphStep =
   | { readonly kind: "field"; readonly key: string }
   | { readonly kind: "key" | "keyOf" | "index" | "item"; readonly key: unknown };
 
-interface Visit {
+interface Link {
   readonly container: object;
   readonly step: GraphStep;
 }
 
 /** Longer paths are cut at their beginning. */
 const maxSteps = 24;
+/** The search for a path gives up after this many objects. */
+const maxSearched = 500;
+/** An object with twice as many links is cut back to this number. */
+const keptLinks = 4;
+
+const internalClasses = [NodeState, DurablePromise, ReplyState, DeferredState, TimerState];
 
 export class GraphPaths {
-  readonly #visits = new Map<object, Visit>();
+  readonly #links = new Map<object, Link[]>();
   readonly #names = new Map<object, string>();
   readonly #allNames = new Set<string>();
 
@@ -33,7 +43,7 @@ export class GraphPaths {
 
   /** Releases an object that has left the graph for good. `hasName` still knows its name. */
   forget(object: object): void {
-    this.#visits.delete(object);
+    this.#links.delete(object);
     this.#names.delete(object);
   }
 
@@ -48,36 +58,33 @@ export class GraphPaths {
     for (let at = 0; at < queue.length; at++) {
       const container = queue[at]!;
       eachChild(container, (step, child) => {
+        this.note(container, step, child);
         if (seen.has(child)) return;
         seen.add(child);
-        this.note(container, step, child);
         queue.push(child);
       });
     }
   }
 
-  /** Remembers this link to `child`, unless a known link still leads to a named object. */
+  /** Remembers this link to `child`. */
   note(container: object, step: GraphStep, child: unknown): void {
-    if (typeof child !== "object" || child === null) return;
-    const known = this.#visits.get(child);
-    if (known === undefined || !this.#isAnchored(child)) this.#visits.set(child, { container, step });
+    if (typeof child !== "object" || child === null || this.#names.has(child)) return;
+    const link = { container, step };
+    const links = this.#links.get(child);
+    if (links === undefined) return void this.#links.set(child, [link]);
+    if (
+      links.some((each) => each.container === container && each.step.kind === step.kind && each.step.key === step.key)
+    )
+      return;
+    if (links.length < 2 * keptLinks) links.push(link);
+    else this.#links.set(child, [...this.#bestLinks(child, links), link]);
   }
 
-  /**
-   * Whether the known links lead from the object to a named one. After `maxSteps` steps without a cycle, they are
-   * assumed to.
-   */
-  #isAnchored(object: object): boolean {
-    const passed: object[] = [];
-    let at = object;
-    while (passed.length < maxSteps) {
-      if (this.#names.has(at)) return true;
-      const visit = this.#visits.get(at);
-      if (visit === undefined || passed.includes(at) || !isAt(visit, at)) return false;
-      passed.push(at);
-      at = visit.container;
-    }
-    return true;
+  /** Objects that have become garbage still refer to their children, so links from a service's data come first. */
+  #bestLinks(child: object, links: readonly Link[]): Link[] {
+    const valid = links.filter((link) => isAt(link, child));
+    const fromData = valid.filter(({ container }) => !isInternal(container) && this.#search(container, false).name);
+    return [...new Set([...fromData, ...valid.reverse()])].slice(0, keptLinks);
   }
 
   /** The path of an object. It begins with a class in parentheses if the known links do not lead to a named object. */
@@ -87,21 +94,41 @@ export class GraphPaths {
 
   /** The path of an object, and the name with which it begins. Names may contain dots, so the path alone does not tell. */
   locate(object: object): { readonly path: string; readonly name?: string } {
-    const steps: string[] = [];
-    const passed: object[] = [];
-    let at = object;
-    for (;;) {
-      const name = this.#names.get(at);
-      if (name !== undefined) return { path: name + steps.reverse().join(""), name };
-      const visit = this.#visits.get(at);
-      passed.push(at);
-      if (visit === undefined || passed.includes(visit.container) || !isAt(visit, at))
-        return { path: `(${classNameOf(at) ?? "object"})${steps.reverse().join("")}` };
-      if (steps.length === maxSteps) return { path: `…${steps.reverse().join("")}` };
-      steps.push(stepText(visit.step));
-      at = visit.container;
-    }
+    const inData = this.#search(object, false);
+    const { name, links } = inData.name === undefined ? this.#search(object, true) : inData;
+    const steps = links.slice(0, maxSteps).map(({ step }) => stepText(step));
+    const top = links.at(-1)?.container ?? object;
+    const start = links.length > maxSteps ? "…" : (name ?? `(${classNameOf(top) ?? "object"})`);
+    return { path: start + steps.reverse().join(""), ...(name !== undefined && { name }) };
   }
+
+  /** Searches depth first for the links from an object up to a named one. If there is none, it returns the first dead end. */
+  #search(object: object, passesInternals: boolean): { readonly name?: string; readonly links: readonly Link[] } {
+    const links: Link[] = [];
+    const seen = new Set([object]);
+    let deadEnd: Link[] | undefined;
+    while (seen.size < maxSearched) {
+      const at = links.at(-1)?.container ?? object;
+      const name = this.#names.get(at);
+      if (name !== undefined) return { name, links };
+      const isOpen = (link: Link): boolean =>
+        !seen.has(link.container) && (passesInternals || !isInternal(link.container)) && isAt(link, at);
+      const next = this.#links.get(at)?.find(isOpen);
+      if (next !== undefined) {
+        seen.add(next.container);
+        links.push(next);
+        continue;
+      }
+      deadEnd ??= links.slice();
+      if (links.pop() === undefined) break;
+    }
+    return { links: deadEnd ?? links };
+  }
+}
+
+/** Whether this is one of the objects in which the node keeps its work. */
+export function isInternal(object: object): boolean {
+  return internalClasses.some((type) => object instanceof type) || isFrame(object);
 }
 
 export function stepText(step: GraphStep): string {
@@ -150,7 +177,7 @@ export function eachChild(container: object, visit: (step: GraphStep, child: obj
     else give("field", name, value);
 }
 
-function isAt({ container, step }: Visit, child: object): boolean {
+function isAt({ container, step }: Link, child: object): boolean {
   switch (step.kind) {
     case "index":
       return (container as unknown[])[step.key as number] === child;
@@ -162,6 +189,7 @@ function isAt({ container, step }: Visit, child: object): boolean {
       return Set.prototype.has.call(container as Set<unknown>, child);
     default:
       if (ArrayBuffer.isView(container)) return container.buffer === child;
+      if (Object.getOwnPropertyDescriptor(container, step.key)?.value === child) return true;
       return fieldsOf(container).some(([name, value]) => name === step.key && value === child);
   }
 }

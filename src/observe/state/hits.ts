@@ -91,12 +91,14 @@ export function callHit({
   id,
   what,
   service,
-  since,
+  since: beganAt,
+  waitingSince,
   waitsFor,
   join,
   functions,
 }: SuspendedCallReport<number | string>): Hit {
   const sources = waitText(waitsFor, join);
+  const since = waitingSince ?? beganAt;
   const frames = functions.map(({ function: title, file, line, locals }) => {
     const values = Object.entries(locals).map(([name, value]) => `${name}=${value}`);
     return [`at ${title}`, ...values, ...(file === "" ? [] : [`(${file}:${line})`])].join(" ");

@@ -6,6 +6,9 @@ import { storedNamesOf } from "../format/typed-keys.ts";
 import { type FirstOf, pendingInTables, pendingOf, type PendingReport, suspendedText } from "./pending.ts";
 import { suspendedCallReport, type SuspendedCallReport } from "./suspended.ts";
 import { soonestTimers, type TimerReport } from "./timers.ts";
+import { longTokenOf } from "../../keys/sleep/sleeper-operations.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { serviceOfWaiting, type WorkMatcher } from "./work-filter.ts";
 
 /** The sorts of work that are reported as suspended calls. */
 export const callSorts: readonly WorkSort[] = ["handler", "unawaitedCall"];
@@ -17,8 +20,14 @@ const headersPerCopy = 10;
 export const callIdSeparator = "@";
 
 /** The IDs of the calls are `NAME@TOKEN`, and stay valid when the key wakes or falls asleep. */
-export function callReportsOfKey(key: KeyContent): SuspendedCallReport<string>[] {
-  return key.calls().map(({ token, waiting }) => reportWithToken(key, waiting, token));
+export function callReportsOfKey(key: KeyContent, matcher?: WorkMatcher): SuspendedCallReport<string>[] {
+  return key
+    .calls()
+    .filter(({ waiting }) => matcher?.matchesCall(waiting, key.state) !== false)
+    .map(({ token, waiting }) => ({
+      ...reportWithToken(key, waiting, token),
+      ...(matcher && idInKeyOf(waiting, key.state)),
+    }));
 }
 
 /** Like `callReportsOfKey`, for one of the key's calls. */
@@ -31,10 +40,16 @@ function reportWithToken(key: KeyContent, waiting: WaitingCall, token: string): 
   return { ...suspendedCallReport(waiting, key.state), id: key.name + callIdSeparator + token };
 }
 
+/** The field `idInKey` for the report of a call. A call of a named service has none. */
+export function idInKeyOf(waiting: WaitingCall, state: NodeState): { idInKey?: string } {
+  const name = serviceOfWaiting(waiting, state);
+  return name !== undefined && state.keyed?.has(name) ? { idInKey: name + callIdSeparator + longTokenOf(waiting) } : {};
+}
+
 export interface CallOfKey {
-  readonly name: string;
+  readonly key: KeyContent;
   readonly token: string;
-  readonly report: SuspendedCallReport<string>;
+  readonly waiting: WaitingCall;
 }
 
 /** `id` is `KEY@TOKEN`, with the key as it is stored or printed. */
@@ -44,7 +59,7 @@ export function findCallById(keys: KeyView, id: string): CallOfKey | undefined {
   for (const name of at < 0 ? [] : storedNamesOf(id.slice(0, at), keys.kinds)) {
     const key = keys.read(name);
     const waiting = key?.findCall(token);
-    if (waiting !== undefined) return { name, token, report: reportWithToken(key!, waiting, token) };
+    if (waiting !== undefined) return { key: key!, token, waiting };
   }
   return undefined;
 }

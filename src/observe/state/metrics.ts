@@ -32,6 +32,8 @@ export interface DriverFigures {
   /** On a standby: the age of its state (replication lag). A standby reports no other figures of the node. */
   readonly standbyAgeMs?: number | undefined;
   readonly unanswered: number;
+  /** Returns undefined until they have been counted. */
+  readonly unawaitedCalls?: () => number | undefined;
   /** See `Driver.waits`. */
   readonly waits?: () => readonly InputWait[];
   /** How long clients waited for the hand-over to this process, if there was one. */
@@ -176,6 +178,11 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
     "suspended_calls",
     "Handlers that are suspended at an await. Calls that no code awaits are not counted.",
     kernel.hasState ? kernel.keys.totals().suspended : 0,
+  );
+  gauge(
+    "unawaited_calls",
+    "Suspended calls that no code awaits, such as jobs started with void. In a large heap, the count lags.",
+    kernel.hasState ? (driver.unawaitedCalls?.() ?? []) : 0,
   );
   gauge(
     "deferred_messages",

@@ -8,7 +8,8 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import type { KeyContent } from "../../keys/view/key-view.ts";
 import { fieldText } from "../format/field-text.ts";
 import { brief, printView } from "../format/print-view.ts";
-import { keyText, containerContents, viewOf, type ContainerContents } from "../format/view.ts";
+import { isInternal } from "./graph-paths.ts";
+import { classNameOf, keyText, containerContents, viewOf, type ContainerContents } from "../format/view.ts";
 import type { Matches } from "../format/word-match.ts";
 import { performance } from "node:perf_hooks";
 
@@ -31,6 +32,9 @@ interface Visit {
   readonly service: string;
 }
 
+/** The fields of replies, promises and timers that have data of the program. */
+const dataFields: ReadonlySet<unknown> = new Set(["outcome", "value", "args"]);
+
 /** Returns the first `max` paths whose key or value matches, and whether there are more. */
 export function searchState(
   state: Pick<NodeState, "services" | "keyed">,
@@ -51,8 +55,10 @@ export function searchState(
   }
   for (let at = 0; at < queue.length && found.length <= max; at++) {
     const visit = queue[at]!;
+    const isOfNode = isInternal(visit.value);
     for (const [key, value] of containerContents(visit.value).each()) {
       if (found.length > max) break;
+      if (isOfNode && !dataFields.has(key)) continue;
       const name = typeof key === "object" ? key.key : key;
       // The index of an array item is not searched.
       const isNamed = typeof key !== "number" && matches(name);
@@ -103,7 +109,11 @@ function pathOf(visit: Visit): string {
   return steps.reverse().join("");
 }
 
+function formatObject(object: object): string | undefined {
+  return isInternal(object) ? `[${classNameOf(object)}]` : undefined;
+}
+
 function shortly(value: unknown): string {
-  const text = printView(viewOf(value, { ...brief, items: 10 }), "", Infinity);
+  const text = printView(viewOf(value, { ...brief, items: 10, formatObject }), "", Infinity);
   return text.length > 200 ? `${text.slice(0, 200)}…` : text;
 }

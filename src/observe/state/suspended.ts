@@ -8,12 +8,13 @@ import type { DurablePromise } from "../../async/durable-promise.ts";
 import { describeFrame, framesBelow } from "../../async/suspended-calls.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
-import { EventState, ReplyState, TimerState, type NodeState } from "../../turn/state/node-state.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
 import { waitingCalls, type WaitingCall } from "../../turn/state/waiting-calls.ts";
 import { callTitle, type JoinProgress, waitText } from "../format/phrase.ts";
 import { formatValue } from "../format/print-view.ts";
 import { firstItems } from "../../base/first-items.ts";
 import { serviceOfCall } from "../../turn/work/key-of-work.ts";
+import { oldestWaitAt, presentWaits } from "./waits.ts";
 
 export interface SuspendedFunctionReport {
   /** `Bank.transfer` */
@@ -31,7 +32,14 @@ export interface SuspendedCallReport<Id = number> {
   readonly what: string;
   /** Given for a call that nobody awaits, if it belongs to a keyed service: the stored name of that service. */
   readonly service?: string;
+  /** When the handler was first suspended; null for a call that nobody awaits. */
   readonly since: string | null;
+  /** When the oldest present wait began. Releases before 0.8.0 do not send it, and the waits that they stored have null. */
+  readonly waitingSince?: string | null;
+  /** The first of the present waits, each with its beginning. */
+  readonly waits?: readonly { readonly for: string; readonly since: string | null }[];
+  /** Only in a listing by filter: an ID that stays valid when the key wakes or falls asleep, until the call goes on. */
+  readonly idInKey?: string;
   /** `reply of north/depot.move`, `until 2026-01-01T00:00:00.000Z`, `an operator …` for a held call that has failed */
   readonly waitsFor: readonly string[];
   /** Given if the call awaits a join, such as `Promise.all`, of more operands than a person would read. */
@@ -66,12 +74,15 @@ export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeS
   const join = largeJoinOf(promise, frames);
   const owner = call === undefined && state.keyed !== undefined ? serviceOfCall(state, promise) : undefined;
   const service = owner && nameOfService(state, owner);
+  const waits = [...presentWaits({ promise, call }, state)];
   return {
     id: idOf(promise),
     what: call?.what ?? "",
     ...(service !== undefined && { service }),
-    since: call === undefined ? null : new Date(call.since).toISOString(),
-    waitsFor: sourcesOfCall(promise, frames, state).slice(0, maxPerCall),
+    since: timeText(call?.since),
+    waitingSince: timeText(oldestWaitAt(waits)),
+    waitsFor: firstFew(new Set(waits.map(({ text }) => text))),
+    waits: firstFew(waits).map(({ text, at }) => ({ for: text, since: timeText(at) })),
     ...(join !== undefined && { join }),
     functions: frames.map((frame) => {
       const { title, file, line, locals } = describeFrame(frame);
@@ -85,24 +96,16 @@ export function suspendedCallReport({ promise, call }: WaitingCall, state: NodeS
   };
 }
 
+function timeText(at: number | undefined): string | null {
+  return at === undefined ? null : new Date(at).toISOString();
+}
+
 function largeJoinOf(promise: DurablePromise, frames: readonly CallFrame[]): JoinProgress | undefined {
   for (const awaited of [promise, ...frames.map(({ $awaits }) => $awaits)]) {
     const { parts = [], left = 0 } = (awaited?.source ?? {}) as { parts?: readonly unknown[]; left?: number };
     if (parts.length > maxNamedOperands) return { left, all: parts.length };
   }
   return undefined;
-}
-
-/** Whether the call waits for an answer or an event, and not only for a timer. */
-export function waitsForOthers({ promise }: Pick<WaitingCall, "promise">, state: NodeState): boolean {
-  return sourcesOfCall(promise, firstFew(framesBelow(promise)), state).some(
-    (source) => source !== waitsForOperator && !source.startsWith("until "),
-  );
-}
-
-/** The call's own promise is included, because a handler that has returned a promise has no frames left. */
-function sourcesOfCall(promise: DurablePromise, frames: readonly CallFrame[], state: NodeState): string[] {
-  return [...new Set([promise, ...frames.map(({ $awaits }) => $awaits)].flatMap((each) => sourcesOf(each, state)))];
 }
 
 function firstFew<T>(items: Iterable<T>): T[] {
@@ -114,41 +117,13 @@ function firstFew<T>(items: Iterable<T>): T[] {
   return first;
 }
 
-/** A call is *held* if the code after its `await` has failed. It then waits until an operator retries or drops it. */
-const waitsForOperator = "an operator, because it has failed (see maceken dead ls)";
-
-/** Whether the reply or timer has already been consumed, which means that the call is held after a failure. */
-function hasCome(source: object | null | undefined, { calls, timers }: NodeState): boolean {
-  if (source instanceof TimerState) return !timers.has(source.id);
-  return source instanceof ReplyState && source.claimed && !calls.has(source.call);
-}
-
-/** The replies and timers that a promise waits for, directly or through the promises it is made of. */
-function sourcesOf(awaited: DurablePromise | null, state: NodeState): string[] {
-  const found: string[] = [];
-  const seen = new Set([awaited]);
-  for (const promise of seen) {
-    const source = promise?.source;
-    if (source instanceof EventState) found.push(source.what);
-    else if (hasCome(source, state)) found.push(waitsForOperator);
-    else if (source instanceof ReplyState) found.push(`reply of ${source.what}`);
-    else if (source instanceof TimerState) found.push(`until ${new Date(source.dueAt).toISOString()}`);
-    else if (source !== null && source !== undefined && !Object.hasOwn(source, "$at")) {
-      for (const child of "waiters" in source
-        ? [source as DurablePromise]
-        : ((source as { parts?: DurablePromise[] }).parts ?? []))
-        seen.add(child);
-    }
-  }
-  return found;
-}
-
 /** `12  bank.transfer, since …, waits for reply of north/depot.move`, and a line for each function. */
 export function suspendedCallText({
   id,
   what,
   service,
   since,
+  waitingSince = null,
   waitsFor,
   join,
   functions,
@@ -162,6 +137,7 @@ export function suspendedCallText({
   });
   const sources = waitText(waitsFor, join);
   const waits = sources.startsWith("until ") ? `waits ${sources}` : `waits for ${sources}`;
-  const head = `${id}  ${callTitle(what, service)}${since === null ? "" : `, since ${since}`}, ${waits}`;
+  const later = waitingSince === null || waitingSince === since ? "" : ` (since ${waitingSince})`;
+  const head = `${id}  ${callTitle(what, service)}${since === null ? "" : `, since ${since}`}, ${waits}${later}`;
   return [head, ...lines].map((line) => `${visibleLine(line)}\n`).join("");
 }

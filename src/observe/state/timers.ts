@@ -17,6 +17,8 @@ export interface TimerReport {
   readonly name?: string;
   readonly cron?: string;
   readonly timeZone?: string;
+  /** Only in a listing by filter: `NAME@ID`, by which the timer is found whether its key sleeps or not. */
+  readonly idInKey?: string;
 }
 
 export interface TimerReports {

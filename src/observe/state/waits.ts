@@ -48,7 +48,9 @@ export function oldestWaitAt(waits: Iterable<PresentWait>): number | undefined {
 }
 
 function waitForReply(promise: DurablePromise, reply: ReplyState, { calls }: WaitTables): PresentWait {
-  const { call: id, what, at } = reply;
+  const { call: id, what } = reply;
+  // Sending a refused message again does not make its wait younger.
+  const at = reply.held?.since ?? reply.at;
   const isEvent = reply instanceof EventState;
   // An event is in the table only between its outcome and the turn that continues the call.
   const isConsumed = reply.claimed && !calls.has(id) && (!isEvent || reply.outcome !== null);

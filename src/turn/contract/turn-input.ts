@@ -36,6 +36,8 @@ export type AcceptsAnswer = (value: unknown, sawSender: boolean) => MaceKenError
 export interface SystemInput {
   readonly kind: "system";
   readonly what: string;
+  /** Stands for `what` in the log, where the turn's changes do not show what it was about. */
+  readonly label?: string;
   run(): void;
   /** Given if the turn acts on the work of one key. `name` is the operator's command, for the key's history. */
   readonly action?: { readonly name: string | undefined; findKey(): string | undefined } | undefined;
@@ -245,6 +247,7 @@ export function formatInput(input: TurnInput): string | undefined {
       return lastRequest.words;
     }
     case "system":
+      return (input.label ?? input.what).slice(0, maxDescriptionLength);
     case "unusable":
       return input.what.slice(0, maxDescriptionLength);
     case "outcome":

@@ -20,6 +20,7 @@ export interface ParkOptions extends TurnOptions {
   /** A dead letter to keep. */
   readonly letter?: {
     readonly error: string;
+    readonly code?: string | undefined;
     readonly attempts: number;
     /** A timer with a period does not fire again. */
     readonly endsTimer?: boolean;

@@ -184,6 +184,10 @@ export function timerKey(dueAt: number, id: number): string {
   return `t${fixedWidth(Math.floor(dueAt))}${fixedWidth(id)}`;
 }
 
+export function isTimerKey(key: string): boolean {
+  return key.startsWith("t");
+}
+
 export function timeInTimerKey(key: string): { readonly dueAt: number; readonly id: number } {
   const dueAt = Number.parseInt(key.slice(1, 1 + numberWidth), 36);
   return { dueAt, id: Number.parseInt(key.slice(1 + numberWidth), 36) };

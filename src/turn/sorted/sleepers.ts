@@ -2,6 +2,7 @@
  * The table of sleeping keys, which lies in the sorted files. Between turns, a key is either here or in the heap, never in both: waking and erasing take
  * it out of this table, and a sweep puts it back (keys/sleep/waking.ts, keys/sleep/falling-asleep.ts).
  */
+import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { Reader } from "../../codec/reader.ts";
 import { touch } from "../../heap/changes/barrier.ts";
@@ -21,6 +22,7 @@ import {
   callEntryKey,
   decodeSleeper,
   decodeTexts,
+  encodeSleeper,
   nameInSleeperKey,
   type Sleeper,
   type SleeperHeader,
@@ -183,6 +185,20 @@ export class Sleepers {
       this.#addToCounts({ tags: before.tags.filter((tag) => !after.tags.includes(tag)) }, -1);
     }
     this.store.replace(sleeperKey(after.name), viewOfSleeper(after, after.image));
+  }
+
+  /** Gives a key that sleeps on an image with less work. A tag that it has several times is lost once for each mention. */
+  shrink(sleeper: Sleeper, image: Uint8Array, lostTags: readonly string[], lostEntries: readonly string[]): void {
+    const tags = [...sleeper.tags];
+    for (const tag of lostTags) {
+      assert(tags.includes(tag), "a sleeper has the tags of its work");
+      tags.splice(tags.indexOf(tag), 1);
+    }
+    this.#addToCounts({ tags: lostTags }, -1);
+    this.store.openBuffer();
+    for (const key of lostEntries) this.store.delete(key);
+    const entries = sleeper.entries.filter((key) => !lostEntries.includes(key));
+    this.store.replace(sleeperKey(sleeper.name), encodeSleeper({ ...sleeper, tags, entries }, image));
   }
 
   /** Adds a key that has never been in the heap. */

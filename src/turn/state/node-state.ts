@@ -541,6 +541,8 @@ export class DeadLetter {
    * versions before 0.5.0.
    */
   declare hasStoppedTimer?: boolean;
+  /** The `code` of the error. Absent if it had none, and in letters of versions before 0.8.0. */
+  declare code?: string;
 
   constructor(at: number, input: DeadInput, error: string, attempts: number, key?: string) {
     this.at = at;
@@ -554,6 +556,7 @@ export class DeadLetter {
   copy(): DeadLetter {
     const copy = new DeadLetter(this.at, this.input, this.error, this.attempts, this.key);
     if (this.hasStoppedTimer !== undefined) copy.hasStoppedTimer = this.hasStoppedTimer;
+    if (this.code !== undefined) copy.code = this.code;
     return copy;
   }
 }

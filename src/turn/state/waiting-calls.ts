@@ -18,7 +18,7 @@ export interface WaitingCall {
   readonly call: SuspendedCall | undefined;
 }
 
-type CallTables = Pick<NodeState, "timers" | "calls" | "suspended">;
+type CallTables = Pick<NodeState, "timers" | "calls" | "suspended"> & Partial<Pick<NodeState, "dead">>;
 
 type Events = Iterable<DurablePromise | undefined>;
 
@@ -59,10 +59,11 @@ function* callsByStep(state: CallTables, events: Events): Generator<WaitingCall 
   }
 }
 
-/** The promises that replies, timers and events will settle. */
-function* awaitedPromises({ calls, timers }: CallTables, events: Events): Events {
+/** The promises that replies, timers, events and the retries of held calls will settle. */
+function* awaitedPromises({ calls, timers, dead }: CallTables, events: Events): Events {
   for (const { promise } of calls.values()) if (promise !== undefined) yield promise;
   for (const { service } of timers.values()) if (service instanceof DurablePromise) yield service;
+  for (const { input } of dead?.values() ?? []) yield "promise" in input ? input.promise : undefined;
   yield* events;
 }
 

@@ -1,0 +1,109 @@
+/** What `calls`, `dead` and `timers` have in common: the options that choose many entries, and cancelling in batches. */
+import type { CancelAnswer } from "../../node/operators/cancel-commands.ts";
+import type { EntryId } from "../../node/operators/listing.ts";
+import { formatNames } from "../../observe/format/format-names.ts";
+import type { WorkFilter } from "../../observe/state/work-filter.ts";
+import type { CommandInput, CommandSpec, OptionSpec } from "../command/command.ts";
+import { print, printJson } from "../command/output.ts";
+import { usage } from "../command/parse.ts";
+import { runningField, type SendOrder } from "./ask.ts";
+import { type AskedNode, type AskedPart, idText, type Numbered } from "./asked-node.ts";
+import { CountProgress } from "./long-output.ts";
+
+export const filterOptions: Readonly<Record<"service" | "method" | "dry-run", OptionSpec>> = {
+  service: {
+    type: "string",
+    value: "NAME",
+    help: "only those of this service, kind (tickets), key, or owner with the keys below it (orgs/acme)",
+  },
+  method: { type: "string", value: "NAME", help: "only those of this method" },
+  "dry-run": { type: "boolean", help: "list what the action would take, as ls does, and change nothing" },
+};
+
+/** Undefined if no option of a filter is given. Errors: MK_USAGE. */
+export function filterOf(command: CommandSpec, { values, numbers, lists }: CommandInput): WorkFilter | undefined {
+  const { service, method, code, name } = values;
+  const seconds = numbers["older-than"];
+  const filter = { service, method, code, name, olderThanMs: seconds && Math.round(seconds * 1_000) };
+  if (Object.values(filter).every((value) => value === undefined)) return undefined;
+  for (const [option, value] of Object.entries(filter)) if (value === "") throw usage(command, `--${option} is empty`);
+  if ((lists["ID"] ?? []).length > 0) throw usage(command, "IDs and filters exclude each other");
+  return filter;
+}
+
+export function countText(count: number, noun: string): string {
+  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** It goes to stderr, so that stdout has the same list as after `ls`. */
+export function noteDryRun(count: number, noun: string, done: string): void {
+  process.stderr.write(`dry run: ${countText(count, noun)} would be ${done}\n`);
+}
+
+export function idsText(entries: readonly Numbered<EntryId>[]): string {
+  return formatNames(entries.map(idText).join(", "));
+}
+
+export interface CancelTarget extends Numbered<EntryId> {
+  /** An ID that also finds the entry after its key has fallen asleep. */
+  readonly idInKey?: string | undefined;
+}
+
+export interface CancelResult {
+  readonly cancelled: readonly CancelTarget[];
+  readonly ended: readonly CancelTarget[];
+  readonly running: boolean;
+}
+
+/** A request to a node is limited to 64 KiB, and a character may need three bytes. */
+const maxIdCharacters = 20_000;
+
+/** `idsOf` returns the IDs to try for an entry, one after the other. `send` makes one request. */
+export async function cancelAll<Id extends EntryId>(
+  node: AskedNode,
+  targets: readonly CancelTarget[],
+  idsOf: (target: CancelTarget) => readonly Id[],
+  send: (order: SendOrder, ids: readonly Id[]) => Promise<CancelAnswer>,
+): Promise<CancelResult> {
+  const cancelled: CancelTarget[] = [];
+  const ended: CancelTarget[] = [];
+  const progress = new CountProgress("done");
+  const cancelInPart = async (order: SendOrder, { index }: AskedPart): Promise<void> => {
+    const queue = targets.filter(({ part }) => part === index).map((target) => ({ target, ids: idsOf(target) }));
+    for (let at = 0; at < queue.length; ) {
+      const batch: Id[] = [];
+      for (let length = 0; length < maxIdCharacters && at + batch.length < queue.length; ) {
+        batch.push(queue[at + batch.length]!.ids[0]!);
+        length += JSON.stringify(batch.at(-1)).length + 1;
+      }
+      for (const isCancelled of (await send(order, batch)).results) {
+        const { target, ids } = queue[at]!;
+        at++;
+        if (isCancelled) cancelled.push(target);
+        else if (ids.length > 1) queue.push({ target, ids: ids.slice(1) });
+        else ended.push(target);
+      }
+      progress.show(cancelled.length + ended.length, targets.length);
+    }
+  };
+  const parts = node.parts.filter(({ index }) => targets.some(({ part }) => part === index));
+  const { running } = await node.operate(cancelInPart, parts).finally(() => progress.end());
+  // A stopped part that has failed has written nothing.
+  return { cancelled: node.inAnswered(cancelled), ended: node.inAnswered(ended), running };
+}
+
+/** `text` is the line for people, to which the number of the entries that had ended is added. */
+export function printCancelled(node: AskedNode, result: CancelResult, text: string, isJson: boolean): Promise<void> {
+  const { cancelled, ended, running } = result;
+  if (!isJson) return print(`${text}${endedText(ended.length)}\n`);
+  return printJson({
+    cancelled: cancelled.map(({ id }) => id),
+    ...(node.whole !== undefined && { parts: cancelled.map(({ part }) => part) }),
+    ...(ended.length > 0 && { ended: ended.map(idText) }),
+    ...runningField(running),
+  });
+}
+
+export function endedText(count: number): string {
+  return count === 0 ? "" : `; ${count.toLocaleString("en")} had ended or gone on meanwhile`;
+}

@@ -1,0 +1,127 @@
+/**
+ * Cancels many calls or timers, each in a system turn of its own, and goes on past those that have ended. A request
+ * takes as many of its IDs as fit into its time, and its sender asks again for the rest.
+ */
+import { performance } from "node:perf_hooks";
+import { pending } from "../../async/durable-promise.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
+import { idOf } from "../../heap/objects/mark.ts";
+import type { KernelView } from "../../kernel/kernel-view.ts";
+import { callIdSeparator, findCallById } from "../../observe/state/key-reports.ts";
+import { type WorkFilter, WorkMatcher } from "../../observe/state/work-filter.ts";
+import { keyToWake } from "../../turn/running/upkeep-messages.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { nameOfService } from "../../turn/state/service-table.ts";
+import { type WaitingCall, waitingCallsByStep } from "../../turn/state/waiting-calls.ts";
+import { serviceOfCall } from "../../turn/work/key-of-work.ts";
+import { inBatches, inSlices } from "../process/slices.ts";
+import type { NodeWriter } from "./command-row.ts";
+import type { EntryId } from "./listing.ts";
+
+export interface CancelAnswer {
+  /** For each of the first IDs of the request: whether it was cancelled, and had not ended before. */
+  readonly results: readonly boolean[];
+}
+
+const answerAfterMs = 2_000;
+const batches = { goalMs: 100, maxCount: 128 };
+const pollMs = 5;
+
+/** A call that no longer matches the filter has gone on since it was listed, and is left alone. */
+export async function cancelCalls(
+  node: NodeWriter,
+  ids: readonly EntryId[],
+  filter?: WorkFilter,
+): Promise<CancelAnswer> {
+  const { kernel, operate } = node;
+  const { state } = kernel;
+  const matcher = new WorkMatcher(kernel, filter);
+  const awake = await findAwakeCalls(state, new Set(ids.filter((id) => typeof id === "number")));
+  return cancelEach(node, ids, async (id) => {
+    if (typeof id === "string") {
+      const found = findCallById(kernel.keys, id);
+      if (found === undefined || !matcher.matchesCall(found.waiting, found.key.state)) return false;
+      await operate({ kind: "cancelCallOfKey", name: found.key.name, token: found.token });
+      return true;
+    }
+    const waiting = awake.get(id);
+    if (waiting === undefined) return false;
+    let isFound = false;
+    const find = (): WaitingCall | undefined => {
+      const isMeant = stillWaits(state, waiting) && matcher.matchesCall(waiting, state);
+      // The turn runs again if the call's clean-up fails.
+      isFound ||= isMeant;
+      return isMeant ? waiting : undefined;
+    };
+    await operate({ kind: "cancelCall", id, find });
+    return isFound;
+  });
+}
+
+export function noSuchCall(id: EntryId): MaceKenError {
+  return new MaceKenError("MK_USAGE", `there is no suspended call ${id}`, {
+    remedy:
+      "`maceken calls ls DIR` lists the calls; one that has ended is no longer there. " +
+      "A call gets another ID when its key falls asleep.",
+  });
+}
+
+/** One search serves all IDs of a request, because it costs as much as the heap is large. */
+async function findAwakeCalls(state: NodeState, ids: ReadonlySet<number>): Promise<Map<number, WaitingCall>> {
+  const found = new Map<number, WaitingCall>();
+  await inSlices(waitingCallsByStep(state), (waiting) => {
+    if (waiting !== undefined && ids.has(idOf(waiting.promise))) found.set(idOf(waiting.promise), waiting);
+    return found.size < ids.size;
+  });
+  return found;
+}
+
+/** False if the call has ended since it was found, or if its key has left the heap. */
+function stillWaits(state: NodeState, { promise }: WaitingCall): boolean {
+  if (promise.state !== pending) return false;
+  const key = state.keyed && serviceOfCall(state, promise);
+  return key === undefined || nameOfService(state, key) !== undefined || state.ended?.has(key) === true;
+}
+
+/** Each ID is `NAME@NUMBER`, with the stored name of the timer's service. */
+export function cancelTimers(node: NodeWriter, ids: readonly string[]): Promise<CancelAnswer> {
+  return cancelEach(node, ids, async (text) => {
+    const [name = "", id] = text.split(callIdSeparator);
+    let isFound = false;
+    const onFound = (): void => {
+      isFound = true;
+    };
+    await node.operate({ kind: "cancelTimer", name, id: Number(id), onFound });
+    return isFound;
+  });
+}
+
+async function cancelEach<Id>(
+  { kernel, isStopped }: NodeWriter,
+  ids: readonly Id[],
+  cancel: (id: Id) => Promise<boolean>,
+): Promise<CancelAnswer> {
+  const results: boolean[] = [];
+  const endMs = performance.now() + answerAfterMs;
+  await inBatches(ids, batches, async (batch) => {
+    const firstId = kernel.lastId + 1;
+    results.push(...(await Promise.all(batch.map(cancel))));
+    const { lastId } = kernel;
+    while (!isStopped && performance.now() < endMs && isBehind(kernel, firstId, lastId)) await delay(pollMs);
+    return performance.now() < endMs;
+  });
+  return { results };
+}
+
+/**
+ * System turns do not wait for room. So the next batch waits for the sweep, and for the messages with these IDs that
+ * wake keys.
+ */
+function isBehind({ state, sleep }: KernelView, firstId: number, lastId: number): boolean {
+  for (let id = lastId; id >= firstId; id--) {
+    const message = state.local.get(id);
+    if (message !== undefined && "request" in message && keyToWake(message.request) !== undefined) return true;
+  }
+  return sleep?.sweeper.needsSweep(false) === true;
+}
