@@ -8,9 +8,9 @@ import { partOfName } from "../../base/part.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { groupsOf, verifyLog, type GroupReport } from "../../log/reading/verify.ts";
 import type { Change } from "../../observe/state/describe-patch.ts";
-import { formatName } from "../../base/service-key.ts";
+import { formatName, isPathName } from "../../base/service-key.ts";
 import { formatNames, formatPaths } from "../../observe/format/format-names.ts";
-import { storedNamesOf } from "../../observe/format/typed-keys.ts";
+import { serviceTextsIn, storedNamesOf } from "../../observe/format/typed-keys.ts";
 import { Phrase } from "../../observe/format/phrase.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { TurnDescription } from "../../observe/log/describe-turn.ts";
@@ -26,12 +26,14 @@ import { narrowedTo, narrowedToPath } from "../../observe/log/narrowed-turn.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";
 import { readBesideNode } from "../command/beside-node.ts";
 import { FreezingDisk } from "../../log/disk/freezing-disk-node.ts";
+import type { Kinds } from "../../service/kinds.ts";
 
 export const command: CommandSpec = {
   name: "log",
   summary: "show what each turn in the log changed",
   description: [
     "The arguments of a message are in the log of the node that sent it.",
+    "A try that fails and is repeated changes nothing, so only a key's history has it.",
     "Some turns are the node's own: `meet auction`, `pin the key of auction` (the TLS key of that peer), `start`,",
     "`stopped cleanly` and `attempt of bank.add`. An attempt is written after a process has died: the next process records the",
     "message that it is about to run, in case that message kills it too.",
@@ -48,7 +50,7 @@ export const command: CommandSpec = {
     service: {
       type: "string",
       value: "NAME",
-      help: "show only this service or service key, such as orgs/acme, or one field, such as bank.total",
+      help: "show only this service or service key, such as orgs/acme, or one field, such as orders/17.status",
     },
     from: { type: "number", value: "TURN", help: "start with this turn" },
     last: { type: "number", value: "N", help: "show only the last N turns of the node; --service selects among these" },
@@ -96,7 +98,7 @@ async function run(input: CommandInput, { parts, log, whole }: NodeLogs): Promis
   }
   if (app !== undefined) await loadApp(app);
   // Only the app knows whether a service is named, and so in part 0, or keyed.
-  const names = [...storedNamesOf(service ?? ""), ...servicesOfField(service ?? "")];
+  const names = [...storedNamesOf(service ?? ""), ...servicesOfField(service ?? "").map(({ name }) => name)];
   const partsOfService = names.map((name) => partOfName(name, parts.length));
   const wanted = service === undefined ? parts : parts.filter((_, i) => i === 0 || partsOfService.includes(i));
   const logs: OpenLog[] = [];
@@ -138,7 +140,8 @@ async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined
   // Only the whole log shows that no service has this name, so a field needs a second pass.
   if (service !== undefined && mayBeField(logs, service)) {
     const again = await Promise.all(logs.map(({ disk, directory, index }) => openLog(disk, directory, index, input)));
-    if (await printMerged(again.map(({ read }, i) => turnsAboutField(read, service, logs[i]!.index)))) return;
+    const paths = servicesOfField(service, read.kinds()).map(({ path }) => path);
+    if (await printMerged(again.map(({ read }, i) => turnsAboutField(read, paths, logs[i]!.index)))) return;
   }
   if (service !== undefined && !logs.some(({ read }) => mayHaveService(read, service))) {
     if (wholeName === undefined) throw noSuchService(name, service, read.services());
@@ -204,13 +207,16 @@ function storedNameIn({ kinds, hasService }: TurnsRead, typed: string): string |
  * them.
  */
 function mayHaveService(read: TurnsRead, typed: string): boolean {
-  return storedNameIn(read, typed) !== undefined || storedNamesOf(typed, read.kinds()).some(read.maySleep);
+  if (storedNameIn(read, typed) !== undefined || storedNamesOf(typed, read.kinds()).some(read.maySleep)) return true;
+  // A field of a key may not have changed in these turns.
+  return servicesOfField(typed, read.kinds()).some(({ name }) => isPathName(name) && read.hasService(name));
 }
 
-/** The stored names of the services of which this path may be a field. */
-function servicesOfField(path: string): string[] {
-  const head = /^[\w.-]*\[?/.exec(path)![0];
-  return Array.from(head.matchAll(/\.(?!-)|\[/g), ({ index }) => path.slice(0, index));
+/** The stored names of the services of which this path may be a field, each with the path as the log has it. */
+function servicesOfField(path: string, kinds?: Kinds): { readonly name: string; readonly path: string }[] {
+  return serviceTextsIn(path)
+    .filter((text) => text !== path)
+    .flatMap((text) => storedNamesOf(text, kinds).map((name) => ({ name, path: name + path.slice(text.length) })));
 }
 
 function mayBeField(logs: readonly OpenLog[], typed: string): boolean {
@@ -253,9 +259,9 @@ function* turnsAbout(read: TurnsRead, service: string | undefined, part?: number
   }
 }
 
-function* turnsAboutField(read: TurnsRead, path: string, part?: number): Generator<ShownTurn> {
+function* turnsAboutField(read: TurnsRead, paths: readonly string[], part?: number): Generator<ShownTurn> {
   for (const whole of read.turns) {
-    const turn = narrowedToPath(whole, path);
+    const turn = paths.map((path) => narrowedToPath(whole, path)).find((each) => each !== undefined);
     if (turn !== undefined) yield part === undefined ? turn : { part, ...turn };
   }
 }

@@ -13,7 +13,7 @@ export function narrowedToPath(turn: TurnDescription, wanted: string): TurnDescr
 export function narrowedTo(turn: TurnDescription, service: string): TurnDescription | undefined {
   if (turn.asleep?.includes(service) === true) return { ...turn, input: `${service} falls asleep`, asleep: [service] };
   const changes = turn.changes.filter((each) => each.service === service);
-  const kept = turn.kept.filter((each) => each.service === service);
-  const about = turn.inputServices?.includes(service) === true;
+  const about = turn.inputServices?.includes(service) === true || turn.continued?.includes(service) === true;
+  const kept = turn.kept.filter((each) => each.service === service || (about && each.isSent === true));
   return changes.length + kept.length > 0 || about ? { ...turn, changes, kept } : undefined;
 }
