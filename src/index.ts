@@ -47,6 +47,7 @@ export type {
   ArgsOf,
   Client,
   Deferred,
+  DurableEvent,
   Exclusive,
   Messages,
   MethodName,

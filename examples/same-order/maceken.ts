@@ -1,4 +1,4 @@
-import { app, effect, Rejection, Service, type Deferred, type EffectContext, type Messages } from "maceken";
+import { app, effect, Rejection, Service, type DurableEvent, type EffectContext, type Messages } from "maceken";
 import * as warehouse from "./warehouse.ts";
 
 const effects = {
@@ -9,7 +9,7 @@ const effects = {
 
 export class Orders extends Service<typeof effects> {
   static readonly messages: Messages<Orders> = { place: true, pay: true };
-  readonly payments = new Map<string, Deferred<void>>();
+  readonly payments = new Map<string, DurableEvent<void>>();
 
   async place(id: string, item: string): Promise<string> {
     await this.turn.outside("reserve", id, item);

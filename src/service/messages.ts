@@ -27,6 +27,7 @@ export interface Reply<out R> extends PromiseLike<R> {
 
 /**
  * An answer that is given in a later turn. `this.turn.deferReply()` creates it; the handler stores it and returns it.
+ * It cannot be awaited, so give the field of an event the type `DurableEvent`.
  * @example
  * const answer: Deferred<string> = this.turn.deferReply<string>();
  * this.waiting.set("ann", answer); // a later turn calls answer.resolve("done")
@@ -39,6 +40,15 @@ export interface Deferred<in out R> {
   /** Answers the caller with an error: a Rejection for a refusal. Throws MK_DEFERRED_SETTLED if there already was an answer. */
   reject(error: Error): void;
 }
+
+/**
+ * An event of `this.turn.event()`. One handler awaits it or passes it to `within`, and another resolves or rejects it.
+ * @example
+ * const approval: DurableEvent<string> = this.turn.event<string>();
+ * this.waiting.set("ann", approval); // a later turn calls approval.resolve("ben")
+ * console.log(await this.turn.within("3 d", approval));
+ */
+export type DurableEvent<R = void> = Reply<R> & Deferred<R>;
 
 /**
  * The type of the answer of a handler that is declared to return R: a deferred, forwarded or awaited answer counts as

@@ -8,7 +8,7 @@ import { MaceKenError } from "../base/error.ts";
 import { sharedState } from "../base/other-copy.ts";
 import type { Outcome } from "../base/rejection.ts";
 import type { Widened } from "./widened.ts";
-import type { Answer, Deferred, Reply } from "./messages.ts";
+import type { Answer, Deferred, DurableEvent, Reply } from "./messages.ts";
 
 /**
  * A durable timer, which can be stored in a field. It also fires after a restart of the node: perhaps late, never
@@ -327,7 +327,7 @@ export interface Turn<O extends Outside, U = unknown> {
    * this.waiting.set("order 17", approval);
    * const by = await approval;
    */
-  event<R = void>(): Reply<R> & Deferred<R>;
+  event<R = void>(): DurableEvent<R>;
   /**
    * Ends a call of an async method of this node. At the `await` where it waits, it throws MK_CANCELLED with the message `why`, so `catch` and `finally` blocks
    * run. If it awaits other methods, they get the error first, and no join such as `Promise.allSettled` hides it.

@@ -95,6 +95,23 @@ test("what is bounded is not complete, and has its exit code", async () => {
   }
 });
 
+test("files of the same name are told apart by their folders", async () => {
+  const folder = new Folder();
+  const names = ["orders", "billing", "shipments"];
+  const source = `import { app, Service } from "maceken";
+class Clock extends Service { static messages = { read: true }; sign = 0; read() { this.sign = Math.sign(this.turn.now()); } }
+export default app({ version: 1 }).service("clock", () => new Clock());`;
+  for (const name of names) folder.write(`${name}/app.ts`, source);
+  folder.write(
+    "world.ts",
+    `import { call, world } from "maceken/check";
+${names.map((name) => `import ${name} from "./${name}/app.ts";`).join("\n")}
+export default world({ nodes: { ${names} }, clients: { x: [${names.map((name) => `call("${name}/clock").read()`)}] } });`,
+  );
+  const { stdout, stderr } = await folder.run("check", "world.ts");
+  for (const name of names) assert.ok(stdout.includes(`${name}/app.ts:2`), stdout + stderr);
+});
+
 test("gaps stand under the verdict with their lines; --strict turns them into exit code 11", async () => {
   const folder = new Folder();
   const clock = `import { call, world } from "maceken/check";

@@ -113,6 +113,21 @@ test("a stop during the charge ends the booking at once, and the receipt is stil
   assert.deepEqual([...system.read("a/trip").receipts], ["paid 500", "paid 700"]);
 });
 
+test("a stopped sale cancels its shipment in the other app, across crashes of both", async () => {
+  const { default: shop, shipper } = await moduleOf("cancel/shipments");
+  await using system: Anything = await startSystem({ shop, shipper });
+  for (const id of ["1", "2"]) await system.client("shop/sales")(id).start();
+  await system.advance("1 min");
+  system.crash("shipper", { downMs: "1 min" });
+  await system.client("shop/sales")("1").stop();
+  system.crash("shop");
+  await system.advance("2 h");
+  assert.deepEqual(
+    ["1", "2"].map((id) => system.read("shipper/shipments")(id).state),
+    ["cancelled", "shipped"],
+  );
+});
+
 class Stock extends Service {
   static readonly messages: Messages<Stock> = { reserve: true, release: true };
   readonly reserved = new Set<string>();

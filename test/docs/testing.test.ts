@@ -1,5 +1,5 @@
-/** Goal: the tests on the guide's page on testing pass, and so do those of a new project. Method: they run here as they stand there. */
-import { readdirSync, readFileSync } from "node:fs";
+/** Goal: the tests on the guide's pages on testing and on teams pass, and so do those of a new project. Method: they run here as they stand there. */
+import { mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { repository, writeFiles } from "../lib/consumer-project.ts";
@@ -11,12 +11,18 @@ const blocks = modules(readDocument("docs/guide/testing.md"));
 const template = join(repository, "create-maceken/template");
 writeFiles(folder, {
   "package.json": '{ "type": "module" }',
-  // One module loads both, so that the folder is not removed between the two.
-  "both.ts": 'import "./page/shop.test.ts";\nimport "./project/shop.test.ts";\n',
+  // One module loads all, so that the folder is not removed in between.
+  "all.ts": ["page", "teams", "project"].map((name) => `import "./${name}/shop.test.ts";\n`).join(""),
+  "teams/package.json": '{ "name": "teams", "type": "module" }',
+  ...Object.fromEntries(
+    [...modules(readDocument("docs/guide/teams.md"))].map(([name, { text }]) => [`teams/${name}`, text]),
+  ),
   ...Object.fromEntries([...blocks].map(([name, { text }]) => [`page/${name}`, text])),
   ...Object.fromEntries(
     readdirSync(template).map((name) => [`project/${name}`, readFileSync(join(template, name), "utf8")]),
   ),
 });
+mkdirSync(join(folder, "node_modules"));
+symlinkSync(join(repository, "node_modules/zod"), join(folder, "node_modules/zod"));
 
-await import(pathToFileURL(join(folder, "both.ts")).href);
+await import(pathToFileURL(join(folder, "all.ts")).href);

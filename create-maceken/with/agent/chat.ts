@@ -1,7 +1,7 @@
 // The agent: a service for each user and each chat. Its loop is ordinary code, which continues after a crash.
 import { isDeepStrictEqual } from "node:util";
 import type { ModelMessage } from "ai";
-import { app, list, Rejection, Service, type Deferred, type Messages } from "maceken";
+import { app, list, Rejection, Service, type DurableEvent, type Messages } from "maceken";
 import { z } from "zod";
 import { modelLabel, think, type Reply } from "./model.ts";
 import { describeCall, needsApproval, onlyReads, outcomeUnknown, parseInput, toolEffects, type ToolCall } from "./tools.ts";
@@ -85,7 +85,7 @@ export class Chat extends Service<typeof effects> {
   /** Why that call is waiting, after an error. */
   waiting = "";
   /** The user's decision about the last entry, while the agent waits for it. */
-  approval: Deferred<Decision> | undefined;
+  approval: DurableEvent<Decision> | undefined;
 
   constructor(user: string, id: string) {
     super();

@@ -1,7 +1,10 @@
 /** Finds the line of the program that uses something, from the stack. */
 import { readFileSync } from "node:fs";
+import { basename, parse, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { buildUrl, packageUrl } from "../../base/package-location-node.ts";
+import { splitClassName } from "../../base/frame-class.ts";
+import { allClasses } from "../../heap/classes/class-registry.ts";
 
 export interface SourceLocation {
   /** The file and the line, such as `shop.ts:12`. */
@@ -72,14 +75,24 @@ function locationIn(frame = ""): SourceLocation | undefined {
   const [, file, line] = /(?:\(|at )([^()]+):(\d+):\d+\)?$/.exec(frame) ?? [];
   if (file === undefined) return undefined;
   const path = file.startsWith("file:") ? fileURLToPath(file) : file;
-  return { name: `${path.replace(/^.*[/\\]/, "")}:${line}`, file: path, line: Number(line) };
+  return { name: `${nameOfFile(path)}:${line}`, file: path, line: Number(line) };
+}
+
+/** The name has the folders only if several modules of the program are called alike, as `orders/app.ts` and `billing/app.ts`. */
+function nameOfFile(path: string): string {
+  const { name, base } = parse(path);
+  const modules = new Set(allClasses().map(({ compiledName }) => splitClassName(compiledName)[0]));
+  const namesakes = [...modules].filter((module) => !module.startsWith("maceken/") && basename(module) === name);
+  return namesakes.length > 1 ? withoutScheme(relative(process.cwd(), path)) : base;
 }
 
 /** The innermost line of the program in the stack of an error. */
 export function locationOfError({ stack = "" }: Error): SourceLocation | undefined {
-  return framesOf(stack)
-    .map((frame) => locationIn(frame))
-    .find((location) => location !== undefined && !isOwn(location.file));
+  for (const frame of framesOf(stack)) {
+    const location = locationIn(frame);
+    if (location !== undefined && !isOwn(location.file)) return location;
+  }
+  return undefined;
 }
 
 /** Calls a function of the program with an object that ends it at the first use, and returns the line of that use. */
