@@ -101,7 +101,7 @@ test("files of the same name are told apart by their folders", async () => {
   const source = `import { app, Service } from "maceken";
 class Clock extends Service { static messages = { read: true }; sign = 0; read() { this.sign = Math.sign(this.turn.now()); } }
 export default app({ version: 1 }).service("clock", () => new Clock());`;
-  for (const name of names) folder.write(`${name}/app.ts`, source);
+  writeFiles(folder.path, Object.fromEntries(names.map((name) => [`${name}/app.ts`, source])));
   folder.write(
     "world.ts",
     `import { call, world } from "maceken/check";
@@ -364,6 +364,7 @@ function writeEndless(folder: Folder, name: string, more = ""): void {
     name,
     `import { call, world } from "maceken/check";
 import { appOf, script, Scripted } from "./services.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 const tick = script((self) => { self.kept++; ${more} self.turn.send(self.run, tick); });
 const clock = appOf({ clock: Scripted });
 export default world({ nodes: { a: clock, b: clock }, clients: { x: [call("a/clock").run(tick)], y: [call("b/clock").run(tick)] } });`,

@@ -52,7 +52,7 @@ test("both nodes name the message, the reason and the time, and each sort of cal
 
   // A call is no dead letter during a try.
   const shows = (node: { command(request: object): Promise<unknown> }, command: string, pattern: RegExp) =>
-    until(async () => pattern.test(JSON.stringify(await node.command({ command }))), `${command} shows ${pattern}`);
+    until(`${command} shows ${pattern}`, async () => pattern.test(JSON.stringify(await node.command({ command }))));
   const mismatch = (state: string, peer: string) =>
     new RegExp(
       `"state":"${state}","peer":"${peer}","message":"till.charge","error":"[^"]*no currency","count":\\d+,"since":"2`,
@@ -64,7 +64,7 @@ test("both nodes name the message, the reason and the time, and each sort of cal
   assert.match(metrics, /^maceken_refused_messages_total.* [1-9]\d*$/m);
 
   release.fits = true;
-  await until(async () => (await payWithKey()).status === 200, "the call with an idempotency key has gone on");
+  await until("the call with an idempotency key has gone on", async () => (await payWithKey()).status === 200);
   const charges = async () => String(await billing.node.client("till").all());
   assert.equal(await charges(), "1");
   const folder = new Folder();
@@ -77,5 +77,5 @@ test("both nodes name the message, the reason and the time, and each sort of cal
     assert.equal((await folder.ask("dead", "retry", shop.data, "--all")).code, 0);
     assert.equal(await charges(), "1");
   });
-  await until(async () => (await charges()) === "1,2", "the start has sent the retried call");
+  await until("the start has sent the retried call", async () => (await charges()) === "1,2");
 });

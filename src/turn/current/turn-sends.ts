@@ -29,6 +29,7 @@ import { bytesByNode, outboxFull, type PendingSend, tooLarge } from "./pending-s
 import type { OutgoingMessage } from "../contract/turn-outputs.ts";
 import type { TurnBase } from "./turn-base.ts";
 import { type Rollback, saverOf } from "../contract/field-rules.ts";
+import { readNarrow } from "../../codec/narrow-text.ts";
 
 /**
  * All requests that the running turn sends; of those to the node itself, only the arguments. They are encoded at the
@@ -252,7 +253,7 @@ export class TurnSends {
   /** A reply that is not claimed yet may be stored, and awaited later. */
   #keepMessages(): void {
     for (const { reply, start, end } of this.requests)
-      if (reply.service === null && reply.forward === null) reply.sent ??= sentBytes.bytes.slice(start, end);
+      if (reply.service === null && reply.forward === null) reply.sent ??= readNarrow(sentBytes.bytes, start, end);
   }
 
   #keepEffects(): void {

@@ -8,8 +8,9 @@ import { noteHandled } from "../../async/ready-jobs.ts";
 import { outermost } from "../../async/suspended-calls.ts";
 import { type Address, MethodAddress } from "../../base/address.ts";
 import type { MaceKenError } from "../../base/error.ts";
-import { formatHandler, splitHandler } from "../../base/service-key.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { readArguments } from "../../codec/message-reader.ts";
+import { putNarrow } from "../../codec/narrow-text.ts";
 import { Reader } from "../../codec/reader.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
@@ -81,7 +82,9 @@ export function resend(turn: ActiveTurn, retry: ReplyState, error: unknown): boo
 
 function sendCopy({ state, sends }: ActiveTurn, { what, sent, promise }: ReplyState): ReplyState {
   const { service, method } = splitHandler(what);
-  const args = readArguments(new Reader(sent!));
+  const bytes = new Uint8Array(sent!.length);
+  putNarrow(bytes, 0, sent!);
+  const args = readArguments(new Reader(bytes));
   // Only a message of `this.turn.send` names no node.
   const reply = service.includes("/")
     ? sends.send(new MethodAddress(service as Address, method), args)
@@ -107,7 +110,7 @@ export function forgetMessage(source: object | null): void {
 function noteGivenUp({ outputs }: ActiveTurn, what: string, { message }: Error): void {
   outputs.note({
     level: "warn",
-    message: `${formatHandler(what)} is not sent again, because its caller has stopped waiting: ${message}`,
+    message: `${what} is not sent again, because its caller has stopped waiting: ${message}`,
     fields: undefined,
   });
 }
