@@ -214,8 +214,10 @@ async function buildDashboard() {
     .split(/(?<=\})/)
     .filter((rule) => !/^\.u-(?:title|legend|inline|series|cursor|hz)\b/.test(rule))
     .join("");
-  const pageStyle = readFileSync(join(source, "page.css"), "utf8").replace(/^ +/gm, "");
-  const style = [plotStyle, pageStyle].map((text) => normalised(text)).join("\n");
+  const pageStyles = ["page.css", "timeline.css"].map((name) =>
+    readFileSync(join(source, name), "utf8").replace(/^ +/gm, ""),
+  );
+  const style = [plotStyle, ...pageStyles].map((text) => normalised(text)).join("\n");
   const hashOf = (text) => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
   const policy = `default-src 'none'; script-src ${hashOf(script)}; style-src ${hashOf(style)}; connect-src 'self' http: https:; img-src data:; base-uri 'none'; form-action 'none'`;
   const page = readFileSync(join(source, "page.html"), "utf8")

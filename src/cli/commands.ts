@@ -16,6 +16,7 @@ export const commands: Readonly<Record<string, () => Promise<{ readonly command:
   export: () => import("./tables/export.ts"),
   import: () => import("./import/import.ts"),
   find: () => import("./operate/find.ts"),
+  history: () => import("./operate/history.ts"),
   log: () => import("./operate/log.ts"),
   verify: () => import("./data/verify.ts"),
   status: () => import("./operate/status.ts"),

@@ -24,6 +24,7 @@ export type Command =
     }
   | { readonly command: "effects pause" | "effects resume"; readonly names: readonly string[] }
   | { readonly command: "dead retry" | "dead drop" | "effects retry" | "effects drop"; readonly ids: readonly number[] }
+  | { readonly command: "history"; readonly key: string; readonly before: string | undefined }
   | { readonly command: "backlog" }
   | { readonly command: "frames cancel"; readonly id: number | string }
   | { readonly command: "peers forget"; readonly peer: string };
@@ -34,7 +35,7 @@ interface ErrorBody {
   readonly code: string;
   readonly message: string;
   readonly remedy?: string;
-  readonly details?: { readonly standby?: string } | null;
+  readonly details?: { readonly standby?: string; readonly isSupport?: true } | null;
 }
 
 /** An error that the node has returned. */
@@ -43,12 +44,15 @@ export class AnsweredError extends Error {
   readonly remedy: string;
   /** The name of the node, if the answer only says that this process is a healthy standby of it. */
   readonly standby: string | undefined;
+  /** The token is that of support, which opens only histories. */
+  readonly isSupport: boolean;
 
   constructor({ code, message, remedy, details }: ErrorBody) {
     super(message);
     this.code = code;
     this.remedy = remedy ?? "";
     this.standby = details?.standby;
+    this.isSupport = details?.isSupport === true;
   }
 }
 
@@ -84,7 +88,8 @@ export function linkToView(
 /** Errors: AnsweredError, or TypeError if the node cannot be reached. */
 export async function askNode<T>(question: Question): Promise<T> {
   const token = sessionStorage.getItem(tokenKey);
-  const response = await fetch(`${address}/ask`, {
+  const route = question.command === "history" ? "/history?own" : "/ask";
+  const response = await fetch(address + route, {
     method: "POST",
     headers: { "content-type": "application/json", ...(token === null ? {} : { authorization: `Bearer ${token}` }) },
     body: JSON.stringify({ part: viewed.part, ...question }),

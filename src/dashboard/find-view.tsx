@@ -31,7 +31,9 @@ function tokenKey(node: string, address: string): string {
   return `maceken token of ${node} at ${address}`;
 }
 
-function dashboardOf(node: string, { name, dashboards = {} }: Overview): NodeDashboard | undefined {
+export type KnownNodes = Pick<Overview, "name" | "dashboards">;
+
+export function dashboardOf(node: string, { name, dashboards = {} }: KnownNodes): NodeDashboard | undefined {
   if (node === name) return { node, ...ownDashboard() };
   const address = dashboardAddress(Object.hasOwn(dashboards, node) ? dashboards[node]! : addressOfPeer(node));
   if (address === undefined) return undefined;
@@ -39,7 +41,7 @@ function dashboardOf(node: string, { name, dashboards = {} }: Overview): NodeDas
   return { node, address, ...(token === null ? {} : { token }) };
 }
 
-const noAddress = new NotSearched(
+export const noAddress = new NotSearched(
   "no address",
   "the address of its dashboard is not known",
   "Start the node with --admin, and enter that address as this browser reaches it.",
@@ -198,7 +200,7 @@ function Result({ result, isOwn, again }: { readonly result: NodeResult; readonl
   );
 }
 
-function AddressForm({
+export function AddressForm({
   node,
   address,
   again,

@@ -1,4 +1,4 @@
-/** One key: its fields, the work that waits for it, the keys below it, and its last turns. Looking at a key does not wake it. */
+/** One key: its fields, the work that waits for it, the keys below it, and its history or last turns. It wakes no key. */
 import { useState } from "preact/hooks";
 import type { KeyTurns, OfParts, Overview } from "../node/operators/dashboard-data.ts";
 import type { KeySummary, KeyTable } from "../observe/key-table.ts";
@@ -7,6 +7,7 @@ import { linkToView } from "./ask.ts";
 import { Button, ErrorMessage, Table } from "./components.tsx";
 import { KeyLink, KeyRows, kindsBelow, label, linkToData, Loading, WithTables } from "./data-view.tsx";
 import { counted, shown, shownWithKeys, timeText } from "./format.ts";
+import { KeyTimeline } from "./history-view.tsx";
 import { StateTree } from "./state-view.tsx";
 import { TurnEntry } from "./turns-view.tsx";
 import { useAnswer } from "./use-answer.ts";
@@ -34,7 +35,7 @@ export function OneKeyView({ overview, service }: { readonly overview: Overview;
 }
 
 function KeySections({ overview, summary }: { readonly overview: Overview; readonly summary: KeySummary }) {
-  const { service, kind, params, owner, state, work, part } = summary;
+  const { service, kind, params, owner, state, work, part, hasHistory } = summary;
   return (
     <>
       <p class="links">
@@ -49,6 +50,12 @@ function KeySections({ overview, summary }: { readonly overview: Overview; reado
           {owner === undefined ? "All" : "Its"} {kind || "keys"}
         </a>
       </p>
+      {hasHistory && (
+        <>
+          <h3>History</h3>
+          <KeyTimeline service={service} dashboards={overview.dashboards} />
+        </>
+      )}
       {work !== undefined && (
         <>
           <h3>Fields</h3>
@@ -61,7 +68,7 @@ function KeySections({ overview, summary }: { readonly overview: Overview; reado
         kindsBelow(overview, kind).map(({ name }) => (
           <KeysBelow key={name} overview={overview} kind={name} owner={params[0]!} />
         ))}
-      {work !== undefined && <LastTurns service={service} part={part} />}
+      {work !== undefined && !hasHistory && <LastTurns service={service} part={part} />}
     </>
   );
 }

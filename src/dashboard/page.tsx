@@ -4,6 +4,7 @@
  */
 import { Fragment, render, type ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { formatName } from "../base/service-key.ts";
 import type { Overview } from "../node/operators/dashboard-data.ts";
 import { AnsweredError, linkToView, rememberToken, viewed } from "./ask.ts";
 import { focusTitle, announce, useKeptFocus } from "./announce.ts";
@@ -11,6 +12,7 @@ import { BacklogView } from "./backlog-view.tsx";
 import { DataView } from "./data-view.tsx";
 import { OneKeyView } from "./key-view.tsx";
 import { FindView } from "./find-view.tsx";
+import { HistoryView } from "./history-view.tsx";
 import { type CountOf, PartChoice, partForView } from "./node-parts.tsx";
 import { levels, OverviewView } from "./overview-view.tsx";
 import { Button, ErrorMessage } from "./components.tsx";
@@ -55,9 +57,8 @@ const titles: readonly (readonly [view: string, title: string, count?: CountOf])
 const ofWholeNode = ["overview", "data", "find", "backlog"];
 
 function Page() {
-  const [{ view, query }, setAddress] = useState(addressNow);
-  const [arePaused, setPaused] = useState(false);
-  updates.arePaused = arePaused;
+  const [address, setAddress] = useState(addressNow);
+  const [isSupport, setSupport] = useState(false);
   useEffect(() => {
     const moved = (): void => {
       setAddress(addressNow());
@@ -73,6 +74,27 @@ function Page() {
     addEventListener("hashchange", moved);
     return () => removeEventListener("hashchange", moved);
   }, []);
+  if (!isSupport) return <OperatorPage {...address} onSupportToken={() => setSupport(true)} />;
+  const signOut = (): void => {
+    sessionStorage.clear();
+    setSupport(false);
+  };
+  return (
+    <>
+      <header class="support">
+        <h1>Support</h1>
+        <Button onClick={signOut}>Sign out</Button>
+      </header>
+      <main>
+        <HistoryView service={formatName(address.query.get("key") ?? "")} />
+      </main>
+    </>
+  );
+}
+
+function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToken(): void }) {
+  const [arePaused, setPaused] = useState(false);
+  updates.arePaused = arePaused;
   const { answer, error, pending, again } = useAnswer<Overview>({ command: "overview" }, everyMs);
   const samples = useRef<readonly Overview[]>([]);
   if (answer !== undefined) samples.current = withSample(samples.current, answer);
@@ -86,6 +108,11 @@ function Page() {
         ? "MaceKen"
         : `${answer.attention.length > 0 ? `(${answer.attention.length}) ` : ""}${answer.name}: ${title ?? "Overview"}`;
   }, [answer, title]);
+  const isSupport = error instanceof AnsweredError && error.isSupport;
+  useEffect(() => {
+    if (isSupport) onSupportToken();
+  }, [isSupport]);
+  if (isSupport) return null;
   if (error instanceof AnsweredError && error.code === "MK_UNAUTHENTICATED")
     return <Login error={error} again={again} />;
   if (error instanceof AnsweredError && error.standby !== undefined) return <Standby error={error} />;
@@ -121,6 +148,7 @@ function Page() {
         <OneKeyView key={key} overview={answer} service={key} />
       ),
     find: () => <FindView word={query.get("word") ?? ""} overview={answer} />,
+    history: () => <HistoryView service={key ?? ""} dashboards={answer.dashboards} />,
     turns: () => <TurnsView />,
     state: () => (
       <StateView

@@ -20,6 +20,7 @@ import type { KeyView } from "../keys/view/key-view.ts";
 import { fieldText } from "./format/field-text.ts";
 import { typedSegments } from "./format/typed-keys.ts";
 import { lazyFieldsOf, type View, viewOf } from "./format/view.ts";
+import { hasHistory } from "./state/history.ts";
 import { pendingOfKey } from "./state/key-reports.ts";
 import type { PendingReport } from "./state/pending.ts";
 
@@ -62,6 +63,7 @@ export interface KeyTable {
 export interface KeySummary extends NamedKey {
   readonly kind: string;
   readonly state: "awake" | "asleep" | "erasing" | "absent";
+  readonly hasHistory?: true;
   /** Only for a key that is awake or asleep. */
   readonly work?: PendingReport;
   /** Only in a node with parts. */
@@ -180,9 +182,11 @@ function isAsleep(keys: KernelView["keys"], key: { name: string; storedVersion: 
 }
 
 /** `service` is a stored name. Errors: MK_LOG_DAMAGED. */
-export function keySummary({ keys, options }: KernelView, service: string): KeySummary {
+export function keySummary(kernel: KernelView, service: string): KeySummary {
+  const { keys, options } = kernel;
   const kind = keys.kinds.keyOf(service)?.kind.name ?? "";
-  const named = { ...namedKey(keys.kinds, service), kind, part: options.part?.index };
+  const history = hasHistory(kernel, service) && ({ hasHistory: true } as const);
+  const named = { ...namedKey(keys.kinds, service), ...history, kind, part: options.part?.index };
   if (keys.isErasing(service)) return { ...named, state: "erasing" };
   const key = keys.read(service);
   if (key === undefined) return { ...named, state: "absent" };

@@ -13,7 +13,7 @@ test("another site can neither kill a node, nor show the page in a frame to have
   writeFiles(folder, { "index.html": "<button>" });
   const [port, nodePort] = await freePorts(2);
   let kills = 0;
-  t.after((await servePage(folder, port!, () => ({ port: nodePort!, kill: () => void kills++ })))!);
+  t.after((await servePage(folder, port!, () => ({ port: nodePort!, dashboard: "", kill: () => void kills++ })))!);
   const ask = (method: string, path: string, headers = {}): Promise<IncomingMessage> =>
     new Promise((resolve) =>
       request({ host: "127.0.0.1", port, method, path, headers }, (answer) => resolve(answer.resume())).end(),

@@ -3,13 +3,34 @@
  * writes it, or `maceken dev` does. Errors never quote it, because any word may be a token.
  */
 import { createReadStream } from "node:fs";
+import { join } from "node:path";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { tokenProblem } from "../../node/http/admin-token.ts";
-import { dashboardAddress, maxNodes, type NodeDashboard } from "../../node/operators/find-client.ts";
+import { dashboardAddress, maxNodes, type NodeDashboard, NotSearched } from "../../node/operators/find-client.ts";
+import { withoutLineEnd } from "../../node/running/line-ends.ts";
+import type { CommandInput, OptionSpec } from "./command.ts";
 
 /** Its name beside the data directories of `maceken dev`. */
 export const devDashboardsName = "dashboards.txt";
+
+export const nodesOption: OptionSpec = {
+  type: "string",
+  value: "FILE",
+  help: `where the dashboards are; default $MACEKEN_NODES, or data/${devDashboardsName}, which \`maceken dev\` writes`,
+};
+
+export function dashboardsFileOf({ values }: CommandInput): string {
+  return values["nodes"] ?? (withoutLineEnd(process.env["MACEKEN_NODES"] ?? "") || join("data", devDashboardsName));
+}
+
+export function missingAddress(file: string): NotSearched {
+  return new NotSearched(
+    "no address",
+    "the address of the dashboard is not known",
+    `Start the node with --admin, and add a line \`NAME ADDRESS TOKEN\` to ${file}.`,
+  );
+}
 
 const maxBytes = 1024 * 1024;
 const remedy =

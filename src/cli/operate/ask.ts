@@ -24,7 +24,7 @@ export interface NodeAnswer<T> {
   readonly unknownClasses: readonly string[];
   /** The process that uses the directory although it could not be asked; absent if there is none. */
   readonly holder?: LockOwner;
-  /** Given if the answer is a page from the directory, and further pages follow. Whoever gets it must close it. */
+  /** Given if the answer is from the directory, and further pages or callees follow. Whoever gets it must close it. */
   readonly loaded?: LoadedState;
 }
 
@@ -60,7 +60,8 @@ export async function ask<T>(
   let continues = false;
   try {
     const stored = await loaded.answer(request);
-    continues = (stored as { readonly sleepers?: object }).sleepers !== undefined;
+    continues =
+      request.command.startsWith("history") || (stored as { readonly sleepers?: object }).sleepers !== undefined;
     return {
       answer: stored as T,
       running: false,

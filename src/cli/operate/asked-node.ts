@@ -339,9 +339,9 @@ function partAt({ index, place }: PartLog): AskedPart {
   };
 }
 
-/** Makes a command's `run` from a function that gets the node which DIR and --log name. */
+/** Makes a command's `run` from a function that gets the node which DIR and --log name, and may return an exit code. */
 export function onNode(
-  action: (input: CommandInput, node: AskedNode) => Promise<void>,
+  action: (input: CommandInput, node: AskedNode) => Promise<number | void>,
   needs: CopyNeeds = { fetchesOnDemand: true },
 ): CommandSpec["run"] {
   const run = async (input: CommandInput, { parts, log, whole }: NodeLogs): Promise<number> => {
@@ -351,8 +351,8 @@ export function onNode(
         ? parts.map(partAt)
         : await (await import("./database-parts.ts")).partsWithLog(log, names, needs);
     const node = new AskedNode(asked, whole);
-    await action(input, node);
-    return node.end(input.flags["json"] === true);
+    const code = (await action(input, node)) ?? exitCode.ok;
+    return Math.max(code, node.end(input.flags["json"] === true));
   };
   return (input) => withNode(input, (logs) => run(input, logs), needs);
 }

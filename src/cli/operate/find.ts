@@ -1,6 +1,4 @@
 /** `maceken find`: asks all nodes at once, over the network, where a word is and what waits for it. */
-import { join } from "node:path";
-import { withoutLineEnd } from "../../node/running/line-ends.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import {
   DashboardLine,
@@ -8,7 +6,6 @@ import {
   findAt,
   hitTitle,
   hitTitles,
-  NotSearched,
   notSearched,
   unlistedPeers,
   type NodeDashboard,
@@ -17,7 +14,7 @@ import {
 import { formatHitLine, formatNames, formatPaths } from "../../observe/format/format-names.ts";
 import { validateWord } from "../../observe/format/word-match.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { devDashboardsName, readDashboards } from "../command/dashboards-file.ts";
+import { dashboardsFileOf, missingAddress, nodesOption, readDashboards } from "../command/dashboards-file.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { print, printJson } from "../command/output.ts";
 import { findInOlder } from "./find-older.ts";
@@ -45,11 +42,7 @@ export const command: CommandSpec = {
   ].join("\n"),
   arguments: [{ name: "WORD", help: "a number, or a substring to find; case is ignored" }],
   options: {
-    nodes: {
-      type: "string",
-      value: "FILE",
-      help: `where the dashboards are; default $MACEKEN_NODES, or data/${devDashboardsName}, which \`maceken dev\` writes`,
-    },
+    nodes: nodesOption,
     timeout: {
       type: "number",
       unit: "s",
@@ -65,16 +58,11 @@ export const command: CommandSpec = {
 
 async function run(input: CommandInput): Promise<number> {
   const word = validateWord(input.arguments["WORD"], "MK_USAGE");
-  const file =
-    input.values["nodes"] ?? (withoutLineEnd(process.env["MACEKEN_NODES"] ?? "") || join("data", devDashboardsName));
+  const file = dashboardsFileOf(input);
   const timeoutMs = Math.ceil((input.numbers["timeout"] ?? defaultFindMs / 1000) * 1000);
   const dashboards = await readDashboards(file);
   const asked = await findAtAll(dashboards, word, timeoutMs);
-  const noAddress = new NotSearched(
-    "no address",
-    "the address of the dashboard is not known",
-    `Start the node with --admin, and add a line \`NAME ADDRESS TOKEN\` to ${file}.`,
-  );
+  const noAddress = missingAddress(file);
   const unlisted = unlistedPeers(asked).map((node) => notSearched(node, null, noAddress));
   const nodes = [...asked, ...unlisted];
   const isComplete = nodes.every(({ status }) => status === "searched");

@@ -13,6 +13,8 @@ import { packageFile } from "../command/package-files.ts";
 export interface PageNode {
   /** Where it accepts HTTP requests, on 127.0.0.1. */
   readonly port: number;
+  /** The URL of its dashboard. */
+  readonly dashboard: string;
   kill(): void;
 }
 
@@ -37,6 +39,9 @@ export function servePage(
     // Checking Host prevents DNS rebinding by another site.
     if (!/^(?:localhost|127\.0\.0\.1)(?::\d+)?$/.test(request.headers.host ?? ""))
       return end(response, 403, "this page is only for localhost");
+    const [, linked] = /^\/maceken\/dashboards\/([\w.-]+)$/.exec(request.url!) ?? [];
+    const dashboard = linked && nodeNamed(linked)?.dashboard;
+    if (dashboard !== undefined) return void response.writeHead(302, { location: dashboard }).end();
     const [, name, path] = /^\/nodes\/([\w.-]+)(\/.*)?$/.exec(request.url!) ?? [];
     if (name === undefined) return sendFile(folder, request, response);
     const node = nodeNamed(name);

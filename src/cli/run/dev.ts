@@ -60,7 +60,7 @@ export const command: CommandSpec = {
     page: {
       type: "string",
       value: "DIR",
-      help: `serve this folder's index.html and other files, on the first free port from ${defaultPagePort} on. On that port, /nodes/NAME forwards to a node, DELETE /nodes/NAME kills the node for two seconds, and /maceken/browser.js is the client`,
+      help: `serve this folder's index.html and other files, on the first free port from ${defaultPagePort} on. On that port, /nodes/NAME forwards to a node, DELETE /nodes/NAME kills the node for two seconds, /maceken/dashboards/NAME leads to its dashboard, and /maceken/browser.js is the client`,
     },
   },
   example: "maceken dev orders.ts stock.ts",
@@ -186,7 +186,7 @@ async function startAll(
     });
   });
   for (const [i, each] of processes.entries()) {
-    running.set(nodes[i]!.name, { port: http[i]!, kill: () => each.kill() });
+    running.set(nodes[i]!.name, { port: http[i]!, dashboard: `http://${admin[i]}`, kill: () => each.kill() });
     each.start();
   }
   return processes;

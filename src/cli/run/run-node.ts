@@ -63,6 +63,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
     signal: ending.signal,
     // The token is not a flag, because every user of the machine can read a command line.
     adminToken: process.env["MACEKEN_ADMIN_TOKEN"],
+    supportToken: process.env["MACEKEN_SUPPORT_TOKEN"],
     onNote,
     onFatal(error) {
       printError(error, json);

@@ -36,6 +36,7 @@ export const command: CommandSpec = {
     "--http-keep-alive-ms must be longer than the idle timeout of a load balancer in front of the node, or some requests",
     "get a 502. The default is enough for Google Cloud (600 s), but not for Envoy (an hour).",
     "If MACEKEN_ADMIN_TOKEN is set, the dashboard asks for this token. On any address but loopback, the token is required.",
+    "MACEKEN_SUPPORT_TOKEN sets a second token, which opens only the histories of keys.",
     "",
     "A TIME is written as 30s, 4h or 7d, a SIZE as 512MB or 1GB. A number without a unit means MB for a SIZE, milliseconds for",
     "--…-ms, and seconds for --wait.",

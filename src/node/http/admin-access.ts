@@ -1,7 +1,7 @@
 /**
  * Access control for the dashboard. A client with the token may see and do everything; without a token, any client on
  * this machine may. Pages of other sites in a browser on this machine may not, even with DNS rebinding. The pages of
- * other nodes' dashboards may only search.
+ * other nodes' dashboards may only search and read histories. A client with the support token may only read histories.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { MaceKenError } from "../../base/error.ts";
@@ -10,7 +10,15 @@ import { isLoopback } from "../../transport/addresses.ts";
 import { tokenProblem } from "./admin-token.ts";
 
 /** "mounted": the program has a login of its own. "local": the port is on loopback. "closed": it is not, and there is no token. */
-export type AdminAccess = "mounted" | "local" | "closed" | { readonly token: string } | DevAccess;
+export type AdminAccess = "mounted" | "local" | "closed" | TokenAccess | DevAccess;
+
+interface TokenAccess {
+  readonly token: string;
+  readonly supportToken?: string;
+}
+
+/** The routes that answer questions. "/ask" takes every command, and each of the others takes only one. */
+export type QuestionRoute = "/ask" | "/find" | "/history";
 
 /** As "local", for a node of `maceken dev`, which knows the addresses of the dashboards of all its nodes, by name. */
 export interface DevAccess {
@@ -22,32 +30,40 @@ export function isDev(access: AdminAccess | undefined): access is DevAccess {
 }
 
 /**
- * Whether the page that asks may search this node, although it is not the node's own. With a token any page may try: a
- * browser never sends the token by itself, so the page must have been given it.
+ * Whether the page that asks may use /find and /history, although it is not the node's own. With a token any page may
+ * try: a browser never sends the token by itself, so the page must have been given it.
  */
-export function maySearch({ origin }: IncomingHttpHeaders, access: AdminAccess): boolean {
+export function allowsOrigin({ origin }: IncomingHttpHeaders, access: AdminAccess): boolean {
   if (origin === undefined || typeof access !== "object") return false;
   return !isDev(access) || Object.values(access.dashboards).includes(origin.replace("//localhost:", "//127.0.0.1:"));
 }
 
-/** Whitespace around the token is ignored. Errors: MK_USAGE for a token that is easily guessed. */
-export function accessOn({ host }: HostPort, given: string | undefined): AdminAccess {
-  if (given === undefined) return isLoopback(host) ? "local" : "closed";
+/** Errors: MK_USAGE for a token that is easily guessed, and for a support token that would restrict nobody. */
+export function accessOn({ host }: HostPort, admin: string | undefined, support?: string): AdminAccess {
+  const token = admin === undefined ? undefined : checkedToken(admin, "the token for the dashboard");
+  if (support === undefined) return token !== undefined ? { token } : isLoopback(host) ? "local" : "closed";
+  const supportToken = checkedToken(support, "the support token");
+  if (token !== undefined && token !== supportToken) return { token, supportToken };
+  throw new MaceKenError("MK_USAGE", "the support token needs an admin token beside it, which differs from it", {
+    remedy: "Set MACEKEN_ADMIN_TOKEN (`adminToken`) to another value than MACEKEN_SUPPORT_TOKEN (`supportToken`).",
+  });
+}
+
+/** Whitespace around the token is ignored. */
+function checkedToken(given: string, what: string): string {
   const token = String(given).trim();
   const problem = tokenProblem(token);
-  if (problem === undefined) return { token };
-  throw new MaceKenError("MK_USAGE", `the token for the dashboard ${problem}`, {
-    remedy: "Make one with `openssl rand -hex 16`.",
-  });
+  if (problem === undefined) return token;
+  throw new MaceKenError("MK_USAGE", `${what} ${problem}`, { remedy: "Make one with `openssl rand -hex 16`." });
 }
 
 /** Returns the reason why a request of the dashboard is refused; undefined if it is allowed. */
 export function refusalOf(
   headers: IncomingHttpHeaders,
   access: AdminAccess,
-  isSearch = false,
+  route: QuestionRoute = "/ask",
 ): MaceKenError | undefined {
-  if (isFromElsewhere(headers) && !(isSearch && maySearch(headers, access)))
+  if (isFromElsewhere(headers) && !(route !== "/ask" && allowsOrigin(headers, access)))
     return refused("a page of another site may not use the dashboard", "Open the dashboard itself.");
   if (access === "mounted") return undefined;
   if (access === "closed")
@@ -64,7 +80,15 @@ export function refusalOf(
       "Open it at http://localhost, or start the node with MACEKEN_ADMIN_TOKEN in its environment.",
     );
   }
-  if (isSame(headers.authorization ?? "", `Bearer ${access.token}`)) return undefined;
+  const { authorization = "" } = headers;
+  if (isSame(authorization, `Bearer ${access.token}`)) return undefined;
+  if (access.supportToken !== undefined && isSame(authorization, `Bearer ${access.supportToken}`)) {
+    if (route === "/history") return undefined;
+    return new MaceKenError("MK_UNAUTHENTICATED", "the support token opens only histories", {
+      remedy: "Use the token that the node has as MACEKEN_ADMIN_TOKEN.",
+      details: { isSupport: true },
+    });
+  }
   return refused("the dashboard needs its token", "It is what the node has as MACEKEN_ADMIN_TOKEN.");
 }
 

@@ -2,11 +2,11 @@
  * The pages for operators and their tools. GET /livez, /readyz and /metrics are on the port of the services, unless the node
  * has a port of its own for them (`--admin`). That port, and `node.admin`, also have the dashboard: its page, which holds no
  * data, and POST /ask, which answers the page's questions to those who may see and do everything (admin-access.ts).
- * POST /find answers only one of them, the search, and also to the pages of other nodes.
+ * POST /find and POST /history each answer only one of them, and also to the pages of other nodes.
  */
 import { readFileSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
-import { maySearch, refusalOf, type AdminAccess } from "./admin-access.ts";
+import { allowsOrigin, refusalOf, type AdminAccess, type QuestionRoute } from "./admin-access.ts";
 import { errorAnswer, textAnswer } from "./http-answer.ts";
 import { BodyMemory } from "./http-body.ts";
 import { ParsedBody, type HttpAnswer, type HttpExchange } from "./http-exchange.ts";
@@ -69,7 +69,10 @@ export class AdminPages {
    */
   mounted(exchange: HttpExchange, pass?: () => void): void {
     const page = lastSegment(pathOf(exchange.url));
-    if (this.#isPage(page)) return this.handle(exchange, "mounted");
+    // Older programs may have a route of that name beside the dashboard. Our clients always say which node they mean.
+    const isHistory =
+      page === "/history" && exchange.method === "POST" && (pass === undefined || /\?(node=|own$)/.test(exchange.url));
+    if (this.#isPage(page) || isHistory) return this.handle(exchange, "mounted");
     if (pass !== undefined) return pass();
     const isDashboard = page === "/admin" || exchange.headers.accept?.includes("text/html") === true;
     exchange.answer(isDashboard ? this.answer("/", exchange) : nothingAt(pathOf(exchange.url)));
@@ -79,13 +82,13 @@ export class AdminPages {
   handle(exchange: HttpExchange, access: AdminAccess = "mounted"): void {
     const path = pathOf(exchange.url);
     const page = lastSegment(path);
-    if (this.#isPage(page)) this.#routes?.name(exchange, page);
+    if (this.#isPage(page) || page === "/history") this.#routes?.name(exchange, page);
     const { metricsOfParts } = this.#options;
     if (page === "/metrics" && metricsOfParts !== undefined && ["GET", "HEAD"].includes(exchange.method))
       void metricsOfParts().then(({ contentType, body }) => exchange.answer(textAnswer(contentType, body)));
-    else if (page === "/find") this.#find(exchange, access);
+    else if (page === "/find" || page === "/history") this.#askAcrossNodes(exchange, access, page);
     else if (page === "/ask" && exchange.method === "POST")
-      this.#ask(exchange, access, (answer) => exchange.answer(answer));
+      this.#ask(exchange, access, page, (answer) => exchange.answer(answer));
     else if (page === "/ask") exchange.answer(wrongMethod(exchange, "POST"));
     else exchange.answer(page === "/" || this.has(page) ? this.answer(page, exchange) : nothingAt(path));
   }
@@ -113,9 +116,11 @@ export class AdminPages {
   }
 
   /** `?node=NAME` says which node is meant, so that a client learns of a wrong address before it sends a token. */
-  #find(exchange: HttpExchange, access: AdminAccess): void {
+  #askAcrossNodes(exchange: HttpExchange, access: AdminAccess, route: QuestionRoute): void {
     const headers = exchange.allHeaders();
-    const shared = maySearch(headers, access) ? ["access-control-allow-origin", headers.origin!, "vary", "origin"] : [];
+    const shared = allowsOrigin(headers, access)
+      ? ["access-control-allow-origin", headers.origin!, "vary", "origin"]
+      : [];
     const send = (answer: HttpAnswer): void => exchange.answer({ ...answer, headers: [...answer.headers, ...shared] });
     const meant = new URLSearchParams(exchange.url.split("?")[1]).get("node");
     if (exchange.method === "OPTIONS") send({ status: 200, headers: preflightHeaders, body: "" });
@@ -124,17 +129,18 @@ export class AdminPages {
       const remedy = "Check the address: it is that of --admin.";
       const error = new MaceKenError("MK_HTTP_NOT_FOUND", "another node has this address", { remedy });
       send(errorAnswer(error, { ...errorFormat, status: 421 }));
-    } else this.#ask(exchange, access, send, true);
+    } else this.#ask(exchange, access, route, send);
   }
 
-  #ask(exchange: HttpExchange, access: AdminAccess, send: (answer: HttpAnswer) => void, isSearch = false): void {
+  #ask(exchange: HttpExchange, access: AdminAccess, route: QuestionRoute, send: (answer: HttpAnswer) => void): void {
     const refuse = (error: unknown): void => {
       // Any other error is a bug in MaceKen, and must end the node and not only this request.
       if (!(error instanceof MaceKenError)) throw error;
-      send(errorAnswer(error, errorFormat));
+      const isBadQuery = route === "/history" && error.code === "MK_USAGE";
+      send(errorAnswer(error, isBadQuery ? { ...errorFormat, status: 400 } : errorFormat));
     };
     try {
-      const refusal = refusalOf(exchange.allHeaders(), access, isSearch);
+      const refusal = refusalOf(exchange.allHeaders(), access, route);
       if (refusal !== undefined) throw refusal;
       bodyFormat(exchange.headers);
     } catch (error) {
@@ -145,7 +151,7 @@ export class AdminPages {
       (body) => {
         const answered = async (): Promise<void> => {
           const given = body instanceof ParsedBody ? body.value : parse(body);
-          const question = isSearch ? { command: "find", word: (given as { word?: unknown } | null)?.word } : given;
+          const question = questionAt(route, given);
           send({ status: 200, headers: answerHeaders, body: await this.#options.ask(question) });
         };
         void answered().catch(refuse);
@@ -154,6 +160,14 @@ export class AdminPages {
         refuse(new MaceKenError(why === "tooLarge" ? "MK_TOO_LARGE" : "MK_HTTP_BAD_REQUEST", `the body is ${why}`)),
     );
   }
+}
+
+/** Only "/ask" lets its client choose the command. */
+function questionAt(route: QuestionRoute, body: unknown): unknown {
+  if (route === "/ask") return body;
+  const { word, key, limit, before, call } = Object(body) as Readonly<Record<string, unknown>>;
+  if (route === "/find") return { command: "find", word };
+  return call === undefined ? { command: "history", key, limit, before } : { command: "history of call", key, call };
 }
 
 function lastSegment(path: string): string {

@@ -60,7 +60,7 @@ interface Routing {
   readonly timeoutMs?: number;
   /** The part that answers if the request names none. Without this, such a request is refused. */
   readonly defaultPart?: number;
-  /** The command goes to the part that has the key in its argument `service`. */
+  /** The command goes to the part that has the key in its argument `service` (stored) or `key` (typed). */
   readonly isAboutKey?: true;
 }
 
@@ -168,6 +168,9 @@ const dashboardTable: Readonly<Record<string, DashboardRow>> = {
     isAboutKey: true,
   }),
 
+  history: aboutKey(keyCommands.history),
+  "history of call": aboutKey(keyCommands["history of call"]),
+
   "key turns": reads({
     arguments: { service: text, upTo: optional(naturalNumber) },
     answer: (node, { service, upTo = Infinity }) =>
@@ -201,6 +204,10 @@ interface DashboardSpec<C, Result> extends RowSpec<DashboardNode, C, Result, Ask
 
 function reads<C extends Checks, Result>(row: DashboardSpec<C, Result>): DashboardRow {
   return { ...row, writes: false } as DashboardRow;
+}
+
+function aboutKey(row: AnyRow<NodeReader>): DashboardRow {
+  return { ...row, answer: ({ reader }, args) => row.answer(reader, args), isAboutKey: true };
 }
 
 const reloadPage = "Load the page again.";

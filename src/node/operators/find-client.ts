@@ -99,6 +99,16 @@ export class DashboardLine {
     this.signal = AbortSignal.timeout(timeoutMs);
   }
 
+  /** Errors: NotSearched. */
+  async ask(route: string, question: object): Promise<DashboardReply> {
+    const { node, token } = this.dashboard;
+    const path = `${route}?node=${node}`;
+    // Forwarded ports are easily mixed up. A node that is not meant says so, before it has seen the token.
+    const reply = await this.send(path, question);
+    const isLocked = reply.status === 401 || reply.status === 403;
+    return isLocked && token !== undefined ? this.send(path, question, true) : reply;
+  }
+
   /** A GET without `question`. Errors: NotSearched. */
   async send(path: string, question?: object, withToken = false): Promise<DashboardReply> {
     const { address, token } = this.dashboard;
@@ -148,14 +158,14 @@ export class DashboardLine {
   }
 
   /** What an answer other than 200 means. */
-  refusal({ status, json: { code, message, remedy } }: DashboardReply): NotSearched {
+  refusal({ status, json: { code, message, remedy } }: DashboardReply, tokenName = "MACEKEN_ADMIN_TOKEN"): NotSearched {
     const isOfNode = typeof code === "string" && typeof message === "string" && typeof remedy === "string";
     const isLocked = isOfNode ? message === "the dashboard needs its token" : status === 401 || status === 403;
     if (isLocked)
       return new NotSearched(
         "refused",
         this.dashboard.token === undefined ? "it needs its token" : "it refuses the token",
-        "Give the token that this node has as MACEKEN_ADMIN_TOKEN.",
+        `Give the token that this node has as ${tokenName}.`,
       );
     if (status === 421) return otherNode();
     if (isOfNode && status !== 404)
@@ -173,6 +183,10 @@ export class DashboardLine {
 }
 
 const checkAddress = "Check the address: it is that of --admin.";
+
+export function notFromNode(): NotSearched {
+  return new NotSearched("failed", "the answer is not that of a node", checkAddress);
+}
 
 export function otherNode(): NotSearched {
   return new NotSearched("other node", "another node has this address, and was not given the token", checkAddress);
@@ -195,16 +209,12 @@ export async function findAt(
   word: string,
   older: (line: DashboardLine, word: string) => Promise<NodeFindings>,
 ): Promise<NodeResult> {
-  const { node, address, token } = line.dashboard;
+  const { node, address } = line.dashboard;
   try {
-    const path = `/find?node=${node}`;
-    // Forwarded ports are easily mixed up. A node that is not meant says so, before it has seen the token.
-    let reply = await line.send(path, { word });
-    if ((reply.status === 401 || reply.status === 403) && token !== undefined)
-      reply = await line.send(path, { word }, true);
+    const reply = await line.ask("/find", { word });
     if (reply.status !== 200 && reply.status !== 404) throw line.refusal(reply);
     const findings = reply.status === 200 ? reply.json : await older(line, word);
-    if (!isFindings(findings)) throw new NotSearched("failed", "the answer is not that of a node", checkAddress);
+    if (!isFindings(findings)) throw notFromNode();
     const { peers, more, gaps, sleepers } = findings;
     const hits = Object.keys(hitTitles).flatMap((kind) => findings.hits.filter((hit) => hit.kind === kind));
     const status = gaps.length === 0 ? "searched" : "partly";

@@ -1,6 +1,7 @@
 /** The rows of the command table (command-table.ts) for keys and lists. Their pages are ordered, so the pages of parts are merge-sorted. */
 import { compareTexts } from "../../base/first-items.ts";
 import { keyFigureRules, keyFigures } from "../../observe/state/key-figures.ts";
+import { historyOfCall, type SoughtCall } from "../../observe/state/history-of-call.ts";
 import { keyPage } from "../../observe/state/key-pages.ts";
 import { merged } from "../../observe/state/merged.ts";
 import { compareRows, requireList, requireSearched, rowPage } from "../../observe/state/row-pages.ts";
@@ -19,6 +20,15 @@ const pageLimit: Check<number> = {
 
 const sortable: Check<Sortable> = {
   accepts: (value): value is Sortable => value === null || ["boolean", "number", "string"].includes(typeof value),
+};
+
+const soughtCall: Check<SoughtCall> = {
+  accepts(value): value is SoughtCall {
+    const { node, key, name, args = "", id, sentAt, answeredAt = 0, afterTurn = 0 } = Object(value) as SoughtCall;
+    return (
+      [node, key, name, args].every(text.accepts) && [id, sentAt, answeredAt, afterTurn].every(naturalNumber.accepts)
+    );
+  },
 };
 
 export const keyCommands = {
@@ -41,6 +51,12 @@ export const keyCommands = {
       answersIn(answers).find(
         ({ entries, waiting, isWhole, next }) => entries.length + waiting.length > 0 || !isWhole || next !== null,
       ) ?? answers[0]!.answer,
+  }),
+
+  // Only the part that has the key is asked.
+  "history of call": reads({
+    arguments: { key: text, call: soughtCall },
+    answer: ({ kernel }, { key, call }) => historyOfCall(kernel, key, call, inSlices),
   }),
 
   "lists ls": reads({

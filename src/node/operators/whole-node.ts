@@ -5,6 +5,7 @@
 import { MaceKenError } from "../../base/error.ts";
 import { type NodePart, partOfName } from "../../base/part.ts";
 import { delay, wallMs } from "../../base/timers-node.ts";
+import { partOfTypedKey } from "../../observe/format/typed-keys.ts";
 import { partsMetricsText } from "../../observe/state/part-metrics.ts";
 import type { Machine } from "../discovery/machines-table.ts";
 import { askParts } from "../parts/ask-parts.ts";
@@ -70,7 +71,9 @@ export class WholeNode {
 
   #partOfKey(row: DashboardRow, question: object): number {
     validateForPage(row, question);
-    return partOfName((question as { readonly service: string }).service, this.#options.part.count);
+    const { service, key } = question as Readonly<Record<"service" | "key", string>>;
+    const { count } = this.#options.part;
+    return "key" in row.arguments ? partOfTypedKey(key, count) : partOfName(service, count);
   }
 
   /** Throws if no part answers, and if a command that writes has failed in any part. */

@@ -95,7 +95,7 @@ export function checkedOptions(
   const listen = isInner ? innerAddress(asked, part, options.log !== undefined) : asked;
   const maxTurnMs = durationOf(options.maxTurnMs, "maxTurnMs") ?? 30_000;
   const http = { services: addressOf(options.http, "--http"), operators: addressOf(options.admin, "--admin") };
-  const access = http.operators && (options.dev ?? accessOn(http.operators, options.adminToken));
+  const access = http.operators && (options.dev ?? accessOn(http.operators, options.adminToken, options.supportToken));
   const keepAliveMs = durationOf(options.httpKeepAliveMs, "httpKeepAliveMs");
   if (isPlain && listen !== undefined && !isLoopback(listen.host))
     throw new MaceKenError("MK_USAGE", `without encryption a node listens on loopback only, not on ${listen.host}`);

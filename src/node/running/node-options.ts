@@ -60,6 +60,13 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
    */
   readonly adminToken?: string | undefined;
   /**
+   * A second token for `admin`, which opens the histories of keys and nothing else. It needs `adminToken` beside it.
+   * @example
+   * const { ADMIN_TOKEN: adminToken, SUPPORT_TOKEN: supportToken } = process.env;
+   * await startNode({ app, name: "shop", data: "./data", admin: "0.0.0.0:9090", adminToken, supportToken });
+   */
+  readonly supportToken?: string | undefined;
+  /**
    * How long the answers to idempotency keys are kept at least. Default "24 h". Payment providers, for instance, repeat their webhooks for days.
    * @example await startNode({ app, name: "shop", data: "./data", keepAnswers: "7 d" });
    */
@@ -243,6 +250,7 @@ export type LaterNodeOption =
   | "parts"
   | "admin"
   | "adminToken"
+  | "supportToken"
   | "httpKeepAliveMs"
   | "keepAnswers"
   | "awakeMemoryBytes"

@@ -26,7 +26,7 @@ const nodeOptionTypes: OptionTypes<GivenNodeOptions<unknown>> = {
   ...{ maxTurnMs: null, slowTurnMs: null, drainFrames: null, onNote: null, onFatal: null },
   // These were added later, but no value of theirs has ever prevented a start by itself.
   ...{ takeOver: null, takeBack: null, standbyReads: null, followEdits: null },
-  ...{ signal: null, server: null, adminToken: null },
+  ...{ signal: null, server: null, adminToken: null, supportToken: null },
   log: aLocation,
   archive: aLocation,
   admin: aText,

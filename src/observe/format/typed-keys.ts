@@ -1,4 +1,5 @@
 /** Reads a key as an operator types it, or copies it from the output of a command: `ann@example.org`, `orgs/acme/tickets/17`, `pages/"a/b"`. */
+import { partOfName } from "../../base/part.ts";
 import { maxKeyLength, nameOfKey, nameOfPath } from "../../base/service-key.ts";
 import type { Kinds } from "../../service/kinds.ts";
 
@@ -49,6 +50,11 @@ export function storedNamesOf(typed: string, kinds?: Kinds): string[] {
   }
   names.push(nameOfKey(typed));
   return [...new Set(names.filter((name) => name !== undefined))];
+}
+
+/** The index of the part that has a key. All names that it may mean begin with the same parameter. */
+export function partOfTypedKey(typed: string, count: number): number {
+  return partOfName(storedNamesOf(typed)[0] ?? "", count);
 }
 
 /**

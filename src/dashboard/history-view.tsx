@@ -1,0 +1,158 @@
+/** The history of a key, with what its callees did. It follows the key live, and is all that the support token opens. */
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { Overview } from "../node/operators/dashboard-data.ts";
+import { CallFollower, type CallReader, readCallAt, type TimelineEntry } from "../node/operators/history-client.ts";
+import { formatAwaited, formatElapsed } from "../observe/state/history-text.ts";
+import type { CalleeHistory } from "../observe/state/history-of-call.ts";
+import type { HistoryWait, KeyHistory } from "../observe/state/history.ts";
+import { linkToView } from "./ask.ts";
+import { Button, ErrorMessage } from "./components.tsx";
+import { AddressForm, dashboardOf, type KnownNodes, noAddress } from "./find-view.tsx";
+import { shown, timeText } from "./format.ts";
+import { StepList } from "./timeline.tsx";
+import { allSteps, timeAxis, type TimelineStep, timelineSteps } from "./timeline-steps.ts";
+import { useAnswer } from "./use-answer.ts";
+
+const everyMs = 1_000;
+/** A callee that waits for nothing is asked less often. */
+const idleEveryMs = 15_000;
+const maxWaits = 3;
+
+interface HistoryProps {
+  /** The key, as it is typed or stored. */
+  readonly service: string;
+  readonly dashboards?: Overview["dashboards"];
+}
+
+export function HistoryView({ service, dashboards }: HistoryProps) {
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    const key = String(new FormData(event.currentTarget as HTMLFormElement).get("key")).trim();
+    location.hash = linkToView("history", { key }, null);
+  };
+  return (
+    <>
+      <h2>History{service !== "" && ` of ${shown(service)}`}</h2>
+      <form class="find" onSubmit={submit}>
+        <label>
+          A key, such as orders/1234 <input key={service} type="search" name="key" defaultValue={service} />
+        </label>
+        <button type="submit">Show</button>
+      </form>
+      {service !== "" && <KeyTimeline key={service} service={service} dashboards={dashboards} />}
+    </>
+  );
+}
+
+export function KeyTimeline({ service, dashboards }: HistoryProps) {
+  const [before, setBefore] = useState<string>();
+  const { answer, error, again } = useAnswer<KeyHistory>({ command: "history", key: service, before }, everyMs, true);
+  const nodes = { name: answer?.entries[0]?.node ?? "", dashboards };
+  const { entries, unread } = useCallees(answer, nodes);
+  if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <ErrorMessage error={error} />;
+  const { waiting, isWhole, next } = answer;
+  const now = Date.now();
+  const steps = timelineSteps({ entries, waiting });
+  const linkTo = (node: string, key: string): string | undefined => {
+    const link = linkToView("history", { key }, null);
+    const address = dashboardOf(node, nodes)?.address;
+    return node === nodes.name ? link : address && `${address}/${link}`;
+  };
+  return (
+    <>
+      <ErrorMessage error={error} />
+      {entries.length === 0 && <p>No entries. The key may be unknown or erased, or its history may have expired.</p>}
+      {entries.length > 0 && waiting.length === 0 && <p class="soft">No step is open.</p>}
+      <ul class="attention">
+        {waiting.slice(0, maxWaits).map((wait, i) => (
+          <PresentWait key={i} wait={wait} steps={steps} />
+        ))}
+        {waiting.length > maxWaits && <li>And {waiting.length - maxWaits} more.</li>}
+        {!isWhole && <li>Some turns are missing: they were not recorded, or have been deleted.</li>}
+      </ul>
+      {(next !== null || before !== undefined) && (
+        <p class="pages">
+          <Button isDisabled={next === null} onClick={() => setBefore(next!)}>
+            Earlier
+          </Button>
+          <Button isDisabled={before === undefined} onClick={() => setBefore(undefined)}>
+            Latest
+          </Button>
+        </p>
+      )}
+      {entries.length > 0 && (
+        <div class="timeline">
+          <StepList steps={steps} layout={{ now, axis: timeAxis(allSteps(steps), now), linkTo }} />
+          <p class="soft note">Times are local. Long pauses are drawn shorter. A step opens to its values and tries.</p>
+        </div>
+      )}
+      {[...unread].map(([node, { message, remedy }]) => (
+        <section key={node} class="node">
+          <p>
+            What <b>{shown(node)}</b> did is not shown: {shown(message)}. <span class="soft">{shown(remedy)}</span>
+          </p>
+          {node !== nodes.name && (
+            <AddressForm node={node} address={dashboardOf(node, nodes)?.address ?? null} again={() => void again()} />
+          )}
+        </section>
+      ))}
+    </>
+  );
+}
+
+/** Follows a wait through the callees to its cause, which is what a customer asks about. */
+function PresentWait({ wait, steps }: { readonly wait: HistoryWait; readonly steps: readonly TimelineStep[] }) {
+  const { name, since } = wait;
+  const chain = allSteps(steps.filter((step) => step.wait === wait)).filter((step) => step.wait !== undefined);
+  const last = chain.at(-1);
+  const error = (last?.failures.at(-1) ?? last?.first)?.error;
+  const to = chain[0]?.first.to;
+  return (
+    <li class={error !== undefined || name === "operator" ? "bad" : ""}>
+      <b>Waiting for {shown(formatAwaited(name))}</b>
+      {to !== undefined && ` at ${shown(to)}`}
+      {since !== null && ` since ${timeText(since)} (${formatElapsed(Date.now() - Date.parse(since))})`}
+      {chain.slice(1, maxWaits).map(({ rowKey, first, wait }) => (
+        <p key={rowKey}>{shown(`${first.node}/${first.key} waits for ${formatAwaited(wait!.name)}.`)}</p>
+      ))}
+      {error !== undefined && <p>Last error: {shown(error)}</p>}
+    </li>
+  );
+}
+
+interface Followed {
+  readonly entries: readonly TimelineEntry[];
+  readonly unread: CallFollower["unread"];
+}
+
+/** Adds the callees to each new answer. The key's own entries never wait for a slow node. */
+function useCallees(answer: KeyHistory | undefined, nodes: KnownNodes): Followed {
+  const [followed, setFollowed] = useState<Followed>({ entries: [], unread: new Map() });
+  const isBusy = useRef(false);
+  const idle = useRef(new Map<string, CalleeHistory>()).current;
+  const read: CallReader = async (node, query) => {
+    const dashboard = dashboardOf(node, nodes);
+    if (dashboard === undefined) throw noAddress;
+    const cacheKey = JSON.stringify([node, query]);
+    if (idle.has(cacheKey)) return idle.get(cacheKey)!;
+    const found = await readCallAt(dashboard, query);
+    const hasArrived = found.keepsNone || found.entries.length > 0 || query.call.answeredAt !== undefined;
+    if (hasArrived && found.waiting.length === 0) {
+      idle.set(cacheKey, found);
+      setTimeout(() => idle.delete(cacheKey), idleEveryMs);
+    }
+    return found;
+  };
+  useEffect(() => {
+    if (answer === undefined || isBusy.current) return;
+    isBusy.current = true;
+    const follower = new CallFollower(read);
+    void follower
+      .follow(answer.entries)
+      .then((entries) => setFollowed({ entries, unread: follower.unread }))
+      .finally(() => (isBusy.current = false));
+  }, [answer]);
+  const idOf = ({ type, at, id }: TimelineEntry): string => `${type} ${at} ${id}`;
+  const calls = new Map(followed.entries.filter(({ callee }) => callee).map((call) => [idOf(call), call]));
+  return { entries: answer?.entries.map((entry) => calls.get(idOf(entry)) ?? entry) ?? [], unread: followed.unread };
+}

@@ -1,0 +1,56 @@
+/** The words for the entries of a history, for the terminal and the dashboard. Both escape the result themselves. */
+import type { HistoryEntry } from "./history.ts";
+
+const units = [
+  ["d", 86_400_000],
+  ["h", 3_600_000],
+  ["min", 60_000],
+  ["s", 1_000],
+] as const;
+
+/** `136 ms`, `2.5 s`, `3 h`. */
+export function formatElapsed(ms: number): string {
+  const [unit, size] = units.find(([, size]) => ms >= size) ?? ["ms", 1];
+  const count = Math.max(0, ms) / size;
+  return `${count < 10 && size > 1 ? Math.floor(count * 10) / 10 : Math.floor(count)} ${unit}`;
+}
+
+/** `("boots", 2)`. A wait has at most its length. */
+export function formatEntryArguments({ type, args }: HistoryEntry): string {
+  if (type === "wait") return Array.isArray(args) && typeof args[0] === "number" ? ` ${formatElapsed(args[0])}` : "";
+  if (args === undefined) return "";
+  return `(${(Array.isArray(args) ? args : [args]).map((value) => JSON.stringify(value)).join(", ")})`;
+}
+
+/** What follows "waits for". */
+export function formatAwaited(name: string): string {
+  if (name === "sleep") return "the end of a sleep";
+  return name === "event" || name === "operator" ? `an ${name}` : name;
+}
+
+export function formatEntry(entry: HistoryEntry): string {
+  const { type, name = "", error, user, ms } = entry;
+  const value = entry.value === undefined ? undefined : JSON.stringify(entry.value);
+  const invocation = name + formatEntryArguments(entry);
+  switch (type) {
+    case "message":
+      return `${invocation} from ${entry.from}${user === undefined ? "" : `, user ${JSON.stringify(user)}`}`;
+    case "call":
+      return `${entry.to}.${invocation}`;
+    case "answer":
+    case "result": {
+      const outcome = error !== undefined ? ` failed: ${error}` : value === undefined ? "" : `: ${value}`;
+      return `${name}${outcome}${ms === undefined ? "" : ` after ${formatElapsed(ms)}`}`;
+    }
+    case "failure":
+      return `${name}, try ${entry.try}: ${error}`;
+    case "change":
+      return `${name} = ${value}`;
+    case "dead":
+      return error ?? "";
+    case "version":
+      return value ?? "";
+    default:
+      return invocation;
+  }
+}
