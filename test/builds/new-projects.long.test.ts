@@ -61,7 +61,11 @@ for (const framework of [undefined, "express", "hono", "next"]) {
     await shows(/running[^N]*No\. 1\b/);
     await click("#orders li button");
     await shows(/No\. 1\b[^]*shipped/);
-    if (framework === undefined) await demandOnlyThePage(url);
+    if (framework === undefined) {
+      await demandOnlyThePage(url);
+      await browser.visit(await browser.evaluate("document.querySelector('#orders li a').href"));
+      await shows(/History of customers\/ann\/orders\/1[^]*create[^]*ship[^]*isShipped = true/);
+    }
     await project.kill();
     assert.match(await project.run(["run-tests.js"]), /pass [23]\n/);
     if (framework === "next") await project.build();

@@ -261,6 +261,7 @@ export class Chat extends Service<typeof effects> {
 
 export default app({ version: 1, defaults: "0.8" })
   .keyed("users/:user", User)
-  .keyed("users/:user/chats/:id", Chat, { needsOwner: false }) // there is no sign-up that would store the user
+  // There is no sign-up that would store the user.
+  .keyed("users/:user/chats/:id", Chat, { needsOwner: false, history: "30 d" })
   .outside(effects)
   .http({ basePath: "/api" });

@@ -110,4 +110,4 @@ const refusal = (message: string, details: AuctionRefusal) => new Rejection(mess
 
 export default app({ version: 1, defaults: "0.8" })
   .service("house", () => new AuctionHouse(ref<BankApi>("bank/bank")))
-  .keyed("sales/:lot", Sale);
+  .keyed("sales/:lot", Sale, { history: "30 d" });

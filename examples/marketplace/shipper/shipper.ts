@@ -53,5 +53,5 @@ export class Shipper extends Service implements Serves<ShipperApi> {
 
 export default app({ version: 1, defaults: "0.8" })
   .service("shipper", () => new Shipper())
-  .keyed("shipments/:lot", Shipment)
+  .keyed("shipments/:lot", Shipment, { history: "30 d" })
   .outside(effects);
