@@ -17,6 +17,7 @@ export const rejected = 2;
 
 export class DurablePromise {
   state: typeof pending | typeof fulfilled | typeof rejected = pending;
+  /** While the promise is pending, its source may keep something here (turn/state/kept-messages.ts). */
   value: unknown = undefined;
   waiters: Waiter | Waiter[] | null = null;
   /** What will settle it: a call frame, a combination of promises, another promise that it follows, or what came from outside. Null once it has settled. */

@@ -22,6 +22,7 @@ import { receiverOfInput } from "../turn/work/key-of-work.ts";
 import { isHoldable, isMismatch } from "../turn/state/mismatches.ts";
 import { interestIn } from "../turn/state/wanted-answers.ts";
 import { unrunMessageOf } from "../turn/work/resending.ts";
+import { keptMessage } from "../turn/state/kept-messages.ts";
 
 export class InputFacts {
   readonly #host: TurnHost<ActiveTurn>;
@@ -65,7 +66,8 @@ export class InputFacts {
     const source = reply?.promise?.source;
     if (!(source instanceof ReplyState) || source instanceof EventState || !isHoldable(error)) return false;
     // A call that has kept its message stays held when the app goes back to earlier defaults.
-    if (source.what.startsWith("outside ") || (!this.#host.holdsRefusals && source.sent === undefined)) return false;
+    if (source.what.startsWith("outside ") || (!this.#host.holdsRefusals && keptMessage(source) === undefined))
+      return false;
     return interestIn(reply!.promise!) !== "gone" && this.holdsFailure(input);
   }
 

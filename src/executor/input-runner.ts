@@ -54,7 +54,8 @@ import type { AppDefinition } from "../service/app.ts";
 import { hasWaitingCaller, sendOutcome } from "../turn/current/answers.ts";
 import type { InputFacts } from "./input-facts.ts";
 import { isHoldable, namesMessage, withMessageName } from "../turn/state/mismatches.ts";
-import { forgetMessage, resend } from "../turn/work/resending.ts";
+import { resend } from "../turn/work/resending.ts";
+import { forgetMessage } from "../turn/state/kept-messages.ts";
 
 export class InputRunner {
   readonly #heap: Heap;
@@ -407,7 +408,6 @@ export class InputRunner {
     if (reply.promise !== undefined) {
       this.#keyed?.resume(turn, serviceOfPromise(turn.state, reply.promise));
       if (reply.retriedBy !== undefined && resend(turn, reply, outcome.error)) return undefined;
-      forgetMessage(reply.promise.source);
       // The reply of a call that was held is a new one, so only the promise still leads to the reader.
       const reader = (reply.promise.source as Partial<ReplyState> | null)?.reader;
       turn.work.resume(reply.promise, reader?.receive(outcome) ?? outcome, holds);

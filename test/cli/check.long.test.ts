@@ -7,6 +7,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { fileURLToPath } from "node:url";
 import { inOneLine } from "#maceken/cli/check/check-report.js";
 import { progressLine } from "#maceken/cli/command/progress-line.js";
@@ -364,7 +365,6 @@ function writeEndless(folder: Folder, name: string, more = ""): void {
     name,
     `import { call, world } from "maceken/check";
 import { appOf, script, Scripted } from "./services.ts";
-import { writeFiles } from "../lib/consumer-project.ts";
 const tick = script((self) => { self.kept++; ${more} self.turn.send(self.run, tick); });
 const clock = appOf({ clock: Scripted });
 export default world({ nodes: { a: clock, b: clock }, clients: { x: [call("a/clock").run(tick)], y: [call("b/clock").run(tick)] } });`,

@@ -162,6 +162,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "idempotency-format",
     "input-runs",
     "kept-answers",
+    "kept-messages",
     "key-names",
     "key-of-work",
     "key-tables",

@@ -30,6 +30,7 @@ import type { OutgoingMessage } from "../contract/turn-outputs.ts";
 import type { TurnBase } from "./turn-base.ts";
 import { type Rollback, saverOf } from "../contract/field-rules.ts";
 import { readNarrow } from "../../codec/narrow-text.ts";
+import { keepMessage } from "../state/kept-messages.ts";
 
 /**
  * All requests that the running turn sends; of those to the node itself, only the arguments. They are encoded at the
@@ -253,7 +254,7 @@ export class TurnSends {
   /** A reply that is not claimed yet may be stored, and awaited later. */
   #keepMessages(): void {
     for (const { reply, start, end } of this.requests)
-      if (reply.service === null && reply.forward === null) reply.sent ??= readNarrow(sentBytes.bytes, start, end);
+      if (reply.service === null && reply.forward === null) keepMessage(reply, readNarrow(sentBytes.bytes, start, end));
   }
 
   #keepEffects(): void {

@@ -257,10 +257,7 @@ export class ReplyState {
   readonly what: string;
   /** The promise that stands for the reply where it is awaited. Absent before. */
   declare promise?: DurablePromise | undefined;
-  /**
-   * The encoded arguments, as long as the message may have to be sent again (work/resending.ts). Each character is a byte,
-   * because a typed array in the heap makes a message 30 % slower (bench/programs/kept-messages.ts).
-   */
+  /** The encoded arguments, until the reply is awaited or has a final outcome (kept-messages.ts). */
   declare sent?: string | undefined;
   /** Only in the reply through which a held call gets its error again. */
   declare retriedBy?: Retrier;

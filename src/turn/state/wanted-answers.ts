@@ -4,6 +4,7 @@ import { isFrame } from "../../async/suspended-calls.ts";
 import type { ReplyState, TimerState } from "./node-state.ts";
 import { Deadline } from "./timed-promises.ts";
 import type { Waiter } from "../../async/ready-jobs.ts";
+import { keptMessage } from "./kept-messages.ts";
 
 /** All waiters that learn of the promise's outcome, directly or through other promises that are still pending. */
 export function* waitersAbove(promise: DurablePromise): Iterable<Waiter> {
@@ -42,7 +43,7 @@ export function interestIn(answer: DurablePromise, isDue?: (timer: TimerState) =
     if (waiters.length === 0 && promise !== answer) {
       if (isResultOfFunction(promise)) return "wanted";
       // A cancelled call leaves such a join behind too, but the cancellation removes the message from its reply.
-      isUnclear ||= (answer.source as ReplyState).sent !== undefined;
+      isUnclear ||= keptMessage(answer.source as ReplyState) !== undefined;
     }
     for (const waiter of waiters) {
       const outer = isFrame(waiter) ? waiter.$result : waiter.passesTo;

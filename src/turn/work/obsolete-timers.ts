@@ -16,7 +16,7 @@ import { lastNameOf } from "../state/service-table.ts";
 import { Deadline } from "../state/timed-promises.ts";
 import type { KeyWork } from "./key-work.ts";
 import { isAwaited } from "../state/wanted-answers.ts";
-import { forgetMessage } from "./resending.ts";
+import { forgetMessage } from "../state/kept-messages.ts";
 
 /** A search gives up after this many values, so that a cancellation does not cost what its service holds. */
 const maxSearchedValues = 10_000;

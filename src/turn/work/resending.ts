@@ -16,6 +16,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { withoutFinalMark } from "../state/final-calls.ts";
 import { putLetter } from "../state/dead-letters.ts";
+import { keptMessage } from "../state/kept-messages.ts";
 import { type HeldCall, separateShares } from "../state/letter-inputs.ts";
 import { isHoldable, namesMessage } from "../state/mismatches.ts";
 import { claim, DeadLetter, type NodeState, ReplyState } from "../state/node-state.ts";
@@ -26,7 +27,7 @@ import { serviceOfPromise } from "./key-of-work.ts";
 
 /** The reply that has the message for which the promise waits, if this error proves that the message did not run. */
 export function unrunMessageOf({ source }: DurablePromise, error: unknown): ReplyState | undefined {
-  if (!(source instanceof ReplyState) || source.sent === undefined) return undefined;
+  if (!(source instanceof ReplyState) || keptMessage(source) === undefined) return undefined;
   if (!isHoldable(error) || !error.certainlyDidNotRun) return undefined;
   const hasFailedFinally = isFinal(source) && (error.code === "MK_PARKED" || error.code === "MK_HANDLER_FAILED");
   return hasFailedFinally || namesMessage(error, source.what) ? source : undefined;
@@ -73,17 +74,17 @@ export function resend(turn: ActiveTurn, retry: ReplyState, error: unknown): boo
   const reply = sendCopy(turn, earlier);
   if (isFinal(earlier)) turn.makeFinal(reply);
   if (retry.held !== undefined) reply.held = retry.held;
-  reply.sent = earlier.sent;
-  touch(earlier).sent = undefined;
   claim(reply, { promise });
   touch(promise).source = reply;
   return true;
 }
 
-function sendCopy({ state, sends }: ActiveTurn, { what, sent, promise }: ReplyState): ReplyState {
+function sendCopy({ state, sends }: ActiveTurn, earlier: ReplyState): ReplyState {
+  const { what, promise } = earlier;
+  const sent = keptMessage(earlier)!;
   const { service, method } = splitHandler(what);
-  const bytes = new Uint8Array(sent!.length);
-  putNarrow(bytes, 0, sent!);
+  const bytes = new Uint8Array(sent.length);
+  putNarrow(bytes, 0, sent);
   const args = readArguments(new Reader(bytes));
   // Only a message of `this.turn.send` names no node.
   const reply = service.includes("/")
@@ -96,15 +97,9 @@ function sendCopy({ state, sends }: ActiveTurn, { what, sent, promise }: ReplySt
 export function giveUp(turn: ActiveTurn, { promise, outcome, mismatch }: HeldCall): void {
   noteGivenUp(turn, mismatch!.to, outcome.error!);
   const rejected = [promise, ...outermost(promise)];
-  forgetMessage(promise.source);
   settle(promise, false, outcome.error);
   turn.work.run();
   for (const each of rejected) noteHandled(each);
-}
-
-/** Call it with the source of a promise when its message will never be sent again. */
-export function forgetMessage(source: object | null): void {
-  if (source instanceof ReplyState && source.sent !== undefined) touch(source).sent = undefined;
 }
 
 function noteGivenUp({ outputs }: ActiveTurn, what: string, { message }: Error): void {
