@@ -63,7 +63,7 @@ export class ListScans {
     const { list, groups } = selected;
     const merges = mergesMatches(turn, selected);
     const range = merges ? { ...asked, ...withAllSiblings(asked, filter) } : asked;
-    const sink = merges ? new MergingSink(visitor, groups, asked) : new FirstRowSink(visitor);
+    const sink = merges ? new MergingSink(visitor, groups, asked, filter) : new FirstRowSink(visitor);
     const cursor = this.#open(turn, selected, range);
     const pass = new RowPass(selected);
     try {

@@ -30,6 +30,7 @@ export default app({ version: 1 }).keyed("shops/:shop", Shop).keyed("shops/:shop
 desk.write("first.ts", shopApp("item.n", "item.n"));
 desk.write("next.ts", shopApp("-item.n", "-item.n"));
 desk.write("row.ts", shopApp("item.n", "item.n").replace("row: item.n", "row: -item.n"));
+desk.write("open.ts", shopApp("item.n", "item.n").replace("row: item.n })", "row: -item.n }), { staleReads: true }"));
 desk.write("twice.ts", shopApp("item.n", "item.n % 1000"));
 
 for (const parts of [1, 2])
@@ -63,6 +64,8 @@ for (const parts of [1, 2])
     const ofRow = await desk.text("upgrade", "--dry-run", data, "row.ts");
     assert.match(ofRow, /who waits +items\.rows {2}readers that use `select` wait .* up to 1,001 keys/);
     assert.match(ofRow, /The longest wait .* add up.* gets 503.* under a new name/s);
+    const ofOpen = await desk.text("upgrade", "--dry-run", data, "open.ts");
+    assert.match(ofOpen, /in turns that may write, readers that use `select` wait .*\n.*`readOnly` .* do not wait/);
 
     const { code, stdout } = await desk.run("upgrade", "--dry-run", "--json", data, "twice.ts");
     const examples = [{ group: [0], keys: ["shops/b/items/0", "shops/b/items/1000"] }];

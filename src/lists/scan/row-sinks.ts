@@ -47,15 +47,17 @@ export class MergingSink implements RowSink {
   readonly #visitor: RowVisitor;
   readonly #groups: readonly string[];
   readonly #range: Omit<ScanRange, "group">;
+  readonly #hasCursor: boolean;
   /** The matches among the siblings that the scan is passing. */
   #siblings: ScannedRow[] = [];
   #isLastMatch = false;
 
-  /** `range`: the places (`placeOf`) of the matches that the visitor gets. */
-  constructor(visitor: RowVisitor, groups: readonly string[], range: Omit<ScanRange, "group">) {
+  /** `range`: the places (`placeOf`) of the matches that the visitor gets. `filter`: the same without cursors. */
+  constructor(visitor: RowVisitor, groups: readonly string[], range: Omit<ScanRange, "group">, filter: SpanBounds) {
     this.#visitor = visitor;
     this.#groups = groups;
     this.#range = range;
+    this.#hasCursor = range.from !== filter.from || range.below !== filter.below;
   }
 
   add(row: ScannedRow, repeated: ScannedRow | undefined): boolean {
@@ -77,9 +79,9 @@ export class MergingSink implements RowSink {
 
   #visit(row: ScannedRow, equals?: readonly ScannedRow[]): boolean {
     const { from, below } = this.#range;
-    const isBounded = from !== "" || below !== afterAll;
-    const place = isBounded ? placeOf(row, this.#groups) : "";
-    return from <= place && place < below && this.#visitor.visit(row, equals) === true;
+    const place = this.#hasCursor ? placeOf(row, this.#groups) : undefined;
+    if (place !== undefined && (place < from || place >= below)) return false;
+    return this.#visitor.visit(row, equals) === true;
   }
 }
 

@@ -80,7 +80,8 @@ function patternOf(words: string): RegExp {
   let wasNumber = false;
   for (const [at, [, separator, run = ""]] of runs.entries()) {
     const isNumber = /\d/.test(run);
-    if (at === 0) source += isNumber ? "(?<!\\d)" : "(?<=[ '\\d])";
+    // The expression includes the character before the term, because a lookbehind makes it six times as slow.
+    if (at === 0) source += isNumber ? "\\D" : "[ '\\d]";
     else source += isNumber === wasNumber && (isNumber || separator === " ") ? "[ ']" : "[ ']?";
     source += isNumber ? patternOfNumber(run, !isWhole && at === runs.length - 1) : withOptionalJoints(run);
     wasNumber = isNumber;
