@@ -3,39 +3,13 @@
  * project writes data with the kept package, and the newest build takes over.
  */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { after, test } from "node:test";
-import { brotliDecompressSync } from "node:zlib";
+import { test } from "node:test";
 import { followSection, productPackages } from "../docs/product-project.ts";
-import { releasesSince } from "../fixtures/releases.ts";
-import { installedProject, packInto } from "../lib/consumer-project.ts";
-import { freePorts } from "../lib/free-ports.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
-import { password, Site, Visitor } from "../template/site.ts";
+import { password, Visitor } from "../template/site.ts";
+import { keptProduct } from "./kept-product.ts";
 
-const root = scratchDirectory("old-product");
-const [port] = await freePorts(1);
-const release = releasesSince("0.6.0")[0]!;
-const sources = brotliDecompressSync(readFileSync(release.path("sources.tar.br")));
-
-function keptProject(name: string, tarball: { readonly file: string }): Site {
-  const project = join(root, name);
-  installedProject(
-    project,
-    tarball,
-    productPackages.filter((each) => each !== "better-auth"),
-  );
-  execFileSync("tar", ["-x", "-C", project, "--strip-components=3", "./projects/product"], { input: sources });
-  return new Site(project, port!);
-}
-
-const old = keptProject("released", release.packageInto(root));
-const site = keptProject("newest", packInto(root));
-site.env["DATA"] = join(old.project, "data");
-after(() => Promise.all([old.stop(), site.stop()]));
-
+const packages = productPackages.filter((each) => each !== "better-auth");
+const { old, site } = await keptProduct("0.6.0", packages);
 const ann = new Visitor(site, "ann");
 const ben = new Visitor(site, "ben");
 const stranger = new Visitor(site, "eve");
