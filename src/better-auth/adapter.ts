@@ -6,7 +6,7 @@ import * as adapters from "better-auth/adapters";
 import type { CallOptions, Client } from "maceken";
 import { adapterQueries } from "./queries.ts";
 import { ResultCache } from "./result-cache.ts";
-import { loginSchemaOf } from "./schema.ts";
+import { loginSchemaOf, type MaceKenAdapterOptions } from "./schema.ts";
 import type { LoginSchema, StepRunner } from "./steps/steps.ts";
 import type { Logins } from "./store/logins.ts";
 import { Autocommit, type StepScope } from "./transaction.ts";
@@ -51,7 +51,7 @@ export interface MaceKenAdapter {
  *   system.client("product/logins", options)("main"),
  * );
  */
-export function macekenAdapter(connect: LoginsClient): MaceKenAdapter {
+export function macekenAdapter(connect: LoginsClient, settings: MaceKenAdapterOptions = {}): MaceKenAdapter {
   const autocommit = new Autocommit(() => connect({}));
   const cache = new ResultCache(autocommit);
   const scopes = new AsyncLocalStorage<StepScope>();
@@ -79,12 +79,14 @@ export function macekenAdapter(connect: LoginsClient): MaceKenAdapter {
     return cache.get(key, (scope) => scopes.run(scope, work));
   }
 
-  const forOptions = (options: BetterAuthOptions): adapters.DBAdapter => databaseFor(options, autocommit, currentScope);
+  const forOptions = (options: BetterAuthOptions): adapters.DBAdapter =>
+    databaseFor(options, settings, autocommit, currentScope);
   return Object.assign(forOptions, { atomically, remember });
 }
 
 function databaseFor(
   options: BetterAuthOptions,
+  settings: MaceKenAdapterOptions,
   autocommit: StepScope,
   currentScope: () => StepScope,
 ): adapters.DBAdapter {
@@ -99,7 +101,7 @@ function databaseFor(
         transaction: (work) => enclosingScope().transaction((scope) => work(create(scope.run, () => scope))),
       },
       adapter(helpers) {
-        derived ??= loginSchemaOf(helpers);
+        derived ??= loginSchemaOf(helpers, settings);
         return adapterQueries(run, derived, helpers);
       },
     });

@@ -5,8 +5,13 @@
 import { requireSupportedVersion } from "./version-check.ts";
 
 export { type LoginsClient, macekenAdapter, type MaceKenAdapter } from "./adapter.ts";
+export type { LoginMail, TenantLoginOptions } from "./login/options.ts";
+export { tenantLogin, type TenantLogin, type TenantUser } from "./login/tenant-login.ts";
+export type { MaceKenAdapterOptions } from "./schema.ts";
 export type { LoginChange, LoginRecord } from "./steps/steps.ts";
+export { LoginGuesses } from "./store/login-guesses.ts";
 export { LoginRow } from "./store/login-row.ts";
 export { Logins } from "./store/logins.ts";
+export { TenantLogins, type TenantMember } from "./store/tenant-logins.ts";
 
 requireSupportedVersion();

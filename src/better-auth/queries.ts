@@ -66,22 +66,26 @@ class Queries {
   async list<T>(query: ListQuery): Promise<T[]> {
     const { model, modelKey = model, select = [] } = query;
     // These numbers often come from the query string of a request.
-    const offset = wholeNumber(query.offset);
-    const records = await this.#top(query, offset + wholeNumber(query.limit));
-    const page = records.slice(offset);
+    const page = await this.#range(query, wholeNumber(query.offset), wholeNumber(query.limit));
     if (select.length === 0) return page as T[];
     const names = select.map((field) => this.#helpers.getFieldName({ model: modelKey, field }));
     return page.map((record) => Object.fromEntries(names.map((name) => [name, record[name]])) as T);
   }
 
-  /** Returns the first `count` matches in the query's order, and holds at most one page more in memory. */
-  async #top({ model, modelKey = model, where = [], sortBy }: ListQuery, count: number): Promise<LoginRecord[]> {
-    if (count === 0) return [];
+  /** Returns `limit` matches from `offset` on. To sort, it also holds the earlier ones and one page in memory. */
+  async #range(query: ListQuery, offset: number, limit: number): Promise<LoginRecord[]> {
+    if (limit === 0) return [];
+    const { model, modelKey = model, where = [], sortBy } = query;
+    const count = offset + limit;
     const step: LoginStep = { action: "find", model, where, direction: sortBy?.direction };
     const field = sortBy && this.#helpers.getFieldName({ model: modelKey, field: sortBy.field });
     const records: LoginRecord[] = [];
     if (field === undefined || this.#isIndexOrder(step, modelKey, field)) {
-      for await (const page of this.#pages({ ...step, limit: count })) records.push(...page.records);
+      let seen = 0;
+      for await (const page of this.#pages({ ...step, offset, limit: count })) {
+        records.push(...page.records.slice(Math.max(0, offset - seen)));
+        seen += page.count;
+      }
       return records;
     }
     const sign = step.direction === "desc" ? -1 : 1;
@@ -90,7 +94,7 @@ class Queries {
       records.sort((first, second) => sign * compareFields(first[field], second[field]));
       records.splice(count);
     }
-    return records;
+    return records.slice(offset);
   }
 
   /** The index of values is sorted by `createdAt`, but the store does not use it for a condition on IDs or on expiry. */
@@ -101,12 +105,13 @@ class Queries {
 
   async *#pages(step: LoginStep): AsyncGenerator<LoginResult> {
     const expiresBefore = this.#expiryBound(step);
-    let { limit } = step;
+    let { limit, offset } = step;
     let after: StepCursor | undefined;
     do {
-      const page = await this.#run(this.#schema, { ...step, limit, after, expiresBefore }).catch(markDuplicate);
+      const page = await this.#run(this.#schema, { ...step, limit, offset, after, expiresBefore }).catch(markDuplicate);
       yield { ...page, records: page.records.map((record) => ({ ...this.#emptyFields.get(step.model), ...record })) };
       if (limit !== undefined) limit -= page.count;
+      if (offset !== undefined) offset -= page.count;
       after = page.next;
     } while (after !== undefined);
   }

@@ -4,8 +4,23 @@ import type { ForeignKey, LoginSchema, ModelNames } from "./steps/steps.ts";
 
 export type AdapterHelpers = Parameters<AdapterFactoryCustomizeAdapterCreator>[0];
 
-export function loginSchemaOf(helpers: AdapterHelpers): LoginSchema {
+/**
+ * The options of `macekenAdapter`.
+ * @group Supporting types
+ */
+export interface MaceKenAdapterOptions {
+  /**
+   * Deletes invitations after their expiry, and new accounts that have been neither confirmed nor used for a week.
+   * Accounts from before this option stay, because they may have logged in.
+   */
+  readonly expireUnused?: boolean | undefined;
+  /** A new password deletes all sessions and mailed tokens of its user, and a new address deletes the tokens. */
+  readonly revokeOnChange?: boolean | undefined;
+}
+
+export function loginSchemaOf(helpers: AdapterHelpers, options: MaceKenAdapterOptions): LoginSchema {
   const tables = Object.keys(helpers.schema);
+  const sessions = namesOf(helpers, "session", ["userId"]);
   return {
     unique: tables.flatMap((table) => uniqueFieldsOf(helpers, table)),
     foreignKeys: tables.flatMap((table) => foreignKeysOf(helpers, table)),
@@ -13,6 +28,17 @@ export function loginSchemaOf(helpers: AdapterHelpers): LoginSchema {
     users: namesOf(helpers, "user", ["email"]),
     invitations: namesOf(helpers, "invitation", ["email", "status"]),
     tokens: namesOf(helpers, "verification", ["identifier", "value"]),
+    ...(options.revokeOnChange && {
+      revoking: { accounts: namesOf(helpers, "account", ["userId", "password"]), sessions },
+    }),
+    ...(options.expireUnused && {
+      unused: {
+        invitations: namesOf(helpers, "invitation", ["expiresAt"]),
+        // If the sessions are stored elsewhere, the store cannot see who has logged in.
+        users: sessions && namesOf(helpers, "user", ["emailVerified"]),
+        accounts: helpers.getModelName("account"),
+      },
+    }),
   };
 }
 

@@ -41,6 +41,8 @@ export interface LoginStep {
   readonly where: readonly WhereClause[];
   /** The step ends after this many matches. */
   readonly limit?: number | undefined;
+  /** The caller will drop so many matches, so the store may count them without returning them. */
+  readonly offset?: number | undefined;
   /** Set if the order of `createdAt` matters. */
   readonly direction?: "asc" | "desc" | undefined;
   readonly after?: StepCursor | undefined;
@@ -61,7 +63,7 @@ export interface StepCursor {
 }
 
 export interface LoginResult {
-  /** Empty for a count and a bulk step. */
+  /** Empty for a count, a bulk step, and a page before the offset. */
   readonly records: readonly LoginRecord[];
   readonly count: number;
   /** Absent on the last page. */
@@ -87,6 +89,18 @@ export interface LoginSchema {
   readonly users: ModelNames<"email"> | undefined;
   readonly invitations: ModelNames<"email" | "status"> | undefined;
   readonly tokens: ModelNames<"identifier" | "value"> | undefined;
+  /** Set by the option `revokeOnChange`. */
+  readonly revoking?: {
+    readonly accounts: ModelNames<"userId" | "password"> | undefined;
+    readonly sessions: ModelNames<"userId"> | undefined;
+  };
+  /** Set by the option `expireUnused`. */
+  readonly unused?: {
+    readonly invitations: ModelNames<"expiresAt"> | undefined;
+    readonly users: ModelNames<"emailVerified"> | undefined;
+    /** The model of passwords, which even an unused account has. */
+    readonly accounts: string;
+  };
 }
 
 /** Steps that run in one turn. */

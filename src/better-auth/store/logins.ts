@@ -5,6 +5,7 @@ import type { LoginBatch, LoginChange, LoginResult, LoginSchema, LoginStep, Reco
 import { type ChangeStamps, renewStamp, stampOfRecords } from "./change-stamps.ts";
 import { findRecords, isCurrentVersion } from "./reading.ts";
 import { type RecordOwner, RecordWriter } from "./record-writer.ts";
+import { unusedExpirySteps } from "./unused.ts";
 
 /**
  * The database of one instance of Better Auth. Declare it as a kind, with `LoginRow` below it, and give one of its keys to
@@ -74,6 +75,7 @@ export class Logins extends Service {
   #writer(schema: LoginSchema): RecordWriter {
     const owner: RecordOwner = {
       realm: this.realm,
+      now: this.turn.now(),
       nextSerial: () => ++this.lastSerial,
       changed: (change) => {
         renewStamp(this.changeStamps, change);
@@ -113,6 +115,8 @@ export class Logins extends Service {
       const where = [{ field: expiresAt, operator: "lt", value: now }];
       return { action: "remove", model, where, expiresBefore: now, isBulk: true };
     });
+    // These get their own turns, so that a deletion which `changed` refuses does not keep the expired sessions.
+    for (const step of unusedExpirySteps(schema, now)) void this.turn.send(this.finishSteps, schema, [step]);
     return this.finishSteps(schema, steps);
   }
 }

@@ -10,6 +10,8 @@ export const recordsPerPage = 200;
 export const maxRecordIdLength = 400;
 /** The limit of `anyOf`. */
 const maxGroups = 1_000;
+/** The limit of `page`. */
+const maxRowsPerPage = 1_000;
 
 type RecordId = LoginRecord["id"];
 type Group = readonly [model: string, field: string, term: string];
@@ -46,20 +48,31 @@ export function isCurrentVersion(realm: string, [model, id, digest]: RecordVersi
 }
 
 /** Only for conditions that an index serves, because it reads all pages in this turn. */
-export function hasRecord(realm: string, model: string, where: readonly WhereClause[]): boolean {
+export function indexedRecords(
+  realm: string,
+  model: string,
+  where: readonly WhereClause[],
+  limit?: number,
+): LoginRecord[] {
+  const records: LoginRecord[] = [];
   let after: StepCursor | undefined;
   do {
-    const { count, next } = findRecords(realm, { action: "find", model, where, limit: 1, after });
-    if (count > 0) return true;
-    after = next;
+    const page = findRecords(realm, { action: "find", model, where, limit: limit && limit - records.length, after });
+    records.push(...page.records);
+    after = page.next;
   } while (after !== undefined);
-  return false;
+  return records;
+}
+
+export function hasRecord(realm: string, model: string, where: readonly WhereClause[]): boolean {
+  return indexedRecords(realm, model, where, 1).length > 0;
 }
 
 /** Returns the matches among the step's next page of candidates. */
 export function findRecords(realm: string, step: LoginStep): LoginResult {
-  const { action, model, where, limit } = step;
+  const { action, model, where, limit, offset = 0 } = step;
   if (action === "count" && where.length === 0) return { records: [], count: sizeOf([wholeModel(model)]) };
+  if (offset > 0 && where.length === 0) return skipRecords(step, offset);
   const { ids, next } = candidatesOf(step);
   const records: LoginRecord[] = [];
   for (const id of ids) {
@@ -68,6 +81,13 @@ export function findRecords(realm: string, step: LoginStep): LoginResult {
     if (records.length === limit) return { records, count: limit };
   }
   return { records: action === "count" ? [] : records, count: records.length, next };
+}
+
+/** Without a condition, every row of the index is a match, so no key has to be loaded. */
+function skipRecords({ model, after, direction }: LoginStep, offset: number): LoginResult {
+  const bounds = { limit: Math.min(offset, maxRowsPerPage), after: after?.position, reverse: direction === "desc" };
+  const { rows, next } = LoginRow.lists.byValue.anyOf([wholeModel(model)]).page(bounds);
+  return { records: [], count: rows.length, next: next === undefined ? undefined : { clause: -1, position: next } };
 }
 
 function candidatesOf({ model, where, after, direction, expiresBefore }: LoginStep): Candidates {

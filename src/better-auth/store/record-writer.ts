@@ -5,15 +5,18 @@
 import { isRejection, MaceKenError, Rejection } from "maceken";
 import { comparableField } from "../steps/matching.ts";
 import { personalDataSteps } from "../steps/personal-data.ts";
+import { revocationSteps } from "../steps/revocation.ts";
 import { conflictCode, contentDigest, expiryOfRecord } from "../steps/steps.ts";
 import type { ForeignKey, LoginChange, LoginRecord, LoginResult, LoginSchema, LoginStep } from "../steps/steps.ts";
 import { findRecords, hasRecord, loadRecord, loginRow, maxRecordIdLength, recordsPerPage } from "./reading.ts";
+import { trackUnusedAccounts, unusedAccountSteps, unusedModel } from "./unused.ts";
 
 /** A turn begins no further page of a bulk step after so many records. That keeps it short, and well below the limit of `direct`. */
 const maxBulkRecords = 3 * recordsPerPage;
 
 export interface RecordOwner {
   readonly realm: string;
+  readonly now: number;
   nextSerial(): number;
   changed(change: LoginChange): PromiseLike<unknown> | void;
 }
@@ -155,7 +158,13 @@ export class RecordWriter {
   }
 
   #afterChange(change: LoginChange): void {
+    if (change.model === unusedModel) {
+      for (const step of unusedAccountSteps(this.#realm, this.#schema, change.before!.id)) this.#apply(step);
+      return;
+    }
+    trackUnusedAccounts(this.#realm, this.#schema, change, this.#owner.now);
     for (const step of personalDataSteps(this.#schema, change)) this.#applyInBulk(step);
+    for (const step of revocationSteps(this.#schema, change)) this.#applyInBulk(step);
     const reply = this.#owner.changed(change);
     if (reply !== undefined) this.replies.push(reply);
   }

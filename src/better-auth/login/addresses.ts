@@ -1,0 +1,141 @@
+/**
+ * How users prove their address. Nobody chooses a password before that proof, and merely opening a link proves nothing,
+ * because a stranger can have it sent.
+ */
+import { randomBytes, timingSafeEqual } from "node:crypto";
+import type { BetterAuthOptions, BetterAuthPlugin, GenericEndpointContext, User } from "better-auth";
+import type { Invitation } from "better-auth/plugins/organization";
+import type { LoginContext } from "./context.ts";
+
+const signUpLinkMs = 3_600_000;
+
+interface Link {
+  readonly email: string;
+  readonly invitation?: Invitation & { readonly organizationName: string };
+}
+
+/** Admins can read the ID of an invitation, so only its signature shows that the reader has got the mail. */
+export function invitationUrl(login: LoginContext, id: string): string {
+  return `${login.options.siteUrl}/?link=${id}.${login.sign(`invitation ${id}`)}`;
+}
+
+export function addressOptions(login: LoginContext): BetterAuthOptions {
+  return {
+    disabledPaths: ["/sign-up/email", "/send-verification-email"],
+    emailAndPassword: {
+      enabled: true,
+      minPasswordLength: 15,
+      requireEmailVerification: true,
+      revokeSessionsOnPasswordReset: true,
+      sendResetPassword: ({ user, url }) =>
+        user.emailVerified ? login.mail({ kind: "resetPassword", to: user.email, url }) : mailSignUp(login, user.email),
+      onPasswordReset: ({ user }) => login.guessesOf(user.email).clear(),
+    },
+    emailVerification: {
+      sendOnSignUp: false,
+      sendVerificationEmail: ({ user, url }) =>
+        user.emailVerified
+          ? login.mail({ kind: "confirmAddress", to: user.email, url })
+          : mailSignUp(login, user.email),
+      // Better Auth calls this only for the first address of an account.
+      beforeEmailVerification: () => Promise.reject(invalidLink(login)),
+    },
+    user: {
+      deleteUser: { enabled: true },
+      changeEmail: {
+        enabled: true,
+        sendChangeEmailConfirmation: ({ user, newEmail, url }) =>
+          login.mail({ kind: "changeAddress", to: user.email, newAddress: newEmail, url }),
+      },
+    },
+  };
+}
+
+export function signUpRoutes(login: LoginContext): NonNullable<BetterAuthPlugin["endpoints"]> {
+  const { createAuthEndpoint, formCsrfMiddleware, requestPasswordReset } = login.api;
+  const post = { method: "POST" as const, use: [formCsrfMiddleware] };
+  const withAddress = { ...post, body: requestPasswordReset.options.body };
+  return {
+    startSignUp: createAuthEndpoint("/sign-up/start", withAddress, async ({ body, context }) => {
+      if (context.options.emailAndPassword?.disableSignUp) throw login.refusal("You need an invitation.");
+      await mailSignUp(login, body.email.toLowerCase());
+      return { status: true };
+    }),
+    readLink: createAuthEndpoint("/read-link", post, async ({ body }) => {
+      const link = await readLink(login, body?.token);
+      return { ...link, hasAccount: (await userAt(login, link.email))?.emailVerified === true };
+    }),
+    finishSignUp: createAuthEndpoint("/sign-up/finish", post, async (call) => {
+      const { email } = await readLink(login, call.body?.token);
+      const user = await userAt(login, email);
+      // A link must not bypass the password and the second factor of an account.
+      if (user?.emailVerified) throw login.refusal("You already have an account. Log in.", "HAS_ACCOUNT");
+      const session = await login.api.getSessionFromCtx(call);
+      if (user === null || session?.user.id !== user.id) await openAccount(login, call, email, user);
+      else await call.context.internalAdapter.updateUser(user.id, { emailVerified: true });
+      return { status: true };
+    }),
+  };
+}
+
+async function mailSignUp(login: LoginContext, email: string): Promise<void> {
+  // The token is stored in any case, so that the time of the answer does not tell who has an account.
+  const token = randomBytes(24).toString("hex");
+  const record = { identifier: `sign-up:${token}`, value: email, expiresAt: new Date(Date.now() + signUpLinkMs) };
+  await login.internals.internalAdapter.createVerificationValue(record);
+  const url = `${login.options.siteUrl}/`;
+  if ((await userAt(login, email))?.emailVerified) await login.mail({ kind: "hasAccount", to: email, url });
+  else await login.mail({ kind: "signUp", to: email, url: `${url}?link=${token}` });
+}
+
+async function readLink(login: LoginContext, token: unknown): Promise<Link> {
+  if (typeof token !== "string") throw invalidLink(login);
+  const [, id, signature] = /^(.+)\.([\w-]{43})$/.exec(token) ?? [];
+  if (id === undefined) {
+    const record = await login.internals.internalAdapter.findVerificationValue(`sign-up:${token}`);
+    if (record === null || record.expiresAt < new Date()) throw invalidLink(login);
+    return { email: record.value };
+  }
+  if (!timingSafeEqual(Buffer.from(signature!), Buffer.from(login.sign(`invitation ${id}`)))) throw invalidLink(login);
+  const invitation = await login.find<Invitation>("invitation", { id });
+  if (invitation?.status !== "pending" || invitation.expiresAt < new Date()) throw invalidLink(login);
+  const { email, inviterId, organizationId } = invitation;
+  const organization = await login.find<{ name: string }>("organization", { id: organizationId });
+  if (organization === null || (await login.roleOf(inviterId, organizationId)) !== "admin") throw invalidLink(login);
+  return { email, invitation: { ...invitation, organizationName: organization.name } };
+}
+
+/** Gives the reader of a link a password and a session. Whoever has made an `unconfirmed` account loses it. */
+async function openAccount(
+  login: LoginContext,
+  call: GenericEndpointContext,
+  email: string,
+  unconfirmed: User | null,
+): Promise<void> {
+  const { internalAdapter: records, password } = call.context;
+  const { minPasswordLength: min, maxPasswordLength: max } = password.config;
+  const { name, newPassword } = call.body;
+  if (typeof name !== "string") throw login.refusal("Enter your name.");
+  if (typeof newPassword !== "string" || newPassword.length < min || newPassword.length > max)
+    throw login.refusal(`A password has ${min} to ${max} characters.`);
+  const hash = await password.hash(newPassword);
+  if (unconfirmed !== null) {
+    await records.deleteAccounts(unconfirmed.id);
+    await records.deleteUserSessions(unconfirmed.id);
+  }
+  const fields = { email, name, emailVerified: true };
+  const user = await (unconfirmed
+    ? records.updateUser(unconfirmed.id, fields)
+    : records.createUser(fields, { method: "email-password" }));
+  if (!user) throw login.refusal("You cannot sign up with this address.");
+  await records.linkAccount({ userId: user.id, providerId: "credential", accountId: user.id, password: hash });
+  await login.api.setSessionCookie(call, { session: await records.createSession(user.id), user });
+}
+
+function userAt(login: LoginContext, email: string): Promise<User | null> {
+  return login.find<User>("user", { email });
+}
+
+function invalidLink(login: LoginContext): Error {
+  return login.refusal("This link is no longer valid. Ask for a new one.", "INVALID_TOKEN");
+}

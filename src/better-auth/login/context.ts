@@ -1,0 +1,69 @@
+/** What the parts of `tenantLogin` share: the options, Better Auth, and the state of the running request. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { createHmac } from "node:crypto";
+import type { Auth, AuthContext, User, Where } from "better-auth";
+import { type MaceKenAdapter, macekenAdapter } from "../adapter.ts";
+import type { LoginMail, TenantLoginOptions } from "./options.ts";
+import { WriteGate } from "./write-gate.ts";
+
+export type BetterAuthApi = typeof import("better-auth/api") & typeof import("better-auth/cookies");
+
+export class LoginContext {
+  readonly options: TenantLoginOptions;
+  readonly api: BetterAuthApi;
+  /** One object for all tries of a request, with the mails of the current try. Calls of `auth.api` have none. */
+  readonly request = new AsyncLocalStorage<{ mails: LoginMail[] }>();
+  readonly gate: WriteGate = new WriteGate(() => this.request.getStore());
+  readonly database: MaceKenAdapter;
+  /** These two are set when Better Auth has started, which is before any hook runs. */
+  auth!: Auth;
+  internals!: AuthContext;
+
+  constructor(options: TenantLoginOptions, api: BetterAuthApi) {
+    this.options = options;
+    this.api = api;
+    const { store, expireUnused } = options;
+    this.database = macekenAdapter(this.gate.guard(store), { expireUnused, revokeOnChange: true });
+  }
+
+  async mail(mail: LoginMail): Promise<void> {
+    const request = this.request.getStore();
+    if (request === undefined) await this.options.sendMail(mail);
+    else request.mails.push(mail);
+  }
+
+  sign(text: string): string {
+    return createHmac("sha256", this.options.secret).update(text).digest("base64url");
+  }
+
+  /** The key is a hash, so that the address is not stored. */
+  guessesOf(account: string): ReturnType<TenantLoginOptions["guesses"]> {
+    return this.options.guesses(this.sign(`guesses ${account.toLowerCase()}`));
+  }
+
+  refusal(message: string, code = "REFUSED"): Error {
+    return new this.api.APIError("BAD_REQUEST", { code, message });
+  }
+
+  /** Unlike `getSessionFromCtx`, this lets plugins such as `bearer` read their headers. */
+  async userWith(headers: Headers | undefined): Promise<User | undefined> {
+    return headers && (await this.auth.api.getSession({ headers, query: { disableRefresh: true } }))?.user;
+  }
+
+  find<T>(model: string, fields: Readonly<Record<string, string>>): Promise<T | null> {
+    return this.internals.adapter.findOne<T>({ model, where: whereEqual(fields) });
+  }
+
+  async roleOf(userId: string, organizationId: string): Promise<string | undefined> {
+    return (await this.find<{ role: string }>("member", { userId, organizationId }))?.role;
+  }
+}
+
+export function whereEqual(fields: Readonly<Record<string, string>>): Where[] {
+  return Object.entries(fields).map(([field, value]) => ({ field, value }));
+}
+
+/** The plugin `admin` ends the sessions of a banned user, but leaves their API keys. */
+export function isBanned({ banned, banExpires }: User & { banned?: boolean; banExpires?: Date | null }): boolean {
+  return banned === true && (!banExpires || banExpires > new Date());
+}

@@ -1,0 +1,109 @@
+/** `tenantLogin`, which puts Better Auth together with the rules on which the security of a product depends. */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Auth, BetterAuthPlugin } from "better-auth";
+import type { DefaultOrganizationPlugin, OrganizationOptions } from "better-auth/plugins/organization";
+import { type AskedMessage, MaceKenError } from "maceken";
+import { addressOptions } from "./addresses.ts";
+import { findCaller } from "./callers.ts";
+import { LoginContext } from "./context.ts";
+import { guardPlugin } from "./guards.ts";
+import { mergeOptions, siteOptions, type TenantLoginOptions } from "./options.ts";
+import { organizationOptions } from "./organizations.ts";
+import { answerLogin, loginError, transact } from "./serving.ts";
+
+/**
+ * A caller whom `tenantLogin` has admitted. Outside of an organisation, the role is "user".
+ * @group Supporting types
+ */
+export type TenantUser<Role extends string = string> = { id: string; role: Role | "user" };
+
+/**
+ * What `tenantLogin` returns.
+ * @group Supporting types
+ */
+export interface TenantLogin<Role extends string = string, Plugin extends BetterAuthPlugin = never> {
+  /** Better Auth itself. Give it no requests, and put the calls of its `api` that write into `atomically`. */
+  readonly auth: Auth<{ plugins: (Plugin | DefaultOrganizationPlugin<OrganizationOptions>)[] }>;
+  /** Makes `work` one transaction, as in `MaceKenAdapter`. The mails of the login follow its commit. */
+  atomically<T>(work: () => Promise<T>): Promise<T>;
+  /** Answers a request below /auth/. The rate limit goes by the last address in X-Forwarded-For. */
+  serve(request: IncomingMessage, response: ServerResponse): void;
+  /** For `app.http`: admits a message if `rights` has the caller's role in the path's `:org`. */
+  authenticate(request: Request, asked: AskedMessage): Promise<TenantUser<Role> | Response | undefined>;
+  /** For the program's own routes: returns the caller, or undefined unless they are logged in and a member of `org`. */
+  userOf(request: Request | IncomingMessage, org?: string): Promise<TenantUser<Role> | undefined>;
+}
+
+/**
+ * Starts the login of a product whose tenants are organisations: sign-up by a mailed link, invitations, roles and limits
+ * on guessing. Each of its requests is one transaction. Errors: MK_USAGE.
+ * @example
+ * async function start(options: TenantLoginOptions) {
+ *   const { authenticate } = await tenantLogin(options);
+ *   return app({ version: 1 }).http({ authenticate });
+ * }
+ */
+export async function tenantLogin<Role extends string, Plugins extends readonly BetterAuthPlugin[] = []>(
+  options: TenantLoginOptions<Role, Plugins>,
+): Promise<TenantLogin<Role, Plugins[number]>> {
+  checkLoginOptions(options);
+  // These take long to load, and an app that only declares the store needs none of them.
+  const { betterAuth } = await import("better-auth/minimal");
+  const { fromNodeHeaders, toNodeHandler } = await import("better-auth/node");
+  const { organization } = await import("better-auth/plugins/organization");
+  const api = { ...(await import("better-auth/api")), ...(await import("better-auth/cookies")) };
+
+  const login = new LoginContext({ ...options, siteUrl: new URL(options.siteUrl).origin }, api);
+  const organizations = organization(mergeOptions(await organizationOptions(login), options.organization));
+  const plugins = [organizations, ...(options.plugins ?? []), guardPlugin(login)] as BetterAuthPlugin[];
+  const rules = { ...siteOptions(login.options), ...addressOptions(login), database: login.database, plugins };
+  login.auth = betterAuth(mergeOptions<Auth["options"]>(rules, options.betterAuth));
+  login.internals = await login.auth.$context;
+  const answer = toNodeHandler((request) => answerLogin(login, request));
+
+  return {
+    auth: login.auth as never,
+    atomically: (work) => transact(login, work),
+    serve(request, response) {
+      const { headers, socket } = request;
+      // The proxy has added the last address. A client can invent the others.
+      const addresses = String(headers["x-forwarded-for"] ?? socket.remoteAddress).split(",");
+      headers["x-forwarded-for"] = addresses.at(-1)!.trim();
+      // `answerLogin` never throws, so this is a method or a host that no `Request` can have.
+      answer(request, response).catch(() =>
+        response.headersSent ? response.destroy() : response.writeHead(400).end(),
+      );
+    },
+    async authenticate(request, { params, kind, service, message }) {
+      const caller = await findCaller(login, request, params?.["org"]);
+      if (caller === undefined || caller instanceof Response) return caller;
+      const role = caller.role as Role | undefined;
+      const right = `${kind ?? service}.${message}`;
+      // With the service "-", a page only asks who is logged in.
+      if (role && (service === "-" || options.rights[right]?.includes(role))) return { id: caller.id, role };
+      return loginError(403, "FORBIDDEN", "You may not do this.", { right, role });
+    },
+    async userOf({ method, headers: given }, org) {
+      const headers = given instanceof Headers ? given : fromNodeHeaders(given);
+      const caller = await findCaller(login, { method, headers }, org);
+      return caller instanceof Response || !caller?.role ? undefined : { id: caller.id, role: caller.role as Role };
+    },
+  };
+}
+
+function checkLoginOptions(options: TenantLoginOptions): void {
+  const { name, siteUrl, secret, roles, rights, plugins, store, guesses, sendMail } = { ...options };
+  const needs: Record<string, boolean> = {
+    "a `name` and `rights`": typeof name === "string" && typeof rights === "object",
+    "the functions `store`, `guesses` and `sendMail`": [store, guesses, sendMail].every(
+      (each) => typeof each === "function",
+    ),
+    "a `siteUrl` that begins with http:// or https://": /^https?:\/\//.test(siteUrl) && URL.canParse(siteUrl),
+    "a `secret` of at least 32 characters": typeof secret === "string" && secret.length >= 32,
+    '`roles` with "admin", and without "user"':
+      Array.isArray(roles) && roles.includes("admin") && !roles.includes("user"),
+    "the option `organization` instead of that plugin": !plugins?.some(({ id }) => id === "organization"),
+  };
+  for (const [need, isMet] of Object.entries(needs))
+    if (!isMet) throw new MaceKenError("MK_USAGE", `tenantLogin needs ${need}`, { remedy: "Correct its options." });
+}

@@ -1,0 +1,39 @@
+/**
+ * Lets the retry of a request win, by holding back the other commits of this process. Otherwise a stolen session or API
+ * key could prevent its own revocation, by changing its records during every try.
+ */
+import type { LoginsClient } from "../adapter.ts";
+
+/** A retry that waits for a provider delays the others only for this long. */
+const maxHoldMs = 2_000;
+
+export class WriteGate {
+  readonly #currentRequest: () => object | undefined;
+  #hold: { readonly request: object; readonly ended: Promise<void> } | undefined;
+
+  constructor(currentRequest: () => object | undefined) {
+    this.#currentRequest = currentRequest;
+  }
+
+  /** Retries run one at a time, so there is one holder. Returns the function that ends the hold. */
+  hold(request: object): () => void {
+    let end!: () => void;
+    const ended = new Promise<void>((resolve) => {
+      end = resolve;
+    });
+    this.#hold = { request, ended };
+    setTimeout(end, maxHoldMs).unref();
+    return end;
+  }
+
+  guard(connect: LoginsClient): LoginsClient {
+    return (options) => ({
+      read: (step) => connect(options).read(step),
+      unchanged: (versions, stamp) => connect(options).unchanged(versions, stamp),
+      write: async (batch) => {
+        if (!batch.isTrial && this.#hold?.request !== this.#currentRequest()) await this.#hold?.ended;
+        return connect(options).write(batch);
+      },
+    });
+  }
+}

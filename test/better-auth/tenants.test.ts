@@ -1,0 +1,178 @@
+/**
+ * Goal: tenants and the copies of members follow their organisations through refusals and crashes, and the adapter's
+ * options delete only what they should. Method: the adapter on a simulated node in two parts, whose keys sleep.
+ */
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import type { BetterAuthOptions } from "better-auth";
+import { app, type Messages, ref, Rejection, Service } from "maceken";
+import { LoginRow, macekenAdapter, tenantLogin, TenantLogins, type TenantMember } from "maceken/better-auth";
+import { startSystem } from "maceken/testing";
+import { idsOf, insert, insertUser, where } from "./tables.ts";
+
+/** Its messages take a minute, so that a crash can fall into them. */
+class Org extends Service {
+  static readonly messages: Messages<Org> = { create: { creates: true }, close: true };
+  readonly id: string;
+  constructor(id: string) {
+    super();
+    this.id = id;
+  }
+  async create(): Promise<void> {
+    if (this.id === "unwanted") throw new Rejection("no room");
+    await this.turn.sleep("1 min");
+  }
+  async close(): Promise<void> {
+    await this.turn.sleep("1 min");
+    if (this.id === "indebted") throw new Rejection("pay first");
+    this.turn.erase();
+  }
+}
+
+class Member extends Service {
+  static readonly messages: Messages<Member> = { set: { creates: true } };
+  copy: TenantMember | undefined;
+  constructor(_org: string, _user: string) {
+    super();
+  }
+  set(copy: TenantMember | undefined): void {
+    this.copy = copy;
+  }
+}
+
+class Accounts extends TenantLogins {
+  protected tenant(org: string) {
+    return ref(Org, org);
+  }
+  protected override member(org: string, user: string) {
+    return ref(Member, org, user);
+  }
+}
+
+const product = app({ version: 1, defaults: "0.8", failure: "hold" })
+  .keyed("logins/:realm", Accounts)
+  .keyed("logins/:realm/loginRows/:id", LoginRow)
+  .keyed("orgs/:org", Org)
+  .keyed("orgs/:org/members/:user", Member);
+
+const reference = (model: string) => ({ type: "string", references: { model, field: "id" } }) as const;
+const schema = {
+  organization: { fields: {} },
+  member: { fields: { organizationId: reference("organization"), userId: reference("user") } },
+  invitation: { fields: { expiresAt: { type: "date" } } },
+} as const;
+const tables: BetterAuthOptions = { plugins: [{ id: "tables", schema }] };
+const inDays = (days: number): Date => new Date(Date.now() + days * 86_400_000);
+
+async function start(t: TestContext) {
+  const system = await startSystem({ product }, { now: new Date(), parts: { product: 2 } });
+  t.after(() => system.stop());
+  const store = system.client("product/logins")("main");
+  const db = macekenAdapter(() => store, { expireUnused: true, revokeOnChange: true })(tables);
+  return { system, db, plain: macekenAdapter(() => store)(tables) };
+}
+
+test("a crash or a refusal leaves each organisation with its tenant and its members", async (t) => {
+  const { system, db } = await start(t);
+  const ids = ["acme", "indebted", "unwanted"];
+  async function interrupt(change: (id: string) => Promise<unknown>, meanwhile: readonly string[]): Promise<void> {
+    const requests = Promise.allSettled(ids.map(change));
+    for (let second = 0; second < 10; second++) await system.advance("1 s");
+    assert.deepEqual(await idsOf(db, "organization"), meanwhile);
+    system.crash("product");
+    await system.advance("5 min");
+    await requests;
+  }
+  const names = (): unknown[] => ids.map((id) => system.read("product/members")(id, "ann")?.copy?.name);
+  await insertUser(db, "ann");
+  const found = (id: string): Promise<void> =>
+    db.transaction(async (inner) => {
+      await insert(inner, "organization", id);
+      await insert(inner, "member", id, { organizationId: id, userId: "ann" });
+    });
+  await interrupt(found, ["acme", "indebted"]);
+  await db.update({ model: "user", where: where({ id: "ann" }), update: { name: "Ann" } });
+  assert.deepEqual(names(), ["Ann", "Ann", undefined]);
+
+  await interrupt((id) => db.delete({ model: "organization", where: where({ id }) }), ["acme", "indebted"]);
+  const tenants = ids.filter((id) => system.read("product/orgs")(id) !== undefined);
+  for (const left of [tenants, await idsOf(db, "organization"), await idsOf(db, "member")])
+    assert.deepEqual(left, ["indebted"]);
+  assert.deepEqual(names(), [undefined, "Ann", undefined]);
+  assert.deepEqual(system.deadLetters("product"), []);
+});
+
+test("only `expireUnused` deletes invitations and accounts, and never an account that has logged in", async (t) => {
+  const { system, db, plain } = await start(t);
+  await insertUser(plain, "older");
+  await insert(plain, "invitation", "expired", { expiresAt: inDays(2) });
+  await system.advance("8 d");
+  assert.deepEqual(await idsOf(db, "invitation"), ["expired"]);
+  for (const id of ["confirmed", "in", "inWithoutOption", "unused"]) {
+    await insertUser(db, id);
+    await insert(db, "account", id, { userId: id, password: "hash" });
+  }
+  await db.update({ model: "user", where: where({ id: "confirmed" }), update: { emailVerified: true } });
+  await insert(db, "session", "1", { userId: "in", expiresAt: inDays(9) });
+  await insert(plain, "session", "2", { userId: "inWithoutOption", expiresAt: inDays(9) });
+  await insert(db, "invitation", "open", { expiresAt: inDays(30) });
+  await system.advance("6 d");
+  assert.deepEqual([await db.count({ model: "user" }), await idsOf(db, "session")], [5, []]);
+  system.crash("product");
+  await system.advance("2 d");
+  assert.deepEqual(await idsOf(db, "user"), ["confirmed", "in", "inWithoutOption", "older"]);
+  assert.deepEqual(await idsOf(db, "invitation"), ["open"]);
+});
+
+test("only with `revokeOnChange` does a new password end the sessions and tokens of its user", async (t) => {
+  const { db, plain } = await start(t);
+  for (const id of ["ann", "ben"]) {
+    await insertUser(db, id);
+    for (const model of ["account", "session", "verification"]) await insert(db, model, id, { userId: id, value: id });
+  }
+  await db.update({ model: "account", where: where({ id: "ann" }), update: { password: "new" } });
+  await plain.update({ model: "account", where: where({ id: "ben" }), update: { password: "new" } });
+  for (const model of ["session", "verification"]) assert.deepEqual(await idsOf(db, model), ["ben"]);
+});
+
+test("an offset loads no skipped record", async (t) => {
+  const { db } = await start(t);
+  const ids = [..."abcdefg"];
+  for (const [at, id] of ids.entries()) await insertUser(db, id, { createdAt: new Date(at) });
+  const loads = t.mock.method(LoginRow.prototype, "get");
+  for (const direction of ["asc", "desc"] as const)
+    for (const offset of [0, 3, 6, 7, 5_000]) {
+      loads.mock.resetCalls();
+      const page = await db.findMany<{ id: string }>({
+        model: "user",
+        offset,
+        limit: 2,
+        sortBy: { field: "createdAt", direction },
+      });
+      const wanted = (direction === "asc" ? ids : ids.toReversed()).slice(offset, offset + 2);
+      assert.deepEqual(
+        page.map(({ id }) => id),
+        wanted,
+      );
+      assert.deepEqual([...new Set(loads.mock.calls.map(({ result }) => result?.id))], wanted);
+    }
+});
+
+test("`tenantLogin` refuses options that would weaken it", async () => {
+  const functions = { store() {}, guesses() {}, sendMail() {} };
+  const valid = {
+    name: "a",
+    siteUrl: "http://localhost",
+    secret: "s".repeat(32),
+    roles: ["admin"],
+    rights: {},
+    ...functions,
+  };
+  for (const wrong of [
+    { secret: "short" },
+    { siteUrl: "localhost" },
+    { roles: ["admin", "user"] },
+    { plugins: [{ id: "organization" }] },
+  ])
+    await assert.rejects(tenantLogin({ ...valid, ...wrong } as never), { code: "MK_USAGE" });
+});
