@@ -5,13 +5,14 @@ import { join } from "node:path";
 import { after } from "node:test";
 import { brotliDecompressSync } from "node:zlib";
 import { releasesSince } from "../fixtures/releases.ts";
-import { installedProject, packInto, removeDirectory, temporaryDirectory } from "../lib/consumer-project.ts";
+import { installedProject, packInto } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
 import { Site } from "../template/site.ts";
 
 /** Both sites have the same port, secret and data, so `site` can take over from `old`. */
 export async function keptProduct(version: string, packages: readonly string[]): Promise<{ old: Site; site: Site }> {
-  const root = temporaryDirectory("old-product");
+  const root = scratchDirectory("old-product");
   const [port] = await freePorts(1);
   const release = releasesSince(version)[0]!;
   const sources = brotliDecompressSync(readFileSync(release.path("sources.tar.br")));
@@ -26,9 +27,6 @@ export async function keptProduct(version: string, packages: readonly string[]):
   const old = install("released", release.packageInto(root));
   const site = install("newest", packInto(root));
   Object.assign(site.env, old.env, { DATA: join(old.project, "data") });
-  after(async () => {
-    await Promise.all([old.stop(), site.stop()]);
-    removeDirectory(root);
-  });
+  after(() => Promise.all([old.stop(), site.stop()]));
   return { old, site };
 }

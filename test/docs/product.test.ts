@@ -80,7 +80,7 @@ test("`npm run check` passes, and finds a race behind an await", () => {
     project,
     "item.ts",
     "this.borrower = userId;",
-    'await ref(Contact, userId).mail("Enjoy it."); this.borrower = userId;',
+    'await ref(Contact, userId).mail("Lent", "Enjoy it."); this.borrower = userId;',
   );
   edit(project, "org.ts", "{ direct,", "{ direct, ref,");
   edit(project, "org.ts", "borrow(ids", "async borrow(ids");

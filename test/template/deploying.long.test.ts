@@ -52,7 +52,7 @@ const additions = `
     for await (const rows of Item.lists.byStatus("free").pages()) count += rows.length;
     await this.turn.sleep(1);
     if (process.env["HAS_BUG"]) throw new TypeError("a bug");
-    await this.turn.outside("sendMail", this.title, String(count > 0));
+    await this.turn.outside("sendMail", this.title, "Bill", String(count > 0));
   }
   close() {`;
 
@@ -76,7 +76,7 @@ test("a version with a bug, its fix and their rollback take over without a faile
     await site.server.until(/dead letter/, "stderr");
     await site.takeOver();
     await site.succeed([maceken, "dead", "retry", data, "--all"]);
-    await site.server.until(/Mail to BUSY: true/);
+    await site.server.until(/Mail to BUSY: \[Bill\] true/);
     writeFiles(project, { "app.ts": app, "org.ts": org });
     await site.succeed(check, { TAKE_BACK_FROM: "2" });
     await site.takeOver({ TAKE_BACK_FROM: "2" });
@@ -87,7 +87,7 @@ test("a version with a bug, its fix and their rollback take over without a faile
     const consent = /--repeat-upgrade \S+Z/.exec(stderr)![0].split(" ");
     await site.succeed([...check, ...consent]);
     await site.takeOver({}, consent);
-    await site.server.until(/Mail to BUSY: true/);
+    await site.server.until(/Mail to BUSY: \[Bill\] true/);
     writeFiles(project, { "app.ts": app, "org.ts": org });
     await site.takeOver({}, ["--take-back-from", "2"]);
   } finally {

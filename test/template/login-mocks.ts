@@ -1,4 +1,4 @@
-/** Mocks of the other parties in a login: a provider of OpenID Connect, and an authenticator app. */
+/** Mocks of the other parties in a login: a provider of OpenID Connect, Stripe, and an authenticator app. */
 import { createHash, createHmac } from "node:crypto";
 import { createServer, type Server } from "node:http";
 import { text } from "node:stream/consumers";
@@ -40,6 +40,14 @@ export function startProvider(port: number, emails: readonly string[]): Server {
         id_token_signing_alg_values_supported: ["RS256"],
       });
     }
+  }).listen(port, "127.0.0.1");
+}
+
+/** Every list is empty, and every object has the last word of its path as its ID. */
+export function startStripe(port: number): Server {
+  return createServer((request, response) => {
+    const url = new URL(request.url!, `http://127.0.0.1:${port}`);
+    response.end(JSON.stringify({ id: url.pathname.split("/").at(-1), url, data: [], has_more: false }));
   }).listen(port, "127.0.0.1");
 }
 

@@ -25,11 +25,6 @@ after(async () => {
   removeDirectory(root);
 });
 
-async function resetToken({ email }: Visitor): Promise<string> {
-  const ask = (): Promise<unknown> => nobody.ok("/auth/request-password-reset", { email, redirectTo: "/" });
-  return /reset-password\/(\w+)/.exec(await site.mailedLink(email, "reset-password", ask))![1]!;
-}
-
 test("production does not start without a secret and a URL", async () => {
   for (const env of [{ LOGIN_SECRET: undefined }, { LOGIN_SECRET: "short" }, { SITE_URL: undefined }]) {
     const { code, stderr } = await site.run(serverCommand, env).ended;
@@ -47,6 +42,7 @@ test("one login has its own role in each tenant, and a change acts on the next r
   for (const path of [
     `${org}/create`,
     `${org}/close`,
+    `${org}/members/a/set`,
     "/api/contacts/a/set",
     "/api/mailer/send",
     "/api/guesses/a/clear",
@@ -149,14 +145,17 @@ test("the script has a validator, and malformed requests and short passwords are
   for (const body of [null, [], { email: 1, password }, { email: "", password }])
     assert.equal(await nobody.status("/auth/sign-in/email", body), 400);
   for (const name of [{}, " ", "a\nb"]) assert.equal(await ann.status("/auth/update-user", { name }), 400);
-  // Another spelling of a route would run outside its transaction.
   for (const route of ["organization//leave", "organization/%6ceave", "Organization/Leave"])
     assert.equal(await ann.status(`/auth/${route}`, {}), 404, route);
   assert.equal(await nobody.status("/auth/sign-in/email", { email: "a".repeat(9000) }), 413);
-  assert.equal(
-    await nobody.status("/auth/sign-up/email", { name: "N", email: nobody.email, password: "fourteen chars" }),
-    400,
-  );
+  const tooLarge = await nobody.ask("/auth/sign-in/email", { email: "a".repeat(2e6) });
+  assert.deepEqual([tooLarge.status, tooLarge.body.code], [413, "TOO_LARGE"]);
+  const valid = { token: await nobody.signUpToken(), name: "N", newPassword: password };
+  for (const wrong of [{ newPassword: "fourteen chars" }, { newPassword: 1 }, { name: undefined }, { token: {} }])
+    assert.equal(await nobody.status("/auth/sign-up/finish", { ...valid, ...wrong }), 400);
+  for (const route of ["sign-up/start", "sign-up/finish", "read-link"])
+    for (const body of [null, [], { email: "a", token: "a.b" }])
+      assert.equal(await nobody.status(`/auth/${route}`, body), 400);
 });
 
 test("an account allows ten guesses from all clients together, and answers like an unknown address", async () => {
@@ -187,7 +186,7 @@ test("an account allows ten guesses from all clients together, and answers like 
     429,
   );
 
-  const reset = { token: await resetToken(dee), newPassword: `new ${password}` };
+  const reset = { token: await dee.resetToken(), newPassword: `new ${password}` };
   await nobody.ok("/auth/reset-password", reset);
   assert.equal(await nobody.status("/auth/reset-password", reset), 400, "a link works once");
   assert.equal(await dee.ok("/auth/get-session"), null, "a new password ends the sessions");
@@ -208,7 +207,7 @@ test("a client has few guesses for all accounts together, whatever addresses it 
 });
 
 test("signing up and asking for a link do not tell who has an account", async () => {
-  for (const route of ["request-password-reset", "send-verification-email", "sign-up/email"]) {
+  for (const route of ["request-password-reset", "sign-up/start"]) {
     const ask = async (email: string): Promise<unknown> => {
       const body = await nobody.ok(`/auth/${route}`, { email, name: "N", password });
       return JSON.stringify(body, (name, value) => (/^(?:id|email|\w+At)$/.test(name) ? value.length : value));
@@ -217,6 +216,74 @@ test("signing up and asking for a link do not tell who has an account", async ()
   }
   const [unconfirmed, taken] = [await new Visitor(site, "new").logIn(), await ben.logIn("wrong")];
   assert.deepEqual([unconfirmed.status, unconfirmed.body], [401, taken.body]);
+});
+
+test("only the reader of a link chooses a password, and only once", async () => {
+  const gil = new Visitor(site, "gil");
+  const early = { name: "N", email: gil.email, password: `other ${password}` };
+  assert.equal(await nobody.status("/auth/sign-up/email", early), 404);
+  const first = await gil.mailedToken(() => nobody.ok("/auth/sign-up/start", early));
+  const org = await ann.found();
+  const token = await gil.mailedToken(() => ann.invite(org, gil, "admin"));
+  const { invitation } = await gil.ok("/auth/read-link", { token });
+  const finish = (token: string): Promise<number> =>
+    nobody.status("/auth/sign-up/finish", { token, name: "N", newPassword: early.password });
+  for (const known of [invitation.id, `${invitation.id}.${"a".repeat(43)}`]) assert.equal(await finish(known), 400);
+  await gil.ok("/auth/sign-up/finish", { token, name: "Gil", newPassword: password });
+  for (const used of [first, token]) assert.equal(await finish(used), 400);
+  await gil.ok("/auth/organization/accept-invitation", { invitationId: invitation.id });
+  await gil.ok(`/api/orgs/${org}/add`, ["Saw"]);
+  assert.deepEqual([(await gil.logIn(early.password)).status, (await gil.logIn()).status], [401, 200]);
+});
+
+test("a new password or address ends earlier links, and an address moves only while its user is logged in", async () => {
+  const hal = await site.user("hal");
+  const reset = (token: string): Promise<number> =>
+    nobody.status("/auth/reset-password", { token, newPassword: password });
+  const [first, second] = [await hal.resetToken(), await hal.resetToken()];
+  assert.deepEqual([await reset(second), await reset(first)], [200, 400]);
+  const elsewhere = new Visitor(site, "hal");
+  await Promise.all([hal.logIn(), elsewhere.logIn()]);
+  const third = await hal.resetToken();
+  await hal.ok("/auth/change-password", { currentPassword: password, newPassword: password });
+  assert.deepEqual([await reset(third), await elsewhere.ok("/auth/get-session")], [400, null]);
+
+  const fourth = await hal.resetToken();
+  const copy = `/api/orgs/${await hal.found()}/members/${await hal.id()}/all`;
+  const newEmail = "moved@example.com";
+  const consent = await site.mailedLink(hal.email, newEmail, () => hal.ok("/auth/change-email", { newEmail }));
+  const link = await site.mailedLink(newEmail, "Confirm", () => hal.ask(consent));
+  for (const other of [nobody, ben]) assert.match((await other.ask(link)).headers.get("location")!, /error=/);
+  assert.equal((await hal.ok(copy, []))[0].email, hal.email);
+  await hal.ask(link);
+  assert.deepEqual([(await hal.ok(copy, []))[0].email, await reset(fourth)], [newEmail, 400]);
+});
+
+test("a session that keeps writing cannot prevent a reset", async () => {
+  const ida = await site.user("ida");
+  const token = await ida.resetToken();
+  let isReset = false;
+  const writers = [1, 2, 3].map(async () => {
+    while (!isReset) await ida.ask("/auth/update-user", { name: crypto.randomUUID() });
+  });
+  const status = await nobody.status("/auth/reset-password", { token, newPassword: password });
+  isReset = true;
+  await Promise.all(writers);
+  assert.deepEqual([status, await ida.ok("/auth/get-session")], [200, null]);
+});
+
+test("old invitations hide no new one, and none readmits a removed member", async () => {
+  const [organizationId, jo] = await Promise.all([ann.found(), site.user("jo")]);
+  for (let count = 0; count < 100; count++) await ann.invite(organizationId, jo);
+  const ids = await Promise.all([1, 2, 3].map(() => ann.invite(organizationId, jo)));
+  const [open, ...others] = await jo.ok("/auth/organization/list-user-invitations");
+  assert.deepEqual([ids.includes(open.id), others], [true, []]);
+  assert.equal((await ann.ok(`/auth/organization/list-invitations?organizationId=${organizationId}`)).length, 1);
+  await jo.ok("/auth/organization/accept-invitation", { invitationId: open.id });
+  await ann.ok("/auth/organization/remove-member", { organizationId, memberIdOrEmail: jo.email });
+  for (const invitationId of ids)
+    assert.equal(await jo.status("/auth/organization/accept-invitation", { invitationId }), 400);
+  assert.equal(site.server.stdout.split(`Mail to ${jo.email}: [Join`).length - 1, 103, "a retry sends no second mail");
 });
 
 test("after a purge, no file has a deleted user or tenant, and none ever has a password", async () => {
@@ -228,7 +295,7 @@ test("after a purge, no file has a deleted user or tenant, and none ever has a p
   await ann.ok(`/api/orgs/${closed}/add`, ["Rare tool"], withKey());
   await gone.ok(`/api/orgs/${kept}/borrow`, [[await ann.ok(`/api/orgs/${kept}/add`, ["Theodolite"])]], withKey());
   await gone.logIn("wrong horse");
-  await resetToken(gone);
+  await gone.resetToken();
   const storedOf = (...texts: string[]): string[] => texts.filter((text) => site.stored().includes(text));
   const personal = ["rare.user", "rare.guest", "Rare Ltd", "Rare tool"];
   assert.deepEqual(storedOf(...personal, "horse"), personal);
@@ -238,6 +305,33 @@ test("after a purge, no file has a deleted user or tenant, and none ever has a p
   assert.equal(await ann.status(`/api/orgs/${closed}/items`, ["free"]), 403);
   await site.succeed([maceken, "purge", "data"]);
   assert.deepEqual(storedOf(...personal, "Theodolite"), ["Theodolite"]);
+});
+
+test("a tenant can refuse its creation and deletion, and a route of the program gets its user", async () => {
+  const { project } = site;
+  const organizationId = await ann.found();
+  const org = `/api/orgs/${organizationId}`;
+  edit(project, "org.ts", "{ direct,", "{ Rejection, direct,");
+  edit(project, "org.ts", "create() {", 'create() { if (process.env["IS_FULL"]) throw new Rejection("We are full.");');
+  edit(project, "org.ts", "close() {", 'close() { if (this.items("lent").total) throw new Rejection("Still lent.");');
+  const route = `if (path.startsWith("/me/"))
+    return login.userOf(request, path.slice(4)).then((user) => response.end(JSON.stringify(user)));`;
+  edit(project, "server.ts", "const file =", `${route} const file =`);
+  await site.takeOver({ IS_FULL: "1" });
+  const users = await Promise.all([ann, ben, nobody].map((each) => each.ok(`/me/${organizationId}`)));
+  assert.deepEqual(users, [{ id: await ann.id(), role: "admin" }, undefined, undefined]);
+  assert.equal(await ann.ok(`/me/${organizationId}`, {}, { "sec-fetch-site": "cross-site" }), undefined);
+
+  const orgs = await ann.ok("/auth/organization/list");
+  const creation = await ann.ask("/auth/organization/create", { name: "More", slug: "more" });
+  assert.deepEqual([creation.status, creation.body.message], [409, "We are full."]);
+  await ann.ok(`${org}/borrow`, [[await ann.ok(`${org}/add`, ["Drill"])]]);
+  const deletion = await ann.ask("/auth/organization/delete", { organizationId });
+  assert.deepEqual([deletion.status, deletion.body.message], [409, "Still lent."]);
+  assert.deepEqual(await ann.ok("/auth/organization/list"), orgs);
+  await ann.ok(`${org}/items/1/giveBack`, []);
+  await ann.ok("/auth/organization/delete", { organizationId });
+  assert.doesNotMatch(site.server.stderr, /dead letter|MK_(?!\w*SLOW)/);
 });
 
 const rates = `

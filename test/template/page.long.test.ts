@@ -1,6 +1,6 @@
 /**
  * Goal: every flow of the product template works in a browser, and its page explains each failure. Method: a new project with the edits of
- * docs/recipes/product-login.md runs in Chromium: under `npm run dev`, and behind the nginx of its README, with TLS. The tests of a suite build
+ * docs/recipes/product-login.md runs in Chromium: under `npm run dev` at a phone's width, and behind the nginx of its README, with TLS. The tests of a suite build
  * on each other. MACEKEN_PICTURES=FOLDER saves pictures.
  */
 import assert from "node:assert/strict";
@@ -70,6 +70,8 @@ for (const mode of ["nginx", "dev"]) {
         return pattern.test(text);
       };
       await until(String(pattern), has, report);
+      if (picture !== undefined)
+        assert.notEqual(await evaluate("document.documentElement.scrollWidth > innerWidth"), true, picture);
       const folder = process.env["MACEKEN_PICTURES"];
       if (folder !== undefined && picture !== undefined) {
         pictures++;
@@ -86,7 +88,7 @@ for (const mode of ["nginx", "dev"]) {
       const act = `{
         const button = [...document.querySelectorAll("a, button:enabled")].find((each) => each.textContent === "${label}");
         for (const [name, value] of Object.entries(${JSON.stringify(fields)})) button.form.elements[name].value = value;
-        window.confirm = () => true;
+        window.confirm = (question) => (window.question = question);
         button.closest("details")?.setAttribute("open", "");
         button.scrollIntoView({ block: "center" });
         button.click();
@@ -99,12 +101,12 @@ for (const mode of ["nginx", "dev"]) {
       browser.visit(await site.mailedLink(to, words, action));
 
     async function signUp(name: string, email: string): Promise<void> {
-      await open(email, "confirm", async () => {
-        await press("Sign up", { name, email, password });
+      await open(email, "Finish signing up", async () => {
+        await press("Sign up", { email });
         await shows(/We have sent you a mail/, "sign-up");
       });
-      await shows(/address is confirmed/);
-      await press("Log in", { email, password });
+      await shows(/Finish signing up/, "finish");
+      await press("Continue", { name, newPassword: password });
     }
 
     async function switchTo(email: string, code?: string): Promise<void> {
@@ -126,7 +128,7 @@ for (const mode of ["nginx", "dev"]) {
       Object.assign(site.env, { SSO_URL: discovery, SSO_ID: "lending", SSO_SECRET: "secret" });
       await start();
       if (mode === "nginx") proxy = await startProxy(root, site, proxyPort);
-      browser = await Browser.start(chromium!, { width: 860, height: 900 });
+      browser = await Browser.start(chromium!, { width: mode === "dev" ? 390 : 860, height: 900 });
       await browser.acceptAnyCertificate();
     });
     after(async () => {
@@ -166,22 +168,75 @@ for (const mode of ["nginx", "dev"]) {
         await press("Log out");
         await shows(/Sign up/);
       });
-      await browser.resize({ width: 390, height: 900 });
-      await signUp("Ben", ben);
-      await shows(/invited to Acme/, "phone-invitation");
-      await press("Join");
+      await shows(/Join Acme\s+ben@example.com is invited as member/, "invitation");
+      await press("Join", { name: "Ben", newPassword: password });
       await press("Return");
-      await shows(/You have not borrowed this/, "phone-member");
+      await shows(/You have not borrowed this/, "member");
       assert.doesNotMatch(text, /New item|Invite/);
-      await browser.resize({ width: 860, height: 900 });
       await switchTo(ann);
       await press("Make admin");
-      await shows(/ben@example.com\s+admin/, "roles");
+      await shows(/Ben\s+ben@example.com · admin/, "roles");
       await switchTo(ben);
       await press("Create", { name: "Workshop" });
       await shows(/^Workshop[^]*0 free/);
       await press("Acme");
       await shows(/^Acme[^]*New item[^]*2 free/);
+    });
+
+    test("a user with an account joins by one form, and sees members, roles and their removal at once", async () => {
+      const dee = await site.user("dee");
+      const organizationId = await dee.found("Depot");
+      const guest = new Visitor(site, "ben");
+      const invite = (): Promise<string> =>
+        site.mailedLink(ben, "Depot", () => dee.invite(organizationId, guest, "admin"));
+      const remove = (): Promise<unknown> =>
+        dee.ok("/auth/organization/remove-member", { organizationId, memberIdOrEmail: ben });
+      const link = await invite();
+      await press("Log out");
+      await shows(/Sign up/);
+      await browser.visit(link);
+      await press("Join", { password: "wrong" });
+      await shows(/password is wrong/, "invitation-with-account");
+      await press("Join", { password });
+      await press("Invite", { email: cy, role: "admin" });
+      await shows(/cy@example.com\s+invited as admin/, "invited");
+      await press("Cancel");
+      await shows(/^(?![^]*cy@)/);
+      const memberId = await dee.admit(organizationId, await site.user("eli"));
+      await shows(/eli@example.com · member/);
+      await dee.ok("/auth/organization/update-member-role", { organizationId, memberId, role: "admin" });
+      await shows(/eli@example.com · admin/);
+      await remove();
+      await shows(/no longer a member/, "removed");
+      await browser.visit(link);
+      await shows(/link has expired/);
+      await invite();
+      await browser.visit(site.url);
+      await shows(/invited to Depot/, "offer");
+      await press("Decline");
+      await shows(/^(?![^]*Depot)/);
+      await browser.visit(await invite());
+      await press("Join");
+      await press("Leave");
+      await shows(/^Acme/);
+    });
+
+    test("a user changes their name, their address and the name of an organisation", async () => {
+      await switchTo("dee@example.com");
+      await press("Rename", { name: "Store" });
+      await press("Change name", { name: "Dee Long" });
+      await shows(/^Store[^]*Members\s+Dee Long/, "renamed");
+      const newEmail = "dee.with.a.very.long.address@departments.example.com";
+      await open(newEmail, "Confirm", async () => {
+        await open("dee@example.com", newEmail, () => press("Change address", { newEmail }));
+        await shows(/Now open the link/);
+      });
+      await shows(/address is changed[^]*Dee Long\s+dee.with/);
+      const table = `<table><tr>${"<td>Reimbursement<td>12,345.67".repeat(4)}</table>`;
+      await browser.evaluate(`document.querySelector("section").insertAdjacentHTML("beforeend", "${table}")`);
+      await shows(/Reimbursement/, "address-and-table");
+      assert.ok(await browser.evaluate('document.querySelector("td").offsetHeight < 48'), "no word is broken");
+      await switchTo(ben);
     });
 
     test("a user resets and changes their password", async () => {
@@ -246,6 +301,7 @@ for (const mode of ["nginx", "dev"]) {
     test("an admin removes a member, and deletes the organisation and their account", async () => {
       await press("Remove");
       await shows(/^(?![^]*ben@)/);
+      assert.equal(await browser.evaluate("window.question"), "Remove Ben from Acme?");
       await press("Delete organisation");
       await shows(/Welcome/);
       await press("Delete account", { password });

@@ -81,12 +81,7 @@ export class Site {
   /** A new user, who has confirmed their address and logged in. */
   async user(name: string): Promise<Visitor> {
     const visitor = new Visitor(this, name);
-    const { email } = visitor;
-    const link = await this.mailedLink(email, "verify-email", () =>
-      visitor.ok("/auth/sign-up/email", { name, email, password }),
-    );
-    await visitor.ask(link);
-    assert.equal((await visitor.logIn()).status, 200);
+    await visitor.ok("/auth/sign-up/finish", { token: await visitor.signUpToken(), name, newPassword: password });
     return visitor;
   }
 }
@@ -140,6 +135,25 @@ export class Visitor {
     const { status, body } = await this.ask(...args);
     assert.equal(status, 200, `${args[0]}: ${JSON.stringify(body)}\n${this.#site.server.stderr}`);
     return body;
+  }
+
+  /** Returns the token in the link of the next mail that `action` causes. */
+  async mailedToken(action: () => Promise<unknown>): Promise<string> {
+    return (await this.#site.mailedLink(this.email, "?link=", action)).split("?link=")[1]!;
+  }
+
+  signUpToken(): Promise<string> {
+    return this.mailedToken(() => this.ok("/auth/sign-up/start", { email: this.email }));
+  }
+
+  async resetToken(): Promise<string> {
+    const { email } = this;
+    const ask = (): Promise<unknown> => this.ok("/auth/request-password-reset", { email, redirectTo: "/" });
+    return /reset-password\/(\w+)/.exec(await this.#site.mailedLink(email, "reset-password", ask))![1]!;
+  }
+
+  async id(): Promise<string> {
+    return (await this.ok("/auth/get-session")).user.id;
   }
 
   logIn(given = password): Promise<Answer> {

@@ -1,44 +1,100 @@
 // The forms for logging in, and for a user's own account.
 import { loginChanged } from "maceken/browser";
 import { api, auth, Form, refresh } from "./client.tsx";
+import { roleNames, type Invitation } from "./members.tsx";
+
+export type Profile = { id: string; name: string; email: string; emailVerified: boolean };
+export type Link = { email: string; hasAccount: boolean; invitation?: Invitation };
 
 const email = <label>Email <input name="email" type="email" autoComplete="username" required /></label>;
+const knownEmail = (address: string) => <input hidden readOnly name="email" autoComplete="username" value={address} />;
+const ownName = (name?: string) =>
+  <label>Your name <input key={name} name="name" autoComplete="name" defaultValue={name} required maxLength={100} /></label>;
 const password = (name: string) =>
   <label>Password <input name={name} type="password" autoComplete="current-password" required /></label>;
 const newPassword = (name: string) =>
   <label>New password <input name={name} type="password" autoComplete="new-password" placeholder="15+ characters" minLength={15} required /></label>;
 
-/** Calls a route that begins or ends a login. */
-export async function changeLogin(route: string, fields: object) {
-  await auth(route, fields);
-  history.replaceState(null, "", `/${location.hash}`);
+const loginFields = <>{password("password")}</>;
+
+async function logIn(fields: object) {
+  await auth("sign-in/email", fields);
+}
+
+/** Leaves a mailed link behind, and draws the page for whoever is logged in now. */
+export function enter(org = "") {
+  history.replaceState(null, "", org ? `/#${org}` : "/");
   loginChanged(api);
   refresh();
 }
 
+/** Says what has become of a mailed link. */
+export function Notice({ query, user }: { query: URLSearchParams; user?: Profile }) {
+  if (query.get("error") === "LOG_IN_FIRST") return <p role="alert">Log in, and then open the link again.</p>;
+  if (query.has("error")) return <p role="alert">That has not worked, or the link has expired. Try again.</p>;
+  if (query.has("reset") && !user) return <p role="status">Your password is changed. You can log in now.</p>;
+  if (!query.has("address") || !user) return null;
+  const isChanged = query.get("address") === user.email;
+  return <p role="status">{isChanged ? "Your address is changed." : "Now open the link that we have sent to your new address."}</p>;
+}
+
+function Forgotten({ address }: { address?: string }) {
+  return (
+    <details>
+      <summary>Forgot your password?</summary>
+      <Form label="Mail me a link" done="If this address has an account, a link is on its way."
+        send={(fields) => auth("request-password-reset", { ...fields, redirectTo: "/" })}>{address ? knownEmail(address) : email}</Form>
+    </details>
+  );
+}
+
 export function Login({ query }: { query: URLSearchParams }) {
-  const callbackURL = "/?confirmed=yes";
   return (
     <>
       <h1>{document.title}</h1>
-      {query.has("error") && <p role="alert">That has not worked, or the link has expired. Try again.</p>}
-      {query.has("confirmed") && !query.has("error") && <p role="status">Your address is confirmed. You can log in now.</p>}
-      {query.has("reset") && <p role="status">Your password is changed. You can log in now.</p>}
+      <Notice query={query} />
       <section>
         <h2>Log in</h2>
-        <Form label="Log in" send={(fields) => changeLogin("sign-in/email", { ...fields, callbackURL })}>{email}{password("password")}</Form>
-        <details>
-          <summary>Forgot your password?</summary>
-          <Form label="Mail me a link" done="If this address has an account, a link is on its way."
-            send={(fields) => auth("request-password-reset", { ...fields, redirectTo: "/" })}>{email}</Form>
-        </details>
+        <Form label="Log in" send={(fields) => logIn(fields).then(() => enter(location.hash.slice(1)))}>{email}{loginFields}</Form>
+        <Forgotten />
       </section>
       <section>
         <h2>Sign up</h2>
-        <Form label="Sign up" done="We have sent you a mail. Open its link to continue." send={(fields) => auth("sign-up/email", { ...fields, callbackURL })}>
-          <label>Name <input name="name" autoComplete="name" required maxLength={100} /></label>{email}{newPassword("password")}
-        </Form>
+        <Form label="Sign up" done="We have sent you a mail. Open its link to continue." send={(fields) => auth("sign-up/start", fields)}>{email}</Form>
       </section>
+    </>
+  );
+}
+
+/** The one form behind the link of a sign-up or an invitation. */
+export function Arrival({ token, link, user }: { token: string; link: Link; user?: Profile }) {
+  const { invitation, hasAccount } = link;
+  const isLoggedIn = user?.email === link.email;
+  async function send(fields: object) {
+    if (!hasAccount) await auth("sign-up/finish", { ...fields, token });
+    else if (!isLoggedIn) await logIn(fields);
+    try {
+      if (invitation) await auth("organization/accept-invitation", { invitationId: invitation.id });
+    } catch (error) {
+      refresh(); // The user is logged in now, so the next try needs no fields.
+      throw error;
+    }
+    enter(invitation?.organizationId);
+  }
+  return (
+    <>
+      <h1>{document.title}</h1>
+      <section>
+        <h2>{invitation ? `Join ${invitation.organizationName}` : "Finish signing up"}</h2>
+        <p>{invitation ? `${link.email} is invited as ${roleNames[invitation.role]}.` : `Your address is ${link.email}.`}</p>
+        {user && !isLoggedIn && <p>This will replace your login as {user.email}.</p>}
+        <Form label={invitation ? "Join" : "Continue"} look="primary" send={send}>
+          {knownEmail(link.email)}
+          {!isLoggedIn && (hasAccount ? loginFields : <>{ownName()}{newPassword("newPassword")}</>)}
+        </Form>
+        {!isLoggedIn && hasAccount && <Forgotten address={link.email} />}
+      </section>
+      {!isLoggedIn && <a href="/">Log in another way</a>}
     </>
   );
 }
@@ -49,25 +105,39 @@ export function NewPassword({ token }: { token: string }) {
     location.replace("/?reset");
   }
   return (
-    <section>
-      <h2>Choose a password</h2>
-      <Form label="Save" send={send}>{newPassword("newPassword")}</Form>
+    <>
+      <h1>{document.title}</h1>
+      <section>
+        <h2>Choose a password</h2>
+        <Form label="Save" send={send}>{newPassword("newPassword")}</Form>
+      </section>
       <a href="/">Back</a>
-    </section>
+    </>
   );
 }
 
-export function Account({ address }: { address: string }) {
-  const forPasswordManagers = <input hidden readOnly autoComplete="username" value={address} />;
+export function Account({ user }: { user: Profile }) {
+  function changeAddress({ newEmail = "" }: Record<string, string>) {
+    return auth("change-email", { newEmail, callbackURL: `/?address=${encodeURIComponent(newEmail.toLowerCase())}` });
+  }
   return (
-    <details>
+    <details open={!user.emailVerified}>
       <summary>Your account</summary>
-      <Form label="Change password" done="Your password is changed, and your other logins have ended."
-        send={(fields) => auth("change-password", { ...fields, revokeOtherSessions: true })}>
-        {forPasswordManagers}{password("currentPassword")}{newPassword("newPassword")}
+      {!user.emailVerified && (
+        <Form label="Confirm your address" done="We have sent you a mail. Open its link in this browser."
+          send={() => auth("sign-up/start", { email: user.email })} />
+      )}
+      <Form label="Change name" done="Your name is changed." send={(fields) => auth("update-user", fields).then(refresh)}>{ownName(user.name)}</Form>
+      <Form label="Change address" done={`If that address is free, a link is on its way to ${user.email}.`} send={changeAddress}>
+        <label>New email <input name="newEmail" type="email" required /></label>
       </Form>
-      <Form label="Delete account" send={(fields) => confirm("Delete your account for good?") && changeLogin("delete-user", fields)}>
-        {forPasswordManagers}{password("password")}
+      <Form label="Change password" done="Your password is changed, and your other logins have ended."
+        send={(fields) => auth("change-password", fields).then(() => loginChanged(api))}>
+        {knownEmail(user.email)}{password("currentPassword")}{newPassword("newPassword")}
+      </Form>
+      <Form label="Delete account" look="danger"
+        send={(fields) => confirm("Delete your account for good?") && auth("delete-user", fields).then(() => enter())}>
+        {knownEmail(user.email)}{password("password")}
       </Form>
     </details>
   );

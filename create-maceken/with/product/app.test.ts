@@ -4,7 +4,7 @@ import { startSystem } from "maceken/testing";
 import product from "./app.ts";
 
 test("loans are atomic, and reminders survive a crash", async () => {
-  const sendMail = mock.fn(async (_to: string, _text: string) => {});
+  const sendMail = mock.fn(async () => {});
   await using system = await startSystem(
     { product },
     { effects: { product: { sendMail } } },

@@ -1,19 +1,21 @@
 import { app } from "maceken";
-import { LoginRow } from "maceken/better-auth";
-import { Accounts, Contact, Guesses, Mailer } from "./accounts.ts";
+import { LoginGuesses, LoginRow } from "maceken/better-auth";
+import { Accounts, Contact, Mailer } from "./accounts.ts";
 import { effects } from "./effects.ts";
 import { Item } from "./item.ts";
+import { Member } from "./member.ts";
 import { Org } from "./org.ts";
-import type { User } from "./user.ts";
+import { roles, type User } from "./user.ts";
 
 export default app({ version: 1, defaults: "0.8", failure: "hold" })
-  .keyed("orgs/:org", Org)
-  .keyed("orgs/:org/items/:id", Item)
+  .keyed("orgs/:org", Org, { history: "30 d" })
+  .keyed("orgs/:org/items/:id", Item, { history: "30 d" })
   // The login needs the rest.
+  .keyed("orgs/:org/members/:user", Member)
   .keyed("logins/:realm", Accounts)
   .keyed("logins/:realm/loginRows/:id", LoginRow)
   .keyed("contacts/:user", Contact)
-  .keyed("guesses/:account", Guesses)
+  .keyed("guesses/:account", LoginGuesses)
   .service("mailer", () => new Mailer())
   .outside(effects);
 
@@ -23,4 +25,5 @@ export const rights: Record<string, User["role"][]> = {
   "orgs.borrow": ["admin", "member"],
   "orgs.items": ["admin", "member"],
   "items.giveBack": ["admin", "member"],
+  "members.all": [...roles],
 };

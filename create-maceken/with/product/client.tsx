@@ -4,7 +4,7 @@ import { useEffect, useState, type ReactNode } from "react";
 import type product from "./app.ts";
 
 // List the kinds below `orgs` that the page calls. The client finds any other path too, but after a 404 in the console.
-export const api = browserClient<typeof product>("/api", { paths: ["orgs/:org/items/:id"] });
+export const api = browserClient<typeof product>("/api", { paths: ["orgs/:org/items/:id", "orgs/:org/members/:user"] });
 
 /** Calls a route of Better Auth: by POST if there are fields, and otherwise by GET. */
 export async function auth<Answer>(route: string, fields?: object): Promise<Answer> {
@@ -24,6 +24,8 @@ const words: Record<string, string> = {
   MK_TOO_LARGE: "This is too long.",
   MK_CURSOR_INVALID: "The list has changed. Go back to its first page.",
   MK_UNAUTHENTICATED: "Log in again.",
+  INVALID_EMAIL_OR_PASSWORD: "The address or password is wrong.",
+  INVITATION_NOT_FOUND: "This invitation is no longer valid.",
   VALIDATION_ERROR: "Check what you have entered.",
   INVALID_TOKEN: "This link is no longer valid. Ask for a new one.",
   YOU_CANNOT_LEAVE_THE_ORGANIZATION_AS_THE_ONLY_OWNER: "Make somebody else an admin first.",
@@ -56,10 +58,11 @@ type FormProps = {
   send(fields: Record<string, string>): unknown;
   /** Shown after a success. */
   done?: string;
+  look?: "primary" | "danger";
   children?: ReactNode;
 };
 
-export function Form({ label, send, done = "", children }: FormProps) {
+export function Form({ label, send, done = "", look, children }: FormProps) {
   const [problem, setProblem] = useState("");
   const [note, setNote] = useState("");
   const [isBusy, setBusy] = useState(false);
@@ -81,7 +84,7 @@ export function Form({ label, send, done = "", children }: FormProps) {
   return (
     <form onSubmit={(event) => { event.preventDefault(); void submit(event.currentTarget); }}>
       {children}
-      <button className={children ? undefined : "steady"} disabled={isBusy}>{label}</button>
+      <button className={children ? look : `steady ${look ?? ""}`} disabled={isBusy}>{label}</button>
       {problem && <p role="alert">{problem}</p>}
       {note && <p role="status">{note}</p>}
     </form>

@@ -12,7 +12,7 @@ export function Items({ org, status, nameOf }: {
   const { value, error } = useLive(query, { keepPrevious: true });
   return (
     <section>
-      <h2>{value?.total} {status}</h2>
+      <h2>{value?.total} {status} {value?.isStale && "(updating)"}</h2>
       <input type="search" placeholder="Search" maxLength={100}
         onChange={(event) => show([event.target.value])} />
       <Problem error={error} />

@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, mock, test } from "node:test";
+import { after, test } from "node:test";
 
 const data = mkdtempSync(join(tmpdir(), "product-"));
 const origin = "https://localhost";
 Object.assign(process.env, { DATA: data, HOST: "127.0.0.1", PORT: "0", ADMIN_PORT: "", MAIL_URL: "" });
 Object.assign(process.env, { SITE_URL: origin, LOGIN_SECRET: crypto.randomUUID() });
-const { node } = await import("./server.ts");
+const { login, node } = await import("./server.ts");
 after(async () => {
   await node.stop();
   rmSync(data, { recursive: true });
@@ -23,12 +23,11 @@ async function post(path: string, body: unknown, cookie = "") {
   return { status: response.status, body: await response.json(), cookie: response.headers.get("set-cookie")?.split(";")[0] };
 }
 
-/** Signs up, opens the printed link, and returns the cookie of a login. */
+/** Makes a confirmed account without a mail, and returns the cookie of a login. */
 async function newUser(name: string) {
   const account = { name, email: `${name}@example.com`, password: "correct horse battery" };
-  const mail = new Promise<string>((resolve) => mock.method(console, "log", resolve, { times: 1 }));
-  assert.equal((await post("/auth/sign-up/email", account)).status, 200);
-  await fetch(url + (await mail).split(origin)[1], { redirect: "manual" });
+  const { user } = await login.auth.api.signUpEmail({ body: account });
+  await (await login.auth.$context).internalAdapter.updateUser(user.id, { emailVerified: true });
   return (await post("/auth/sign-in/email", account)).cookie;
 }
 

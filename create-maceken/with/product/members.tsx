@@ -1,16 +1,16 @@
 // The forms for a user's organisations, and for the members of one.
 import { auth, Form, refresh } from "./client.tsx";
+import type { Person } from "./member.ts";
 import type { Role } from "./user.ts";
 
-type Member = { id: string; userId: string; role: Role; user: { name: string; email: string } };
-export type Invitation = { id: string; email: string; status: string; expiresAt: string; organizationId: string; organizationName?: string };
-export type Organisation = { id: string; name: string; members: Member[]; invitations: Invitation[] };
+export type Organisation = { id: string; name: string };
+export type Invitation = { id: string; email: string; role: Role; expiresAt: string; organizationId: string; organizationName?: string };
 
-const roleNames: Record<Role, string> = { member: "member", admin: "admin" };
-const isOpen = ({ status, expiresAt }: Invitation) => status === "pending" && Date.parse(expiresAt) > Date.now();
+export const roleNames: Record<Role, string> = { member: "member", admin: "admin" };
+export const isOpen = ({ expiresAt }: Invitation) => Date.parse(expiresAt) > Date.now();
 const change = (route: string, fields: object) => auth(`organization/${route}`, fields).then(refresh);
 
-export function Organisations({ orgs, invitations }: { orgs: { id: string; name: string }[]; invitations: Invitation[] }) {
+export function Organisations({ orgs, invitations }: { orgs: Organisation[]; invitations: Invitation[] }) {
   async function create({ name }: Record<string, string>) {
     // Better Auth wants a unique slug. A random one lets two customers have the same name.
     const { id } = await auth<Organisation>("organization/create", { name, slug: crypto.randomUUID() });
@@ -22,14 +22,14 @@ export function Organisations({ orgs, invitations }: { orgs: { id: string; name:
   }
   return (
     <>
-      {invitations.filter(isOpen).map((invitation) => (
+      {invitations.map((invitation) => (
         <article key={invitation.id}>
-          <b>You are invited to {invitation.organizationName}.</b>
-          <Form label="Join" send={() => join(invitation)} />
+          <b>You are invited to {invitation.organizationName} <small>as {roleNames[invitation.role]}</small></b>
+          <Form label="Join" look="primary" send={() => join(invitation)} />
           <Form label="Decline" send={() => change("reject-invitation", { invitationId: invitation.id })} />
         </article>
       ))}
-      <details open={orgs.length === 0}>
+      <details open={orgs.length + invitations.length === 0}>
         <summary>Your organisations</summary>
         <nav>{orgs.map(({ id, name }) => <a key={id} href={`#${id}`}>{name}</a>)}</nav>
         <Form label="Create" send={create}><label>New organisation <input name="name" required maxLength={100} /></label></Form>
@@ -38,32 +38,47 @@ export function Organisations({ orgs, invitations }: { orgs: { id: string; name:
   );
 }
 
-export function Members({ org, userId, isAdmin }: { org: Organisation; userId: string; isAdmin: boolean }) {
+export function Members({ org, me, members, invited }: { org: Organisation; me: Person; members: readonly Person[]; invited: Invitation[] }) {
   const changeHere = (route: string, fields?: object) => change(route, { ...fields, organizationId: org.id });
+  const quit = (route: string) => auth(`organization/${route}`, { organizationId: org.id }).then(() => location.assign("/"));
+  const isAdmin = me.role === "admin";
   return (
-    <section>
-      <h2>Members</h2>
-      {org.members.map((member) => (
-        <article key={member.id}>
-          <b>{member.user.email}</b> {roleNames[member.role]}
-          {isAdmin && Object.entries(roleNames).map(([role, name]) => role !== member.role &&
-            <Form key={role} label={`Make ${name}`} send={() => changeHere("update-member-role", { memberId: member.id, role })} />)}
-          {member.userId === userId
-            ? <Form label="Leave" send={() => confirm(`Leave ${org.name}?`) && changeHere("leave")} />
-            : isAdmin && <Form label="Remove" send={() => changeHere("remove-member", { memberIdOrEmail: member.id })} />}
-        </article>
-      ))}
-      {isAdmin && (
-        <>
-          {org.invitations.filter(isOpen).map(({ id, email }) => (
-            <article key={id}><b>{email}</b> invited <Form label="Cancel" send={() => change("cancel-invitation", { invitationId: id })} /></article>
-          ))}
-          <Form label="Invite" send={({ email }) => changeHere("invite-member", { email, role: "member" })}>
+    <>
+      <section>
+        <h2>Members</h2>
+        {members.map(({ id, memberId, name, email, role: current }) => (
+          <article key={id}>
+            <b>{name} <small>{email} · {roleNames[current]}</small></b>
+            {isAdmin && Object.entries(roleNames).map(([role, roleName]) => role !== current &&
+              <Form key={role} label={`Make ${roleName}`} send={() => changeHere("update-member-role", { memberId, role })} />)}
+            {id === me.id
+              ? <Form label="Leave" send={() => confirm(`Leave ${org.name}?`) && quit("leave")} />
+              : isAdmin && <Form label="Remove"
+                send={() => confirm(`Remove ${name} from ${org.name}?`) && changeHere("remove-member", { memberIdOrEmail: memberId })} />}
+          </article>
+        ))}
+        {invited.map(({ id, email, role }) => (
+          <article key={id}>
+            <b>{email} <small>invited as {roleNames[role]}</small></b>
+            <Form label="Cancel" send={() => change("cancel-invitation", { invitationId: id })} />
+          </article>
+        ))}
+        {isAdmin && (
+          <Form label="Invite" send={(fields) => changeHere("invite-member", fields)}>
             <label>Email to invite <input name="email" type="email" required /></label>
+            <label>Role <select name="role">{Object.entries(roleNames).map(([role, name]) => <option key={role} value={role}>{name}</option>)}</select></label>
           </Form>
-          <Form label="Delete organisation" send={() => confirm(`Delete ${org.name} with all its data?`) && changeHere("delete")} />
-        </>
+        )}
+      </section>
+      {isAdmin && (
+        <details>
+          <summary>This organisation</summary>
+          <Form label="Rename" done="The name is changed." send={(data) => changeHere("update", { data })}>
+            <label>Name <input key={org.name} name="name" defaultValue={org.name} required maxLength={100} /></label>
+          </Form>
+          <Form label="Delete organisation" look="danger" send={() => confirm(`Delete ${org.name} with all its data?`) && quit("delete")} />
+        </details>
       )}
-    </section>
+    </>
   );
 }

@@ -1,6 +1,6 @@
 // The web server: the node at /api, the login at /auth, and the page.
 import { existsSync, readFileSync } from "node:fs";
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { createServer } from "node:http";
 import { parseArgs } from "node:util";
 import { build } from "esbuild";
 import { startNode } from "maceken";
@@ -24,7 +24,7 @@ if (!/^https?:\/\//.test(siteUrl) || secret.length < 32) {
   console.error("Set SITE_URL to your site's URL, and LOGIN_SECRET to at least 32 random characters. README.md explains both.");
   process.exit(2);
 }
-const { serve, authenticate } = await createLogin(() => node, new URL(siteUrl).origin, secret);
+export const login = await createLogin(() => node, siteUrl, secret);
 
 const { outputFiles: [script] } = await build({ entryPoints: ["page.tsx"], bundle: true, minify: true, write: false });
 const files = new Map([
@@ -37,7 +37,7 @@ const files = new Map([
 // The node opens the port, so that the next version can take over without a failed request.
 const server = createServer();
 export const node: ProductNode = await startNode({
-  app: product.http({ basePath: "/api", authenticate }),
+  app: product.http({ basePath: "/api", authenticate: login.authenticate }),
   name: "product",
   data: DATA || "data",
   awakeMemoryBytes: "16 MB", // Further keys sleep on disk. More memory gives faster requests and rebuilds, but slower restarts.
@@ -63,26 +63,11 @@ server.on("request", (request, response) => {
     if (file.etag && headers["if-none-match"]?.includes(file.etag)) return response.writeHead(304).end();
     return response.setHeader("content-type", `${file.type}; charset=utf-8`).end(file.read());
   }
-  // Better Auth checks origins itself.
-  if (path.startsWith("/auth/")) return serveLogin(request, response);
-  // Other sites may link to this one, but must not act with the user's cookie. So never change anything in a GET.
-  const isLink = request.method === "GET" && headers["sec-fetch-dest"] === "document";
-  if (headers["sec-fetch-site"]?.includes("-site") && !isLink) return response.writeHead(403).end("Other sites may not do this.");
+  if (path.startsWith("/auth/")) return login.serve(request, response);
   if (path.startsWith("/api/")) return node.middleware(request, response);
+  // Your own routes get their caller from `login.userOf`. Other sites may link to them, so never change anything in a GET.
   response.writeHead(404).end("There is no such page.");
 });
-
-function serveLogin(request: IncomingMessage, response: ServerResponse) {
-  const { headers, socket } = request;
-  if (headers["transfer-encoding"] || Number(headers["content-length"]) > 8192) return response.writeHead(413).end();
-  // The rate limit goes by the last address, which your proxy has added. A client can invent the others.
-  headers["x-forwarded-for"] = String(headers["x-forwarded-for"] ?? socket.remoteAddress).split(",").at(-1)!.trim();
-  serve(request, response).catch((error) => {
-    console.error(error);
-    response.statusCode = 503;
-    response.end();
-  });
-}
 
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void node.stop().finally(() => process.exit()));
 const localUrl = `http://localhost:${node.address.http?.port}`;

@@ -1,0 +1,235 @@
+/**
+ * Goal: the plugins bearer, apiKey, admin, sso and stripe work with the lines of docs/recipes/product-login.md, and admit
+ * nobody else. Method: a new project's real server, with the plugins from the registry and mocks of the providers.
+ */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { createHmac } from "node:crypto";
+import { readFileSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { inflateRawSync } from "node:zlib";
+import { edit, followSection, productProject } from "../docs/product-project.ts";
+import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
+import { startProvider, startStripe } from "./login-mocks.ts";
+import { password, Site, Visitor } from "./site.ts";
+
+const packages = [
+  "better-auth@1.7.30",
+  "@better-auth/api-key@1.7.29",
+  "@better-auth/sso@1.7.27",
+  "@better-auth/stripe@1.7.6",
+  "stripe@23.4.0",
+];
+const root = scratchDirectory("product-plugins");
+const [port, providerPort, stripePort] = await freePorts(3);
+const site = new Site(productProject(root), port!);
+const issuer = `http://127.0.0.1:${providerPort}`;
+const mocks = [startProvider(providerPort!, []), startStripe(stripePort!)];
+const nobody = new Visitor(site, "nobody");
+let operator: Visitor;
+
+before(async () => {
+  const { project } = site;
+  // The project finds these in its parent folder.
+  execFileSync("npm", ["install", "--legacy-peer-deps", "--ignore-scripts", "--no-audit", ...packages], { cwd: root });
+  for (const name of ["better-auth", "zod"]) rmSync(join(project, "node_modules", name));
+  await site.start();
+  operator = await site.user("operator");
+  for (const heading of ["Tokens and API keys", "Operators", "Your customers' single sign-on", "Subscriptions"])
+    followSection(project, "docs/recipes/product-login.md", heading);
+  edit(
+    project,
+    "login.ts",
+    'KEY"]!',
+    `KEY"]!, { host: "127.0.0.1", port: ${stripePort}, protocol: "http", telemetry: false }`,
+  );
+  edit(project, "login.ts", "plugins: [", `betterAuth: { trustedOrigins: ["${issuer}"] }, plugins: [`);
+  await site.takeOver({ OPERATORS: await operator.id(), STRIPE_KEY: "key", STRIPE_WEBHOOK_SECRET: "secret" });
+});
+after(async () => {
+  for (const mock of mocks) mock.close();
+  await site.stop();
+});
+
+/** All these requests are equal but for `headers`. */
+function add(org: string, headers: Record<string, string> = {}): Promise<number> {
+  return nobody.status(`/api/orgs/${org}/add`, ["Saw"], { "x-forwarded-for": "198.51.100.1", cookie: "", ...headers });
+}
+
+async function tokenOf(user: Visitor): Promise<Record<string, string>> {
+  return { authorization: `Bearer ${(await user.logIn()).headers.get("set-auth-token")}` };
+}
+
+test("the project compiles, with the types of the plugins' routes", async () => {
+  edit(
+    site.project,
+    "server.ts",
+    "const server =",
+    "void [login.auth.api.createApiKey, login.auth.api.banUser, login.auth.api.addMember];\nconst server =",
+  );
+  await site.succeed(["node_modules/typescript/bin/tsc"]);
+});
+
+test("a token acts only for its own user, until its session ends, and has ten guesses", async () => {
+  const ann = await site.user("ann");
+  const org = await ann.found();
+  const [own, other] = [await tokenOf(ann), await tokenOf(operator)];
+  assert.deepEqual([await add(org, own), await add(org), await add(org, other)], [200, 401, 403]);
+  const next = await tokenOf(ann);
+  await nobody.ok("/auth/revoke-other-sessions", {}, next);
+  assert.deepEqual([await add(org, own), await add(org, next)], [401, 200]);
+  const guesses = Array.from({ length: 11 }, () => nobody.status("/auth/delete-user", { password: "wrong" }, next));
+  assert.deepEqual((await Promise.all(guesses)).sort(), [...Array(10).fill(400), 429]);
+});
+
+test("an API key works unless it is wrong, its user is banned, or it is deleted while in use", async () => {
+  const ben = await site.user("ben");
+  const [org, userId] = [await ben.found(), await ben.id()];
+  const { id, key } = await ben.ok("/auth/api-key/create", { name: "script" });
+  const headers = { "x-api-key": key };
+  assert.deepEqual([await add(org, headers), await add(org)], [200, 401]);
+  for (const wrong of ["short", "a".repeat(64)]) assert.equal(await add(org, { "x-api-key": wrong }), 401);
+  await nobody.ok("/auth/organization/update", { organizationId: org, data: { name: "New" } }, headers);
+  assert.equal(await operator.status("/auth/delete-user", { password: "wrong" }, headers), 401, "a key hides a cookie");
+
+  await operator.ok("/auth/admin/ban-user", { userId });
+  assert.deepEqual(
+    [await add(org, headers), await nobody.status("/auth/organization/list", undefined, headers)],
+    [401, 401],
+  );
+  assert.equal((await ben.logIn()).body.code, "BANNED_USER");
+  await operator.ok("/auth/admin/unban-user", { userId });
+  await ben.logIn();
+  let isBusy = true;
+  const scripts = [1, 2, 3, 4].map(async () => {
+    while (isBusy) assert.match(String(await add(org, headers)), /200|401/);
+  });
+  assert.equal(await add(org, headers), 200);
+  const status = await ben.status("/auth/api-key/delete", { keyId: id });
+  isBusy = false;
+  await Promise.all(scripts);
+  assert.deepEqual([status, await add(org, headers)], [200, 401]);
+});
+
+test("an operator creates, promotes, demotes and deletes users, but not the last admin", async () => {
+  const cy = new Visitor(site, "cy");
+  const userId = (await operator.ok("/auth/admin/create-user", { name: "Cy", email: cy.email, password })).user.id;
+  await cy.logIn();
+  const org = await cy.found();
+  for (const role of ["admin", "user"]) await operator.ok("/auth/admin/set-role", { userId, role });
+  assert.equal(await cy.status("/auth/admin/list-users"), 403);
+  assert.match((await operator.ask("/auth/admin/remove-user", { userId })).body.message, /only admin/);
+  await cy.admit(org, operator, "admin");
+  await operator.ok("/auth/admin/remove-user", { userId });
+  assert.equal((await operator.ok(`/api/orgs/${org}/members/${await operator.id()}/all`, [])).length, 1);
+});
+
+async function startSso(user: Visitor, providerId: string): Promise<{ url: URL; cookie: string }> {
+  const { body, headers } = await user.ask("/auth/sign-in/sso", { providerId, callbackURL: "/" });
+  const cookies = headers.getSetCookie().map((each) => each.split(";")[0]);
+  return { url: new URL(body.url), cookie: cookies.join("; ") };
+}
+
+async function oidcUser(name: string): Promise<Visitor> {
+  const user = new Visitor(site, name);
+  const { url, cookie } = await startSso(user, "oidc");
+  await fetch(url);
+  await user.ask(`/auth/sso/callback/oidc?code=${user.email}&state=${url.searchParams.get("state")}`, undefined, {
+    cookie,
+  });
+  return user;
+}
+
+test("a user of OpenID Connect works at once, and joins by the link of an invitation", async () => {
+  const endpoints = {
+    authorizationEndpoint: `${issuer}/authorize`,
+    tokenEndpoint: `${issuer}/token`,
+    userInfoEndpoint: `${issuer}/user`,
+    jwksEndpoint: `${issuer}/keys`,
+  };
+  const oidcConfig = { clientId: "a", clientSecret: "b", skipDiscovery: true, ...endpoints };
+  await operator.ok("/auth/sso/register", { providerId: "oidc", issuer, domain: "example.com", oidcConfig });
+  const dee = await oidcUser("dee");
+  await dee.ok(`/api/orgs/${await dee.found()}/add`, ["Saw"]);
+  const org = await operator.found();
+  const token = await dee.mailedToken(() => operator.invite(org, dee));
+  const accept = (): Promise<number> =>
+    dee.status("/auth/organization/accept-invitation", { invitationId: token.split(".")[0] });
+  assert.equal(await accept(), 403);
+  await dee.ok("/auth/sign-up/finish", { token });
+  assert.equal(await accept(), 200);
+  await (await oidcUser("dee")).ok(`/api/orgs/${org}/items`, ["free"]);
+});
+
+test("a provider that has claimed an address loses the account to its owner", async () => {
+  const claimant = await oidcUser("fay");
+  assert.equal((await claimant.ask("/auth/api-key/create", {})).body.code, "EMAIL_NOT_VERIFIED");
+  const fay = new Visitor(site, "fay");
+  const token = await fay.mailedToken(() => fay.ok("/auth/request-password-reset", { email: fay.email }));
+  await fay.ok("/auth/sign-up/finish", { token, name: "Fay", newPassword: password });
+  for (const each of [claimant, await oidcUser("fay")]) assert.equal(await each.ok("/auth/get-session"), null);
+  assert.equal((await fay.logIn()).status, 200);
+});
+
+test("a user logs in by SAML", async () => {
+  const certificate = "req -x509 -newkey rsa:4096 -nodes -subj /CN=localhost -keyout saml.key -out saml.pem";
+  execFileSync("openssl", certificate.split(" "), { cwd: root, stdio: "ignore" });
+  const [privateKey, cert] = ["saml.key", "saml.pem"].map((name) => readFileSync(join(root, name), "utf8"));
+  const saml = createRequire(join(root, "package.json"))("samlify");
+  const services = [{ Binding: saml.Constants.namespace.binding.redirect, Location: issuer }];
+  const provider = saml.IdentityProvider({
+    entityID: issuer,
+    privateKey,
+    signingCert: cert,
+    singleSignOnService: services,
+    singleLogoutService: services,
+  });
+  const samlConfig = { entryPoint: issuer, cert, idpMetadata: { metadata: provider.getMetadata() } };
+  await operator.ok("/auth/sso/register", { providerId: "saml", issuer: site.url, domain: "example.com", samlConfig });
+  const metadata = await (await fetch(`${site.localUrl}/auth/sso/saml2/sp/metadata?providerId=saml`)).text();
+
+  const gil = new Visitor(site, "gil");
+  const { url, cookie } = await startSso(gil, "saml");
+  const request = inflateRawSync(Buffer.from(url.searchParams.get("SAMLRequest")!, "base64")).toString();
+  const extract = { request: { id: / ID="(.+?)"/.exec(request)![1] } };
+  const { context } = await provider.createLoginResponse(saml.ServiceProvider({ metadata }), { extract }, "post", gil);
+  const { headers } = await fetch(`${site.localUrl}/auth/sso/saml2/sp/acs/saml`, {
+    method: "POST",
+    headers: { cookie, origin: issuer, "sec-fetch-site": "cross-site" },
+    body: new URLSearchParams({
+      SAMLResponse: context.padEnd(20_000),
+      RelayState: url.searchParams.get("RelayState")!,
+    }),
+    redirect: "manual",
+  });
+  assert.doesNotMatch(headers.get("location")!, /error/);
+  gil.cookie = headers
+    .getSetCookie()
+    .find((each) => each.includes("session_token"))!
+    .split(";")[0]!;
+  await gil.ok(`/api/orgs/${await gil.found()}/add`, ["Saw"]);
+});
+
+test("a user starts a checkout, and a large signed event activates a subscription once", async () => {
+  const checkout = await operator.ok("/auth/subscription/upgrade", { plan: "pro", disableRedirect: true });
+  assert.match(checkout.url, /checkout/);
+  const items = { data: [{ price: { id: "price_pro" }, current_period_start: 1, current_period_end: 4e9 }] };
+  const object = { id: "sub", customer: "customers", status: "active", items, description: "x".repeat(50_000) };
+  const event = { object: "event", type: "customer.subscription.created", data: { object } };
+  const time = Math.floor(Date.now() / 1_000);
+  const send = (secret: string): Promise<number> => {
+    const signature = createHmac("sha256", secret)
+      .update(`${time}.${JSON.stringify(event)}`)
+      .digest("hex");
+    return nobody.status("/auth/stripe/webhook", event, { "stripe-signature": `t=${time},v1=${signature}` });
+  };
+  assert.deepEqual(await Promise.all(["wrong", "secret", "secret"].map(send)), [400, 200, 200]);
+  const subscriptions: { plan: string }[] = await operator.ok("/auth/subscription/list");
+  assert.deepEqual(
+    subscriptions.map(({ plan }) => plan),
+    ["pro"],
+  );
+});

@@ -1,0 +1,203 @@
+/**
+ * Goal: whichever two writing routes race, and whenever the server dies, nobody acts with a revoked credential, every
+ * organisation has an admin, and organisations, tenants and copies of members agree. Method: all pairs of routes on a new
+ * project's real server, in a random order and with random delays. Every second batch is cut short by a kill.
+ */
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import fc from "fast-check";
+import { edit, followSection, productProject } from "../docs/product-project.ts";
+import { freePorts } from "../lib/free-ports.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
+import { seed } from "../lib/seed.ts";
+import { until } from "../lib/until.ts";
+import { password, Site, Visitor } from "./site.ts";
+
+const root = scratchDirectory("product-races");
+const site = new Site(productProject(root), (await freePorts(1))[0]!);
+after(() => site.stop());
+let operator: Visitor;
+
+/** Ann and Ben are the admins of an organisation, and Ann has invited Cy. */
+async function newScene(name: string) {
+  const [ann, ben, cy] = await Promise.all([site.user(`a${name}`), site.user(`b${name}`), site.user(`c${name}`)]);
+  const { id: organizationId, members } = await ann.ok("/auth/organization/create", { name, slug: name });
+  const { id: memberId, userId } = members[0];
+  await ann.admit(organizationId, ben, "admin");
+  const [invitationId, token] = await Promise.all([ann.invite(organizationId, cy), ann.resetToken()]);
+  // This lets the server remember the login.
+  await ann.ok(`/api/orgs/${organizationId}/items`, ["free"], oneClient);
+  const device = new Visitor(site, `a${name}`);
+  return { ann, ben, cy, device, cookie: ann.cookie, organizationId, memberId, userId, invitationId, token };
+}
+type Scene = Awaited<ReturnType<typeof newScene>>;
+
+/** The first four are Ann's. */
+type Credential = "password" | "session" | "link" | "role" | "ben's role" | "invitation";
+interface Act {
+  readonly by: "ann" | "ben" | "cy" | "device" | "operator";
+  readonly route: string;
+  readonly needs: readonly Credential[];
+  readonly revokes: readonly Credential[];
+  readonly fields?: (scene: Scene) => object;
+}
+
+const oneClient = { "x-forwarded-for": "198.51.100.1" };
+const logins = ["password", "session", "link"] as const;
+const act = (
+  by: Act["by"],
+  route: string,
+  needs: Act["needs"],
+  revokes: Act["revokes"],
+  fields: Act["fields"] = () => ({}),
+): Act => ({ by, route, needs, revokes, fields });
+const acts: readonly Act[] = [
+  act("device", "sign-in/email", ["password"], [], ({ ann }) => ({ email: ann.email, password })),
+  act("device", "reset-password", ["link"], logins, ({ token }) => ({ token })),
+  act("ann", "change-password", ["session", "password"], logins, () => ({ currentPassword: password })),
+  act("ann", "revoke-sessions", ["session"], ["session"]),
+  act("ann", "update-user", ["session"], [], () => ({ name: crypto.randomUUID() })),
+  act("ann", "delete-user", ["session", "password"], [...logins, "role"], () => ({ password })),
+  act("ann", "organization/create", ["session"], [], () => ({ name: "More", slug: crypto.randomUUID() })),
+  act("ann", "organization/delete", ["session"], ["role"]),
+  act("ann", "organization/invite-member", ["session", "role"], [], ({ cy }) => ({ email: cy.email, role: "admin" })),
+  act("ann", "organization/cancel-invitation", ["session", "role", "invitation"], ["invitation"]),
+  act("ann", "organization/remove-member", ["session", "role"], ["ben's role"], ({ ben }) => ({
+    memberIdOrEmail: ben.email,
+  })),
+  act("ben", "organization/update-member-role", ["ben's role"], ["role"], () => ({ role: "member" })),
+  act("ben", "organization/leave", ["ben's role"], ["ben's role"]),
+  act("cy", "organization/accept-invitation", ["invitation"], ["invitation"]),
+  act("operator", "admin/set-user-password", [], logins),
+  act("operator", "admin/ban-user", [], ["password", "session"]),
+  act("operator", "admin/remove-user", [], [...logins, "role"]),
+];
+
+/** Returns the status, or 0 if the answer was lost. */
+function perform(scene: Scene, { by, route, fields }: Act): Promise<number> {
+  const { organizationId, memberId, userId, invitationId, cookie } = scene;
+  const body = { organizationId, memberId, userId, invitationId, newPassword: crypto.randomUUID(), ...fields?.(scene) };
+  return { ...scene, operator }[by].status(`/auth/${route}`, body, by === "ann" ? { cookie } : {}).catch(() => 0);
+}
+
+async function judgeCredentials(scene: Scene, pair: readonly Act[], statuses: readonly number[]): Promise<void> {
+  const { ann, ben, cy, device, cookie, organizationId, invitationId, token } = scene;
+  const what = `${pair.map(({ route }) => route).join(" and ")}: ${statuses}`;
+  assert.ok(
+    statuses.every((status) => status < 500),
+    `${what}\n${site.server.stderr}`,
+  );
+  assert.ok(statuses.includes(200) || statuses.includes(0), what);
+  const done = pair.filter((_, at) => statuses[at] === 200);
+  const prevents = (first: Act, second: Act): boolean => first.revokes.some((each) => second.needs.includes(each));
+  if (done.length === 2) assert.ok(!prevents(done[0]!, done[1]!) || !prevents(done[1]!, done[0]!), what);
+
+  const org = `/api/orgs/${organizationId}`;
+  const uses: Record<Credential, () => Promise<number>> = {
+    password: async () => (await ann.logIn()).status,
+    session: () => ann.status(`${org}/items`, ["free"], { cookie, ...oneClient }),
+    link: () => ann.status("/auth/reset-password", { token, newPassword: password }),
+    role: () => ann.status(`${org}/add`, ["Saw"]),
+    "ben's role": () => ben.status(`${org}/add`, ["Saw"]),
+    invitation: () => cy.status("/auth/organization/accept-invitation", { invitationId }),
+  };
+  for (const revoked of done.flatMap(({ revokes }) => revokes))
+    assert.match(String(await uses[revoked]()), /40[013]/, `${revoked} after ${what}`);
+  // This also holds if the answer was lost.
+  if ((await uses.password()) === 200) return;
+  for (const old of [cookie, device.cookie])
+    assert.equal(await ann.ok("/auth/get-session", undefined, { cookie: old }), null, what);
+}
+
+/** Returns what disagrees. After a kill, the node may still be finishing a creation or a deletion. */
+async function judgeTenants(judged: Set<string>): Promise<string | undefined> {
+  const { tenants, organization, member, user } = await operator.ok("/records");
+  const ids: string[] = organization.map(({ id }: { id: string }) => id);
+  if (!isDeepStrictEqual(tenants.sort(), ids.sort())) return `tenants ${tenants} for the organisations ${ids}`;
+  for (const id of ids.filter((each) => !judged.has(each))) {
+    const members: any[] = member.filter(({ organizationId }: any) => organizationId === id);
+    assert.ok(
+      members.some(({ role }) => role === "admin"),
+      `${id} has no admin`,
+    );
+    const wanted = members.map(
+      ({ userId, role }) => `${userId} ${role} ${user.find((each: any) => each.id === userId).name}`,
+    );
+    const copies = (await operator.ok(`/copies/${id}/${members[0].userId}`)).map(
+      (each: any) => `${each.id} ${each.role} ${each.name}`,
+    );
+    if (!isDeepStrictEqual(copies.sort(), wanted.sort())) return `copies ${copies} of the members ${wanted}`;
+    judged.add(id);
+  }
+  return undefined;
+}
+
+/** Adds operators, a hash that takes time but no processor, and routes that show what is stored. */
+function instrument(project: string): void {
+  followSection(project, "docs/recipes/product-login.md", "Operators");
+  const hashing = `betterAuth: { rateLimit: { enabled: false }, emailAndPassword: { password: {
+    hash: (text) => new Promise((resolve) => setTimeout(resolve, 30, text)),
+    verify: ({ hash, password }) => new Promise((resolve) => setTimeout(resolve, 30, hash === password)) } } },`;
+  edit(project, "login.ts", "plugins: [", `${hashing} plugins: [`);
+  edit(project, "org.ts", "{ direct,", "{ list, direct,");
+  edit(project, "org.ts", "lastId = 0;", "lastId = 0; static lists = { all: list(({ org }) => ({ row: org })) };");
+  edit(
+    project,
+    "accounts.ts",
+    '"program" } };',
+    '"program" }, tenants: true }; tenants() { return Org.lists.all().page({ limit: 1000 }).rows; }',
+  );
+  const routes = `
+    const send = (value) => response.end(JSON.stringify(value));
+    if (path.startsWith("/copies/")) return node.client("members")(...path.split("/").slice(2)).all().then(send, () => send([]));
+    if (path === "/records") return login.auth.$context.then(async ({ adapter }) => {
+      const all = { tenants: await node.client("mailer").tenants() };
+      for (const model of ["organization", "member", "user"]) all[model] = await adapter.findMany({ model });
+      send(all);
+    });`;
+  edit(project, "server.ts", "const file =", `${routes} const file =`);
+}
+
+test("no race and no kill revives a credential, or separates an organisation from its admin or tenant", async (t) => {
+  instrument(site.project);
+  await site.start();
+  operator = await site.user("operator");
+  site.env["OPERATORS"] = await operator.id();
+  await site.takeOver();
+
+  const pairs = acts.flatMap((first, at) => acts.slice(at).map((second) => [first, second]));
+  const queue = fc.sample(fc.shuffledSubarray(pairs, { minLength: pairs.length }), { seed, numRuns: 1 })[0]!;
+  const numbers = fc.sample(fc.noBias(fc.nat(59)), { seed, numRuns: 3 * pairs.length });
+  const judged = new Set<string>();
+  let lost = 0;
+  for (let round = 0; queue.length > 0; round++) {
+    const batch = queue.splice(0, 10);
+    const scenes = await Promise.all(batch.map((_, at) => newScene(`${round}-${at}`)));
+    const kills = round % 2 === 1;
+    let answersBeforeKill = 1 + (numbers.pop()! % batch.length);
+    const race = async (scene: Scene, each: Act): Promise<number> => {
+      await delay(numbers.pop());
+      const status = await perform(scene, each);
+      answersBeforeKill--;
+      if (kills && answersBeforeKill === 0) await site.server.kill("SIGKILL");
+      return status;
+    };
+    const statuses = await Promise.all(
+      batch.map((pair, at) => Promise.all(pair.map((each) => race(scenes[at]!, each)))),
+    );
+    lost += statuses.flat().filter((status) => status === 0).length;
+    if (kills) await site.start();
+    let problem: string | undefined;
+    const agrees = async (): Promise<boolean> => {
+      problem = await judgeTenants(judged);
+      return problem === undefined;
+    };
+    await until("the tenants", agrees, () => `${problem}\n${site.server.stderr}`);
+    await Promise.all(batch.map((pair, at) => judgeCredentials(scenes[at]!, pair, statuses[at]!)));
+    assert.doesNotMatch(site.server.stderr, /dead letter/);
+  }
+  assert.ok(lost > 0);
+  t.diagnostic(`${pairs.length} pairs, ${lost} requests cut short`);
+});
