@@ -4,10 +4,10 @@
  */
 import { requireSupportedVersion } from "./version-check.ts";
 
-export { type LoginsClient, macekenAdapter, type MaceKenAdapter } from "./adapter.ts";
+export { type LoginsClient, macekenAdapter, type MaceKenAdapter } from "./adapter/adapter.ts";
 export type { LoginMail, TenantLoginOptions } from "./login/options.ts";
 export { tenantLogin, type TenantLogin, type TenantUser } from "./login/tenant-login.ts";
-export type { MaceKenAdapterOptions } from "./schema.ts";
+export type { MaceKenAdapterOptions } from "./adapter/schema.ts";
 export type { LoginChange, LoginRecord } from "./steps/steps.ts";
 export { LoginGuesses } from "./store/login-guesses.ts";
 export { LoginRow } from "./store/login-row.ts";

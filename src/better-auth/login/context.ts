@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { createHmac } from "node:crypto";
 import type { Auth, AuthContext, User, Where } from "better-auth";
-import { type MaceKenAdapter, macekenAdapter } from "../adapter.ts";
+import { type MaceKenAdapter, macekenAdapter } from "../adapter/adapter.ts";
 import type { LoginMail, TenantLoginOptions } from "./options.ts";
 import { WriteGate } from "./write-gate.ts";
 

@@ -2,7 +2,7 @@
 import type { BetterAuthOptions, BetterAuthPlugin } from "better-auth";
 import type { OrganizationOptions } from "better-auth/plugins/organization";
 import type { Client } from "maceken";
-import type { LoginsClient } from "../adapter.ts";
+import type { LoginsClient } from "../adapter/adapter.ts";
 import type { LoginGuesses } from "../store/login-guesses.ts";
 
 /**

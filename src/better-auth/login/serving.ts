@@ -1,8 +1,10 @@
 /** Answers the routes of Better Auth. Each request is one transaction, and its mails leave after the commit. */
-import { setTimeout as delay } from "node:timers/promises";
 import { isRejection } from "maceken";
 import type { LoginContext } from "./context.ts";
 import type { LoginMail } from "./options.ts";
+
+// A test runner that fakes the timers later must not stop an answer.
+const { setTimeout } = globalThis;
 
 /** Leaves room for webhooks and the answers of SAML. */
 const maxBodyBytes = 1_048_576;
@@ -15,7 +17,7 @@ export async function answerLogin(login: LoginContext, request: Request): Promis
   try {
     const body = request.body && (await readLimited(request.body));
     if (body === undefined) return loginError(413, "TOO_LARGE", "A request to the login has at most 1 MB.");
-    const padding = slowRoutes.test(new URL(url).pathname) && delay(slowRouteMs);
+    const padding = slowRoutes.test(new URL(url).pathname) && new Promise((end) => setTimeout(end, slowRouteMs));
     const response = await transact(login, () => login.auth.handler(new Request(url, { method, headers, body })));
     await padding;
     return response;

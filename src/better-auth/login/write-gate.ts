@@ -2,7 +2,7 @@
  * Lets the retry of a request win, by holding back the other commits of this process. Otherwise a stolen session or API
  * key could prevent its own revocation, by changing its records during every try.
  */
-import type { LoginsClient } from "../adapter.ts";
+import type { LoginsClient } from "../adapter/adapter.ts";
 
 /** A retry that waits for a provider delays the others only for this long. */
 const maxHoldMs = 2_000;

@@ -2,9 +2,9 @@
 import type { CustomAdapter } from "better-auth/adapters";
 import { isRejection } from "maceken";
 import { type AdapterHelpers, emptyFieldsOf } from "./schema.ts";
-import { compareFields } from "./steps/matching.ts";
-import { expiryField } from "./steps/steps.ts";
-import type { LoginRecord, LoginResult, LoginSchema, LoginStep, StepCursor, StepRunner } from "./steps/steps.ts";
+import { compareFields } from "../steps/matching.ts";
+import { expiryField } from "../steps/steps.ts";
+import type { LoginRecord, LoginResult, LoginSchema, LoginStep, StepCursor, StepRunner } from "../steps/steps.ts";
 
 type ListQuery = Parameters<CustomAdapter["findMany"]>[0];
 

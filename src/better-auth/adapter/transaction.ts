@@ -4,9 +4,9 @@
  * in one turn, and validates that each has the same result again. The node keeps nothing in between, so a crash leaves no trace.
  */
 import { type Client, isRejection, Rejection } from "maceken";
-import { conflictCode, contentDigest, isReadStep, trialCode } from "./steps/steps.ts";
-import type { LoginBatch, LoginResult, LoginSchema, LoginStep, StepRunner } from "./steps/steps.ts";
-import type { Logins } from "./store/logins.ts";
+import { conflictCode, contentDigest, isReadStep, trialCode } from "../steps/steps.ts";
+import type { LoginBatch, LoginResult, LoginSchema, LoginStep, StepRunner } from "../steps/steps.ts";
+import type { Logins } from "../store/logins.ts";
 
 // A test runner that fakes the timers later must not stop a retry.
 const { setTimeout, clearTimeout } = globalThis;

@@ -7,8 +7,8 @@ import type { CallOptions, Client } from "maceken";
 import { adapterQueries } from "./queries.ts";
 import { ResultCache } from "./result-cache.ts";
 import { loginSchemaOf, type MaceKenAdapterOptions } from "./schema.ts";
-import type { LoginSchema, StepRunner } from "./steps/steps.ts";
-import type { Logins } from "./store/logins.ts";
+import type { LoginSchema, StepRunner } from "../steps/steps.ts";
+import type { Logins } from "../store/logins.ts";
 import { Autocommit, type StepScope } from "./transaction.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** Derives the store's constraints from the tables of Better Auth and its plugins, under the names that the program has given them. */
 import type { AdapterFactoryCustomizeAdapterCreator } from "better-auth/adapters";
-import type { ForeignKey, LoginSchema, ModelNames } from "./steps/steps.ts";
+import type { ForeignKey, LoginSchema, ModelNames } from "../steps/steps.ts";
 
 export type AdapterHelpers = Parameters<AdapterFactoryCustomizeAdapterCreator>[0];
 

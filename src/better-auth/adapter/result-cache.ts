@@ -2,7 +2,7 @@
  * The cache behind `remember`. An entry has the versions of the records that its work has read, and each use validates them
  * with the store. Nothing has to invalidate an entry, so a revocation also acts at once in other processes.
  */
-import { contentDigest, expiryOfRecord, type RecordVersion, type StepRunner } from "./steps/steps.ts";
+import { contentDigest, expiryOfRecord, type RecordVersion, type StepRunner } from "../steps/steps.ts";
 import type { Autocommit, ScopedWork, StepScope } from "./transaction.ts";
 
 const maxAgeMs = 60_000;
