@@ -6,8 +6,11 @@ import { loginError } from "./serving.ts";
  * A plugin may take any header as a credential, so a remembered login is keyed by all headers that Better Auth gets.
  * It does not get these, which differ between the requests of one client.
  */
-const varyingHeaders =
-  /^(accept|content-|if-|sec-|maceken-|x-b3-)|^(idempotency-key|last-event-id|referer|priority|baggage|cf-ray)$|trace|request-(id|start)/;
+const varyingHeaders: readonly RegExp[] = [
+  /^(accept|content-|if-|sec-|maceken-)/,
+  /^(idempotency-key|last-event-id|referer|priority)$/,
+  /trace|request-(id|start)|^(x-b3-|baggage|cf-ray)/,
+];
 
 interface LoginCaller {
   readonly id: string;
@@ -25,7 +28,7 @@ export async function findCaller(
   const isLink = method === "GET" && headers.get("sec-fetch-dest") === "document";
   if (headers.get("sec-fetch-site")?.includes("-site") && !isLink)
     return loginError(403, "FORBIDDEN", "Other sites may not do this.");
-  const credentials = [...headers].filter(([name]) => !varyingHeaders.test(name));
+  const credentials = [...headers].filter(([name]) => !varyingHeaders.some((pattern) => pattern.test(name)));
   try {
     return await login.database.remember(JSON.stringify([org, credentials]), async () => {
       const user = await login.userWith(new Headers(credentials));

@@ -9,8 +9,11 @@ const maxFieldsLength = 8_192;
  * What a user may change whose address only their provider has claimed. They get no further credential, which would
  * outlast the arrival of the address's owner, and send no mail under that address.
  */
-const openToUnconfirmed =
-  /^\/(sign-|read-link|callback\/|sso\/saml2\/|organization\/(?!invite)|(update|delete)-user|(request-password-)?reset|admin\/stop-)/;
+const openToUnconfirmed: readonly RegExp[] = [
+  /^\/(sign-|callback\/|sso\/saml2\/|admin\/stop-impersonating)/,
+  /^\/(read-link|request-password-reset|reset-password|update-user|delete-user)$/,
+  /^\/organization\/(?!invite)/,
+];
 
 /** It has to be the last plugin, so that it sees the callers whom the others admit. */
 export function guardPlugin(login: LoginContext): BetterAuthPlugin {
@@ -73,7 +76,7 @@ async function checkCaller(login: LoginContext, call: GenericEndpointContext): P
   const { context, headers, path, request } = call;
   if (context.session && isBanned(context.session.user)) throw new login.api.APIError("UNAUTHORIZED");
   const changesAddress = path === "/verify-email";
-  if (!changesAddress && (request?.method !== "POST" || openToUnconfirmed.test(path))) return;
+  if (!changesAddress && (request?.method !== "POST" || openToUnconfirmed.some((pattern) => pattern.test(path)))) return;
   const user = context.session?.user ?? (await login.userWith(headers));
   // Otherwise the reader of the link would give their address to a stranger's account. Better Auth compares the users.
   if (changesAddress && user === undefined) throw call.redirect("/?error=LOG_IN_FIRST");

@@ -35,7 +35,7 @@ export interface TenantLoginOptions<
   readonly guesses: (account: string) => Pick<Client<LoginGuesses>, "take" | "refund" | "clear">;
   /** The roles in an organisation. One must be "admin", which manages the members. */
   readonly roles: readonly Role[];
-  /** The roles that may send each message, by names like "orgs.add". Without an `:org`, everybody has the role "user". */
+  /** The roles that may send each message, by names like "orgs.add". Without an `:org`, the role is "user". */
   readonly rights: Readonly<Record<string, readonly (NoInfer<Role> | "user")[]>>;
   /** Is called after the request's commit. */
   readonly sendMail: (mail: LoginMail) => PromiseLike<unknown>;

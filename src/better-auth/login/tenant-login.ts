@@ -35,8 +35,8 @@ export interface TenantLogin<Role extends string = string, Plugin extends Better
 }
 
 /**
- * Starts the login of a product whose tenants are organisations: sign-up by a mailed link, invitations, roles and limits
- * on guessing. Each of its requests is one transaction. Errors: MK_USAGE.
+ * Starts the login of a product whose tenants are organisations: sign-up by a mailed link, invitations, roles and
+ * limits on guessing. Each of its requests is one transaction. Errors: MK_USAGE.
  * @example
  * async function start(options: TenantLoginOptions) {
  *   const { authenticate } = await tenantLogin(options);

@@ -1,6 +1,7 @@
 /**
  * The option `expireUnused`. Sessions expire, so they cannot show that an account has never logged in. Instead, a new
- * unconfirmed account gets a marker record. Its first use removes the marker, and the marker's expiry removes the account.
+ * unconfirmed account gets a marker record. Its first use removes the marker, and the marker's expiry removes the
+ * account.
  */
 import type { ForeignKey, LoginChange, LoginRecord, LoginSchema, LoginStep } from "../steps/steps.ts";
 import { hasRecord, loadRecord, loginRow } from "./reading.ts";
