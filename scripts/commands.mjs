@@ -53,6 +53,11 @@ export const commands = {
         "generated deployments that edit lists, their helpers and `upgraded`",
       ],
       [
+        "programs:teams",
+        "test/programs/teams/campaign.ts",
+        "generated pairs of apps that are deployed and rolled back in any order",
+      ],
+      [
         "mutants",
         "test/mutants/campaign.ts",
         "whether simulate and crashpoints find bugs that were planted on purpose",

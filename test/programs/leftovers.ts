@@ -38,7 +38,7 @@ const skippedFields = new Set([
     "peers",
     "outboxes",
   ],
-  ...["heap", "shape", "shapes", "recorder", "strictAudit", "groups", "deletedRuns", "stuck", "reported"],
+  ...["heap", "shape", "shapes", "recorder", "strictAudit", "subgraphs", "deletedRuns", "stuck", "reported"],
   // An effect remembers as many starts as its rate allows.
   "windows",
   // The kernel remembers a fixed number of the latest calls of sessions.
