@@ -1,0 +1,199 @@
+/**
+ * Goal: a refused call is sent again and runs once, whichever release its callee runs, and also if its caller goes back
+ * to 0.7.0 meanwhile. A call that has run is never sent again. Method: real processes, which list their work.
+ */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
+import { readDirectory } from "#maceken/observe/log/read-directory.js";
+import { type Release, releasesSince, releasesToRun } from "../fixtures/releases.ts";
+import { freePorts } from "../lib/free-ports.ts";
+import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
+
+const billingProgram = (fits: boolean): string => `
+import { app, ref, Service } from "maceken";
+const validate = (value) => (${fits} ? { value } : { issues: [{ message: "a currency is required" }] });
+export class Till extends Service {
+  static messages = {
+    ${fits ? "added: true," : ""}
+    strict: { args: [{ "~standard": { version: 1, vendor: "test", validate } }] },
+    closed: { from: "${fits ? "peers" : "http"}" },
+    rethrows: true,
+    forwards: true,
+    namesake: true,
+    proxy: true,
+    work: true,
+  };
+  done = [];
+  added(id) { this.done.push(id); return id; }
+  strict(id) { return this.added(id); }
+  closed(id) { return this.added(id); }
+  async rethrows(id) { this.added(id); await ref("billing/till").missing(); }
+  forwards(id) { this.added(id); return ref("billing/till").missing(); }
+  // The refusals of these two calls have the same text as a refusal of the shop's own message would have.
+  async namesake(id) { this.added(id); await ref("shop/till").namesake(id); }
+  proxy(id) { this.added(id); return ref("shop/till").proxy(id); }
+  work() { return [...this.done].sort(); }
+}
+export class Desk extends Service {
+  static messages = { pay: true };
+  pay(id) { return ref("billing/till").added(id); }
+}
+export default app({ version: ${fits ? 2 : 1} })
+  .service("till", () => new Till())${fits ? '.service("desk", () => new Desk())' : ""};
+`;
+
+const shopProgram = (defaults: string): string => `
+import { app, ref, Service } from "maceken";
+export class Till extends Service {
+  static messages = { note: true, work: true };
+  done = [];
+  note(id) { this.done.push(id); }
+  work() { return [...this.done].sort(); }
+}
+export class Order extends Service {
+  static messages = { place: true, fill: true, expectErrors: true };
+  ballast = "";
+  expectsErrors = false;
+  constructor(id) { super(); this.id = id; }
+  place() { void this.pay(); }
+  fill(length) { this.ballast = "x".repeat(length); }
+  expectErrors() { this.expectsErrors = true; }
+  async pay() {
+    const [service, method] = this.id.split("-");
+    try {
+      const receipt = await ref("billing/" + service)[method](this.id);
+      ref("shop/till").note(receipt);
+    } catch (error) {
+      if (!this.expectsErrors) throw error;
+      ref("shop/till").note(this.id + " " + error.code);
+    }
+  }
+}
+export default app({ version: 1, defaults: "${defaults}", failure: "hold" })
+  .service("till", () => new Till())
+  .keyed("orders/:id", Order);
+`;
+
+/** The ID of an order names the service and the method that it calls. */
+const refused = ["desk-pay", "till-added", "till-closed", "till-strict"];
+/** Guarantee 16 leaves out a namesake's refusal that a release before 0.4.0 passes on. */
+const passedOnBy = (release: Release): string[] => [
+  "till-forwards",
+  "till-rethrows",
+  ...(release.isBefore("0.4.0") ? [] : ["till-namesake", "till-proxy"]),
+];
+
+const install = (release: Release | "newest"): Installation => new Installation(release, "0.1.0");
+const newest = install("newest");
+const previous = install(releasesSince("0.7.0")[0]!);
+
+/** Returns the functions that start the two nodes, each time on the same data. */
+async function twoTeams() {
+  const [port] = await freePorts(1);
+  const root = scratchDirectory("mismatches");
+  const shopData = join(root, "shop");
+  return {
+    shopData,
+    startBilling(build: Installation, fits: boolean): Promise<RunningNode> {
+      writeFileSync(join(build.directory, "billing.ts"), billingProgram(fits));
+      const options = ["--listen", `127.0.0.1:${port}`, "--peer", "shop", "--accept", "any"];
+      return build.node("billing.ts", "billing", join(root, "billing"), ...options);
+    },
+    startShop(build: Installation): Promise<RunningNode> {
+      writeFileSync(join(build.directory, "shop.ts"), shopProgram(build === newest ? "0.8" : "0.7"));
+      return build.node("shop.ts", "shop", shopData, "--peer", `billing=127.0.0.1:${port}`, "--awake-memory", "1MB");
+    },
+  };
+}
+
+async function callOrders(
+  shop: RunningNode,
+  ids: readonly string[],
+  method: string,
+  ...args: unknown[]
+): Promise<void> {
+  for (const id of ids) assert.equal((await shop.post(`orders/${id}/${method}`, args)).status, 200);
+}
+
+const workOf = async (node: RunningNode): Promise<string[]> => (await node.post("till/work", [])).body;
+
+function untilDone(node: RunningNode, ids: readonly string[]): Promise<void> {
+  return eventually(`${ids} are done`, async () => {
+    const done = await workOf(node);
+    return isDeepStrictEqual(done, ids.toSorted()) || done;
+  });
+}
+
+/** The kind of each stored dead letter, which is "asleep" if its key sleeps. */
+function lettersIn(data: string): string[] {
+  return Array.from(readDirectory(data).kernel.view.state.dead.values(), ({ input }) => input.kind);
+}
+
+function untilHeld(data: string, count: number): Promise<void> {
+  return eventually(`${count} calls are held`, async () => lettersIn(data).length === count);
+}
+
+for (const release of releasesToRun("0.1.0"))
+  test(`a callee of ${release.version} gets again what it has refused, and nothing that it has run`, async () => {
+    const callee = release.version === "0.7.0" ? previous : install(release);
+    const { shopData, startBilling, startShop } = await twoTeams();
+    const passedOn = passedOnBy(release);
+    const all = [...refused, ...passedOn].toSorted();
+    const [strict, shop] = await Promise.all([startBilling(callee, false), startShop(newest)]);
+    await callOrders(shop, all, "place");
+    await untilHeld(shopData, all.length);
+    await strict.kill();
+
+    const billing = await startBilling(callee, true);
+    await untilDone(shop, refused);
+    assert.deepEqual(await workOf(billing), all);
+
+    await callOrders(shop, passedOn, "expectErrors");
+    await newest.start("dead", "retry", shopData, "--all").ended;
+    await untilDone(shop, [...refused, ...passedOn.map((id) => `${id} MK_METHOD_UNKNOWN`)]);
+    assert.deepEqual(await workOf(billing), all, "an operator's retry only repeats the error");
+    await Promise.all([shop.kill(), billing.kill()]);
+  });
+
+for (const kind of ["call", "asleep"])
+  test(`held calls of ${kind === "call" ? "awake" : "sleeping"} keys survive a rollback to 0.7.0`, async () => {
+    const { shopData, startBilling, startShop } = await twoTeams();
+    const expected = refused.map(() => kind);
+    let [billing, shop] = await Promise.all([startBilling(previous, false), startShop(newest)]);
+    await callOrders(shop, refused, "place");
+    // Keys with held calls sleep only if they exceed the budget by themselves.
+    const ballast = kind === "asleep" ? 1_200_000 : 10;
+    await callOrders(shop, refused, "fill", ballast);
+    let fillers = 0;
+    const causeSweep = (): Promise<void> => callOrders(shop, [`filler-${fillers++}`], "fill", 200_000);
+    await eventually("the calls are held", async () => {
+      if (kind === "asleep") await causeSweep();
+      if (!isDeepStrictEqual(lettersIn(shopData), expected)) return false;
+      await shop.kill();
+      if (isDeepStrictEqual(lettersIn(shopData), expected)) return true;
+      // The kill has met a retry.
+      shop = await startShop(newest);
+      return false;
+    });
+
+    shop = await startShop(previous);
+    const { stdout } = await previous.start("dead", "ls", shopData, "--json").ended;
+    assert.equal(JSON.parse(stdout).length, refused.length);
+    // The release stores half of the keys anew, and must keep what it does not know of them.
+    await callOrders(shop, refused.slice(2), "fill", ballast + 1);
+    await eventually("the keys are as they were", async () => {
+      if (kind === "asleep") await causeSweep();
+      return isDeepStrictEqual(lettersIn(shopData), expected);
+    });
+    await Promise.all([shop.process.kill("SIGTERM"), billing.kill()]);
+
+    [billing, shop] = await Promise.all([startBilling(previous, true), startShop(newest)]);
+    await untilDone(shop, refused);
+    assert.deepEqual(await workOf(billing), refused);
+    await untilHeld(shopData, 0);
+    await Promise.all([shop.kill(), billing.kill()]);
+  });
