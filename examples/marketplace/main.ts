@@ -61,6 +61,7 @@ async function main(options: TrialOptions): Promise<number> {
       sold: books?.auction.lots.filter((lot) => lot.leader !== null).length ?? 0,
       requests: ledger.entries.length,
       ...(options.withBug ? { repaired: progress.repaired } : {}),
+      ...(cluster.deployments && { deployments: cluster.deployments.done, refused: figures.total("refused") }),
       ...(passed ? {} : { violations }),
       seconds: progress.seconds.toFixed(1),
     }),

@@ -159,6 +159,14 @@ test("a bug behind an await is repaired while lots are open, and no lot is lost"
   assert.ok(figures(lastLine)["repaired"]! > 0, `calls waited for the repair: ${lastLine}`);
 });
 
+test("two apps deploy and roll back a changed message in the wrong order, and no bid is lost", async ({ signal }) => {
+  const flags = ["--seconds", "3", "--kills-per-second", "0.5", "--seed", "7", "--with-deployments"];
+  const { code, output, lastLine } = await run(signal, ...flags);
+  assert.match(lastLine, /^marketplace: PASS .* deployments=5 refused=[1-9]/, output);
+  assert.equal(code, 0, output);
+  assert.ok(figures(lastLine)["kills"]! > 5, `processes were also killed at random: ${lastLine}`);
+});
+
 test("without Ken the same apps do damage, and the audit finds it", async ({ signal }) => {
   const { code, output, lastLine, folder } = await run(
     signal,
@@ -183,6 +191,7 @@ test("a wrong command line is refused with a reason, before anything starts", as
   for (const [flags, reason] of [
     [["--seconds", "soon"], /--seconds takes a number/],
     [["--kills-per-second", "-1"], /kills-per-second/],
+    [["--with-bug", "--with-deployments"], /choose one/],
     [["--sed", "1"], /sed/],
   ] as const) {
     const { code, output } = await run(signal, ...flags);

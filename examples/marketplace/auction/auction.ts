@@ -46,7 +46,8 @@ export class AuctionHouse extends Service implements Serves<AuctionApi> {
     let hold: number;
     try {
       hold = await this.#bank.hold(bidder, cents);
-    } catch {
+    } catch (error) {
+      if (!(error instanceof Rejection)) throw error;
       return this.#count("rejected", lot);
     } finally {
       this.#waiting--;

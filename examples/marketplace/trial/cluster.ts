@@ -2,6 +2,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Fleet } from "../../lib/fleet.ts";
+import { Deployments } from "./deployments.ts";
 import type { TrialOptions } from "./options.ts";
 import { PlantedBug } from "./planted-bug.ts";
 import type { NodeProcess } from "../../lib/node-process.ts";
@@ -18,33 +19,42 @@ const here = new URL("../", import.meta.url);
 
 export class Cluster {
   readonly labels: string;
+  readonly deployments: Deployments | undefined;
   readonly #fleet: Fleet;
   readonly #bug: PlantedBug | undefined;
 
-  private constructor(fleet: Fleet, labels: string, bug: PlantedBug | undefined) {
+  private constructor(fleet: Fleet, labels: string, bug: PlantedBug | undefined, deployments: Deployments | undefined) {
     this.#fleet = fleet;
     this.labels = labels;
     this.#bug = bug;
+    this.deployments = deployments;
   }
 
   static async prepare(
     folder: string,
-    { log, withoutKen, withBug }: Pick<TrialOptions, "log" | "withoutKen" | "withBug">,
+    {
+      log,
+      withoutKen,
+      withBug,
+      withDeployments,
+    }: Pick<TrialOptions, "log" | "withoutKen" | "withBug" | "withDeployments">,
   ): Promise<Cluster> {
     const labels = join(folder, "labels");
     mkdirSync(labels);
     const bug = withBug ? new PlantedBug() : undefined;
+    const deployments = withDeployments ? new Deployments() : undefined;
     const fleet = await Fleet.prepare({
       folder,
       apps: {
         ...Object.fromEntries(Object.entries(apps).map(([name, file]) => [name, new URL(file, here)])),
-        ...(bug === undefined ? {} : { auction: bug.file }),
+        ...(bug === undefined ? {} : { auction: bug.file.url }),
+        ...(deployments && { bank: deployments.files.bank.url, auction: deployments.files.auction.url }),
       },
       environment: { LABELS_FOLDER: labels },
       log,
       flags: withoutKen ? ["--without-durability"] : [],
     });
-    return new Cluster(fleet, labels, bug);
+    return new Cluster(fleet, labels, bug, deployments);
   }
 
   get nodes(): readonly NodeProcess[] {
@@ -67,6 +77,11 @@ export class Cluster {
   /** Deploys the auction house without its planted bug. Returns how many calls had waited for that. */
   async repair(): Promise<number> {
     return (await this.#bug?.repair(this.#fleet)) ?? 0;
+  }
+
+  /** Runs the deployments of `--with-deployments`, if the trial has them. */
+  async deploy(seconds: number, announce: (what: string) => void): Promise<void> {
+    await this.deployments?.run(this.#fleet, seconds, announce);
   }
 
   stop(): void {

@@ -9,6 +9,7 @@ const counters = {
   messages: "maceken_messages_sent_total",
   retransmissions: "maceken_messages_retransmitted_total",
   parked: "maceken_parked_total",
+  refused: "maceken_refused_messages_total",
 } as const;
 export type Counter = keyof typeof counters;
 
@@ -47,15 +48,11 @@ export class Figures {
     await Promise.all(this.#nodes.filter((node) => node.ready).map((node) => this.#lookAt(node)));
   }
 
-  async #lookAt({ name, http }: NodeProcess): Promise<void> {
-    try {
-      const response = await fetch(`${http}/metrics`, { signal: AbortSignal.timeout(patienceMs) });
-      const text = await response.text();
-      for (const counter of Object.keys(counters) as Counter[])
-        this.#note(`${name}/${counter}`, sumOf(text, counters[counter]));
-    } catch {
-      // The node is down; the next look may find it.
-    }
+  async #lookAt(node: NodeProcess): Promise<void> {
+    const text = await readMetrics(node);
+    if (text === undefined) return;
+    for (const counter of Object.keys(counters) as Counter[])
+      this.#note(`${node.name}/${counter}`, sumOf(text, counters[counter]));
   }
 
   #note(name: string, value: number): void {
@@ -64,6 +61,23 @@ export class Figures {
     count.latest = value;
     this.#counts.set(name, count);
   }
+}
+
+/** Returns undefined if the node is down. */
+async function readMetrics({ http }: NodeProcess, timeoutMs = patienceMs): Promise<string | undefined> {
+  try {
+    const response = await fetch(`${http}/metrics`, { signal: AbortSignal.timeout(timeoutMs) });
+    const text = await response.text();
+    return response.ok ? text : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The present value of one metric, or undefined if the node is down. */
+export async function readMetric(node: NodeProcess, metric: string, timeoutMs?: number): Promise<number | undefined> {
+  const text = await readMetrics(node, timeoutMs);
+  return text === undefined ? undefined : sumOf(text, metric);
 }
 
 /** All samples of a counter, whatever their labels. */

@@ -11,6 +11,7 @@ export interface TrialOptions {
   readonly keep: boolean;
   readonly withoutKen: boolean;
   readonly withBug: boolean;
+  readonly withDeployments?: boolean;
 }
 
 export const usage = `Four apps trade with each other in processes of their own while processes are killed; then their books are audited.
@@ -24,6 +25,7 @@ export const usage = `Four apps trade with each other in processes of their own 
   --keep                 keep the data directories, and say where they are
   --without-durability   the same apps without durability and gating: the audit shows the damage
   --with-bug             the auction house has a bug behind an \`await\`, which is repaired at the end
+  --with-deployments     the bank and the auction house deploy and roll back a changed message in the wrong order
   --help                 this text
 
 The last line says PASS or FAIL with figures; the exit code is 0 or 1 (2 for a wrong command line).`;
@@ -34,6 +36,8 @@ export class UsageError extends Error {}
 export function readOptions(args: readonly string[]): TrialOptions | undefined {
   const values = parse(args);
   if (values.help) return undefined;
+  if (values["with-bug"] && values["with-deployments"])
+    throw new UsageError("--with-bug and --with-deployments both deploy the auction house: choose one");
   return {
     seconds: number("--seconds", values.seconds ?? "30", 1, 86_400),
     killsPerSecond: number("--kills-per-second", values["kills-per-second"] ?? "1", 0, 50),
@@ -42,6 +46,7 @@ export function readOptions(args: readonly string[]): TrialOptions | undefined {
     keep: values.keep,
     withoutKen: values["without-durability"] || values["without-ken"],
     withBug: values["with-bug"],
+    withDeployments: values["with-deployments"],
   };
 }
 
@@ -58,6 +63,7 @@ function parse(args: readonly string[]) {
         "without-durability": { type: "boolean", default: false },
         "without-ken": { type: "boolean", default: false }, // its earlier name
         "with-bug": { type: "boolean", default: false },
+        "with-deployments": { type: "boolean", default: false },
         help: { type: "boolean", default: false },
       },
     }).values;

@@ -8,7 +8,7 @@ import type { Cluster } from "./cluster.ts";
 import { Customers } from "./customers.ts";
 import { Dice } from "../../lib/dice.ts";
 import { pending, readBooks, readLabels, type Books } from "./evidence.ts";
-import type { Figures } from "./figures.ts";
+import { type Figures, readMetric } from "./figures.ts";
 import { HttpClient } from "./http-client.ts";
 import { Killer } from "./killer.ts";
 import type { Ledger } from "./ledger.ts";
@@ -55,7 +55,7 @@ export async function runTrial(
   progress.phase = "trading and killing";
   const trading = customers.trade();
   killer.start();
-  await meanwhile();
+  await Promise.all([meanwhile(), cluster.deploy(options.seconds, (what) => (progress.phase = what))]);
   killer.stop();
   if (options.withBug) {
     progress.phase = "deploying the repaired auction house";
@@ -102,7 +102,10 @@ export async function runTrial(
     booksAfterRepeats,
     labels: readLabels(cluster.labels),
     ledger: ledger.entries,
-    incidents: incidents(cluster, figures, options),
+    incidents: [
+      ...incidents(cluster, figures, options),
+      ...(options.withDeployments ? await deadLetters(cluster) : []),
+    ],
   };
   return { findings: audit(evidence), books, repeated };
 }
@@ -148,15 +151,25 @@ async function settle(
   return last;
 }
 
-function incidents(cluster: Cluster, figures: Figures, { withBug }: TrialOptions): string[] {
-  // What the bug had stopped went on when it was repaired.
-  const parked = withBug ? 0 : figures.total("parked");
+function incidents(cluster: Cluster, figures: Figures, { withBug, withDeployments }: TrialOptions): string[] {
+  // Calls that a bug or a mismatch has held count as parked, although they go on later.
+  const parked = withBug || withDeployments ? 0 : figures.total("parked");
   return [
     ...cluster.nodes.flatMap((node) =>
       node.ownExits.map((how) => `the process of the ${node.name} ended by itself: ${how}`),
     ),
+    ...(cluster.deployments?.incidents ?? []),
     ...(parked === 0 ? [] : [`${parked} messages were parked as dead letters`]),
   ];
+}
+
+async function deadLetters({ nodes }: Cluster): Promise<string[]> {
+  const found: string[] = [];
+  for (const node of nodes) {
+    const count = await readMetric(node, "maceken_dead_letters", answerWithinMs);
+    if (count !== 0) found.push(`the ${node.name} still has ${count ?? "an unknown number of"} dead letters`);
+  }
+  return found;
 }
 
 const failed = (claim: string, ...violations: string[]): Verdict => ({
