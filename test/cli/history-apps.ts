@@ -68,9 +68,19 @@ class Account extends Service<typeof effects> {
   }
 }
 
+class Card extends Service {
+  static readonly messages: Messages<Card> = { issue: { creates: true }, use: true };
+  constructor(_id: string) {
+    super();
+  }
+  issue(): void {}
+  use(_details: unknown): void {}
+}
+
 const history = "30 d";
 const billingApp = app({ version: 1, defaults: "0.8", failure: "hold" })
   .keyed("accounts/:id", Account, { history })
+  .keyed("cards/:id", Card, { history })
   .outside(effects);
 const account = () => peerKeys<typeof billingApp>("billing").accounts("ann");
 
@@ -94,6 +104,7 @@ class Order extends Service<typeof effects> {
     pass: true,
     add: true,
     check: true,
+    open: true,
   };
   readonly id: string;
   status = "new";
@@ -122,6 +133,17 @@ class Order extends Service<typeof effects> {
   async check(): Promise<string> {
     return await account().check();
   }
+  /** The first call finds no key, so the callee does not record it. */
+  async open(): Promise<void> {
+    const card = peerKeys<typeof billingApp>("billing").cards(this.id);
+    const details = [new Date(0), new Map([[1n, undefined]]), ref(Order, this.id), new Uint8Array(2), new Error("odd")];
+    try {
+      await card.use(details);
+    } catch {
+      await card.issue();
+      await card.use(details);
+    }
+  }
   async pass(ids: string[]): Promise<void> {
     if (ids.length > 0) await ref(Order, ids[0]!).pass(ids.slice(1));
   }
@@ -144,15 +166,15 @@ const shopApp = app({ version: 1, defaults: "0.8", failure: "hold" })
   .keyed("carts/:id", Cart)
   .outside(effects);
 
-/** Starts both nodes in this process, each with this many parts. */
-export async function startTeams(parts = 1) {
+/** Starts both nodes in this process, each with this many parts. `log` is a database for the shop's log. */
+export async function startTeams(parts = 1, log?: string) {
   const folder = new Folder();
   const optionsOf = (name: keyof typeof tokens) =>
     Array.from({ length: parts }, (_, index) => ({
       ...tokens[name],
       ...(parts > 1 && { part: `${index}/${parts}` as const }),
       name,
-      data: join(folder.path, name),
+      ...(name === "shop" && log !== undefined ? { log } : { data: join(folder.path, name) }),
       admin: anyPort,
       audit: "off" as const,
     }));

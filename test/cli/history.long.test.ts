@@ -9,6 +9,7 @@ import type { AddressInfo } from "node:net";
 import { after, test } from "node:test";
 import { app } from "#maceken/index.js";
 import { postAndRead } from "../lib/post.ts";
+import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 import { hostile, startTeams, tokens, trouble } from "./history-apps.ts";
@@ -115,6 +116,21 @@ test("a callee's dead letter and its retry belong to the call", async () => {
   }
 });
 
+test("an error of the node names a key by its path", async () => {
+  trouble.hasBug = true;
+  const refused = assert.rejects(order("cancelled").check());
+  await waitsFor("cancelled", "check");
+  await folder.run("calls", "cancel", "shop", "--service", "orders/cancelled");
+  await refused;
+  assert.match((await history("orders/cancelled")).entries.at(-1).error, /^MK_CANCELLED: orders\/cancelled\.check/);
+});
+
+test("a refused call is not taken for its repetition, whatever its arguments are", async () => {
+  await order("card").open();
+  const entries = ofBilling(await history("orders/card", withCalls));
+  assert.equal(outline(entries), "message issue, answer issue, message use, answer use");
+});
+
 test("calls within the node need no file, and are followed three levels deep", async () => {
   await order("a").pass(["b", "c", "d", "e"]);
   await order("a").add();
@@ -167,8 +183,17 @@ test("the support token opens histories and nothing else", async () => {
     await assert.rejects(started(app({ version: 1 }), { admin: anyPort, ...wrong }), /the support token/);
 });
 
-test("calls are followed through parts, which give the same answer when they have stopped", async () => {
-  const split = await startTeams(2);
+test("calls are followed through parts, which give the same answer when they have stopped", () => followThroughParts());
+
+const skip = findPostgres() === undefined && process.env["CI"] === undefined && "there is no PostgreSQL";
+test("so they are with the logs in a database", { skip }, async () => {
+  const server = await PostgresServer.create({ fsync: "off" });
+  await followThroughParts(`${server.url}?copies=1`).finally(() => server.remove());
+});
+
+async function followThroughParts(log?: string): Promise<void> {
+  const split = await startTeams(2, log);
+  const location = log === undefined ? [] : ["--log", log];
   const ids = [0, 1].map((part) => keyIn(part, 2));
   for (const [i, id] of ids.entries()) {
     await split.order(id).place("boots", 100 + i);
@@ -178,7 +203,8 @@ test("calls are followed through parts, which give the same answer when they hav
     assert.equal(body.waiting[0].name, "event");
   }
   for (const [i, id] of ids.entries()) await split.order(id).pass([ids[1 - i]!]);
-  const readBoth = () => Promise.all(ids.map((id) => history(`orders/${id}`, withCalls, 0, split.folder)));
+  const readBoth = () =>
+    Promise.all(ids.map((id) => history(`orders/${id}`, [...withCalls, ...location], 0, split.folder)));
   const running = await readBoth();
   for (const [i, answer] of running.entries()) {
     assert.deepEqual([outline(ofBilling(answer)), ofBilling(answer)[0].args], [oneCharge, [100 + i]]);
@@ -187,6 +213,8 @@ test("calls are followed through parts, which give the same answer when they hav
       "message pass, answer pass",
     );
   }
+  // This moves the entries from the write buffer into sorted files.
+  assert.equal((await split.folder.run("compact", "shop", ...location)).code, 0);
   await Promise.all(split.shops.map(({ node }) => node.stop()));
   assert.deepEqual(await readBoth(), running);
-});
+}

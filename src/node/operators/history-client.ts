@@ -73,7 +73,7 @@ export class CallFollower {
       name: entry.name!,
       args,
       sentAt: Date.parse(entry.at),
-      answeredAt: result === undefined || result.error !== undefined ? undefined : Date.parse(result.at),
+      [result?.error === undefined ? "answeredAt" : "failedAt"]: result && Date.parse(result.at),
       afterTurn: this.#lastTurns.get(signature),
     };
     try {

@@ -24,9 +24,20 @@ const sortable: Check<Sortable> = {
 
 const soughtCall: Check<SoughtCall> = {
   accepts(value): value is SoughtCall {
-    const { node, key, name, args = "", id, sentAt, answeredAt = 0, afterTurn = 0 } = Object(value) as SoughtCall;
+    const {
+      node,
+      key,
+      name,
+      args = "",
+      id,
+      sentAt,
+      answeredAt = 0,
+      failedAt = 0,
+      afterTurn = 0,
+    } = Object(value) as SoughtCall;
     return (
-      [node, key, name, args].every(text.accepts) && [id, sentAt, answeredAt, afterTurn].every(naturalNumber.accepts)
+      [node, key, name, args].every(text.accepts) &&
+      [id, sentAt, answeredAt, failedAt, afterTurn].every(naturalNumber.accepts)
     );
   },
 };

@@ -16,6 +16,8 @@ export interface SoughtCall {
   readonly args?: string | undefined;
   readonly sentAt: number;
   readonly answeredAt?: number | undefined;
+  /** When it ended with an error. After a timeout, its message may still arrive. */
+  readonly failedAt?: number | undefined;
   /** The callee's turn for the previous equal call. Messages keep their order, so a guess must come after it. */
   readonly afterTurn?: number | undefined;
 }
@@ -86,18 +88,15 @@ async function findMessage(
   skewMs: number,
   scan: Scan,
 ): Promise<HistoryEntry | undefined> {
-  const { id, sentAt, answeredAt = Infinity, afterTurn = -1 } = call;
+  const { sentAt, answeredAt = Infinity } = call;
   let best: HistoryEntry | undefined;
   let bestDistance = Infinity;
   await scan(turns, (turn) => {
     const at = Date.parse(turn[0]!.at);
     if (at > answeredAt + skewMs) return false;
-    for (const message of turn.filter((entry) => isEqualMessage(entry, call))) {
-      const distance = message.call === id ? -1 : at >= sentAt ? at - sentAt : sentAt - at + earlyPenaltyMs;
-      // A call that is still on its way must not be taken for an earlier one.
-      const isTooEarly =
-        message.turn <= afterTurn || (at < sentAt && message.call !== undefined && answeredAt === Infinity);
-      if (distance >= bestDistance || (distance >= 0 && isTooEarly)) continue;
+    for (const message of turn) {
+      const distance = distanceOf(message, call);
+      if (distance >= bestDistance) continue;
       best = message;
       bestDistance = distance;
     }
@@ -108,10 +107,24 @@ async function findMessage(
   return best;
 }
 
-/** Either side may have hidden or shortened the arguments. */
-function isEqualMessage({ type, name, node, from, args, isCut }: HistoryEntry, call: SoughtCall): boolean {
-  if (type !== "message" || name !== call.name) return false;
-  if (from !== call.node && !(node === call.node && from === call.key)) return false;
+/** Returns -1 if the entry is the call's message, and Infinity if it cannot be. Of guesses, the nearest wins. */
+function distanceOf(entry: HistoryEntry, call: SoughtCall): number {
+  const { id, sentAt, answeredAt, failedAt = Infinity, afterTurn = -1 } = call;
+  if (entry.type !== "message" || entry.name !== call.name) return Infinity;
+  const isFromSamePart = entry.node === call.node && entry.from === call.key;
+  if (isFromSamePart && entry.call !== undefined) return entry.call === id ? -1 : Infinity;
+  // Parts count their calls separately, so an equal number is not enough.
+  if (!(isFromSamePart || entry.from === call.node) || !hasSameArguments(entry, call)) return Infinity;
+  if (entry.call === id) return -1;
+  const at = Date.parse(entry.at);
+  // A call that was refused or is still on its way has no entry, and must not be taken for its repetition or forerunner.
+  const isForerunner = at < sentAt && entry.call !== undefined && answeredAt === undefined;
+  if (entry.turn <= afterTurn || at > failedAt || isForerunner) return Infinity;
+  return at >= sentAt ? at - sentAt : sentAt - at + earlyPenaltyMs;
+}
+
+/** Either side may have hidden or shortened them. */
+function hasSameArguments({ args, isCut }: HistoryEntry, call: SoughtCall): boolean {
   if (isCut === true || call.args === undefined) return true;
   const text = JSON.stringify(args);
   return text === call.args || (text + call.args).includes(hiddenText);

@@ -19,6 +19,7 @@ import { spaceOf } from "../../turn/sorted/sleeper-format.ts";
 import { EventState } from "../../turn/state/node-state.ts";
 import { promiseOfEvent, waitingCalls } from "../../turn/state/waiting-calls.ts";
 import { promiseOfLetter } from "../../turn/work/letter-view.ts";
+import { formatErrorText } from "../format/format-names.ts";
 import { storedNamesOf } from "../format/typed-keys.ts";
 import { presentWaits } from "./waits.ts";
 import { nameOfPart } from "../../base/part.ts";
@@ -158,7 +159,8 @@ function fieldsOfRow(row: HistoryRow, { node, format }: Naming): Partial<History
   if (values.length > fields.length) entry[head & rowFlag.error ? "error" : content] = values.at(-1);
   if (head & rowFlag.cut) entry["isCut"] = true;
   if (head & rowFlag.direct) entry["isDirect"] = true;
-  const { from, to } = entry as Partial<HistoryEntry>;
+  const { from, to, error } = entry as Partial<HistoryEntry>;
+  if (error !== undefined) entry["error"] = formatErrorText(error);
   if (from?.startsWith("/")) entry["from"] = format(from.slice(1));
   if (to === undefined) return entry;
   const [peer, service] = to.split("/") as [string, string];
