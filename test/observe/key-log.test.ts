@@ -50,6 +50,7 @@ for (const NODE_ENV of ["production", "development"])
     for (const [name, item] of Object.entries(items)) await call(url, `/${name}/place`, item);
     await until("all wait", async () => (await text("log")).match(/-> "marked"/g)?.length === 3);
     if (NODE_ENV === "development") await until("the keys sleep", async () => /2 asleep/.test(await text("status")));
+    assert.match(await (await fetch(`${url}/metrics`)).text(), /^maceken_unawaited_calls 3$/m);
     for (const name of Object.keys(items)) await call(url, `/${name}/approve`);
     await until("all have failed", async () => /dead letters +3/.test(await text("status")));
     await node.kill("SIGTERM");

@@ -13,6 +13,8 @@ import { searchState } from "#maceken/observe/state/search-state.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
 import { programVersion } from "../lib/program-version.ts";
 import { type TestNode, TestWorld } from "../lib/test-world.ts";
+import { attentionOf } from "#maceken/node/operators/attention.js";
+import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
 
 const hourMs = 3_600_000;
 
@@ -62,6 +64,22 @@ for (const wait of ["this.gate", 'this.turn.sleep("2 h")'])
     assert.match(suspendedCallReports(a.kernel.state, 0, 1).calls[0]!.waitsFor[0]!, /^an operator/);
     assert.deepEqual(hoursOf(a, startMs), [[2]]);
   });
+
+test("the overview warns of a long wait for an answer, but not of one for an event", async () => {
+  const a = nodeWith(`async go() { await this.gate; await ref("b/shelf").put(); }`);
+  const watch = { lately: [], failing: new FailingHandlers() };
+  const stuck = async (afterMs: number): Promise<string[]> => {
+    const watched = { kernel: a.kernel, refuses: () => undefined, watch, figures: () => ({}), directory: undefined };
+    const found = await attentionOf(watched, a.kernel.clock.now + afterMs);
+    return found.filter(({ see }) => see === "calls").map(({ what }) => what);
+  };
+  a.ask("job.go");
+  a.test.pass(hourMs);
+  assert.deepEqual(await stuck(hourMs), []);
+  a.value("job.open");
+  a.test.pass(10);
+  assert.deepEqual([await stuck(0), await stuck(hourMs)], [[], ["job.go waits"]]);
+});
 
 test("calls that nobody awaits are counted at once in a small heap, and in the background in a large one", async () => {
   const a = nodeWith(`go(n) { while (n-- > 0) void this.work(); } async work() { await this.turn.sleep("1 d"); }`);

@@ -488,14 +488,21 @@ class Judge {
       const cancel = this.#commit("cancelTimer", timer.id);
       const gone = this.#lives.get(timer.life)?.gone;
       const isParked = this.#ledger.parked.has(timer.id);
+      const retiredAt = this.#ledger.retired.get(timer.id);
       for (const fired of tries) {
         this.#expect(fired.now >= timer.dueAt!, "5: a timer has fired early", fired);
-        const isStopped = [cancel, gone].some((stop) => stop !== undefined && stop.attempt < fired.attempt);
+        const isStopped =
+          fired.at >= (retiredAt ?? Infinity) ||
+          [cancel, gone].some((stop) => stop !== undefined && stop.attempt < fired.attempt);
         this.#expect(!isStopped || isParked, "5: a timer has fired although it was cancelled or deleted", fired);
       }
       const last = tries.at(-1);
       const hasFired = last !== undefined && (last.commits > 0 || this.#turnHas(last, "refusal", "mayFail"));
-      this.#expect(hasFired || isParked || (cancel ?? gone) !== undefined, "5: a timer has never fired", timer);
+      this.#expect(
+        hasFired || isParked || (cancel ?? gone ?? retiredAt) !== undefined,
+        "5: a timer has never fired",
+        timer,
+      );
     }
   }
 

@@ -120,6 +120,8 @@ export class Ledger {
   readonly parkedCalls = new Set<string>();
   /** The IDs of the dead letters that an operator has dropped. */
   readonly dropped = new Set<string>();
+  /** The timers that an operator has cancelled, each with the number of entries when that was durable, or Infinity. */
+  readonly retired = new Map<string, number>();
   readonly #attempt: () => number;
   #lives = 0;
 

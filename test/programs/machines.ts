@@ -1,7 +1,7 @@
 /** The simulated machines of a generated program, and what an operator or a fault can do to them. */
 import { formatName, topOfName } from "#maceken/base/service-key.js";
 import type { Operation } from "#maceken/kernel/contract/kernel-input.js";
-import { everyEffect, wholeLetters } from "#maceken/sim/world/whole-state.js";
+import { everyEffect, everyTimer, wholeLetters } from "#maceken/sim/world/whole-state.js";
 import { isPausedFor } from "#maceken/turn/state/node-state.js";
 import type { MemoryVerdict } from "#maceken/kernel/contract/kernel-options.js";
 import type { SleepView } from "#maceken/kernel/kernel-view.js";
@@ -167,12 +167,17 @@ export class Machines {
     });
   }
 
-  operate(machines: readonly SimulatedMachine[], operationsOf: (machine: SimulatedMachine) => Operation[]): void {
+  operate(
+    machines: readonly SimulatedMachine[],
+    operationsOf: (machine: SimulatedMachine) => Operation[],
+    onDurable?: (operation: Operation) => void,
+  ): void {
     for (const machine of machines.filter(({ isReady }) => isReady)) {
       const process = machine.process!;
       const operations = operationsOf(machine);
       process.scheduler.nextRound(() => {
-        for (const operation of operations) process.driver!.operate(operation, () => {});
+        for (const operation of operations)
+          process.driver!.operate(operation, ({ ok }) => ok && onDurable?.(operation));
       });
     }
   }
@@ -199,6 +204,23 @@ export class Machines {
         return { kind: "dropEffect", key, id: call };
       }),
     );
+  }
+
+  /** Cancels the periodic timers of the program, awake or asleep. */
+  cancelTickers(): void {
+    const { retired, entries } = this.#ledger;
+    const ids = new Map<Operation, string>();
+    const operationsOf = ({ kernel }: SimulatedMachine): Operation[] =>
+      [...everyTimer(kernel!.view.state)]
+        .filter(({ timer }) => timer.method === "tick")
+        .map(({ timer, handler }) => {
+          const operation = { kind: "cancelTimer", name: handler().slice(0, -".tick".length), id: timer.id } as const;
+          const id = timer.args[0] as string;
+          ids.set(operation, id);
+          if (!retired.has(id)) retired.set(id, Infinity);
+          return operation;
+        });
+    this.operate(this.all, operationsOf, (operation) => retired.set(ids.get(operation)!, entries.length));
   }
 
   /** The keys that have ended, and wait for a call to another service. That service may be waiting for them. */

@@ -246,6 +246,7 @@ class Run {
       case "dropLetters":
         return void machines.handleLetters("dropDeadLetter");
       case "cancelCalls":
+        machines.cancelTickers();
         return machines.operate(machines.all, ({ kernel }) =>
           Array.from(waitingCalls(kernel!.view.state, awaitedEvents(kernel!.view.state)), ({ promise }) => ({
             kind: "cancelCall",

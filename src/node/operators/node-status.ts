@@ -40,12 +40,13 @@ export interface NodeStatus extends Partial<PartView>, KeyFigures {
   incarnation?: string;
 }
 
-/** A part that takes much longer would be reported as silent. */
-const countCallsMs = 500;
+/** How long `status` waits for the count. A part that took much longer would be reported as silent. */
+const countCallsMs = { part: 500, whole: 4_000 };
 
 /** `countsCalls` adds `unawaitedCalls`, for which the heap may have to be searched. */
 export async function statusOf({ kernel, process }: NodeReader, countsCalls = false): Promise<NodeStatus> {
-  const unawaitedCalls = countsCalls ? await UnawaitedCalls.of(kernel).countNow(process && countCallsMs) : undefined;
+  const timeoutMs = process && countCallsMs[kernel.options.part === undefined ? "whole" : "part"];
+  const unawaitedCalls = countsCalls ? await UnawaitedCalls.of(kernel).countNow(timeoutMs) : undefined;
   const mismatches = await mismatchReports(kernel);
   const figures = { ...storedFigures(kernel, unawaitedCalls), ...(mismatches.length === 0 ? {} : { mismatches }) };
   if (process === undefined) return figures;
