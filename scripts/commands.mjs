@@ -87,6 +87,7 @@ export const commands = {
       ["peers", "bench/peers/main.ts", "other systems with the same work"],
       ["growth", "bench/growth.ts", "whether a step gets slower with more keys, timers, waiting calls or data"],
       ["savepoints", "bench/savepoints.ts", "whether a direct call gets slower beside a larger collection"],
+      ["history", "bench/history.ts", "what the histories of keys cost, and how long a read takes"],
       ["rebuild", "bench/rebuild/main.ts", "how long an edit of lists or an upgrade closes a table"],
       ["lists", "bench/lists.ts", "what a list adds to a write, and how long pages and erasures take"],
       ["select", "bench/select/main.ts", "searches and sums with `select`, beside SQLite's FTS5 and PostgreSQL"],

@@ -19,7 +19,7 @@ import {
   stepOfReply,
 } from "../turn/history/history-draft.ts";
 import { encodeTurn } from "../turn/history/history-rows.ts";
-import { historyRange, positionOfTurn } from "../turn/sorted/history-entries.ts";
+import { historyRange, positionOfTurn, nameInHistoryKey } from "../turn/sorted/history-entries.ts";
 import { HistoryRules, isRecordedTry } from "../turn/history/history-rules.ts";
 import { errorInHistory } from "../turn/history/history-values.ts";
 import { type ActiveTurn, activeTurn } from "../turn/running/active-turn.ts";
@@ -35,6 +35,7 @@ import { callsAbove } from "../turn/state/suspended-call.ts";
 import { Deadline, TimedPromise } from "../turn/state/timed-promises.ts";
 import type { Batch } from "../turn/state/yielded-values.ts";
 import { keyOfWork, receiverOfInput } from "../turn/work/key-of-work.ts";
+import type { KeyRange } from "../base/sorted-files.ts";
 
 interface RecordedNode {
   readonly state: NodeState;
@@ -81,7 +82,8 @@ export class HistoryRecorder {
       const key = this.#open(turn, input, name);
       if (key === undefined) return;
       key.isBirth = isUnborn;
-      if (failure !== undefined) this.#failureOf(input, failure)?.(key);
+      if (letter?.isMismatch === true) this.#noteMismatch(key, input, letter.error);
+      else if (failure !== undefined) this.#failureOf(input, failure)?.(key);
     };
   }
 
@@ -112,7 +114,7 @@ export class HistoryRecorder {
   /** Call it right before the commit. */
   finish({ history, entered, state, now, turnNumber }: ActiveTurn): void {
     const { store } = this.#node.sleepers;
-    if (history === undefined || !store.isAvailable) return;
+    if (history === undefined) return;
     for (const key of history.keys.values()) {
       const { name, rows, snapshot } = key;
       if (entered.isErasing(name, this.#kinds) || erasureOf(state, this.#kinds, name) !== undefined) continue;
@@ -120,6 +122,10 @@ export class HistoryRecorder {
       // The birth of the key was rolled back, or the key is not kept.
       if (snapshot !== undefined && (used === undefined || (used.isNew && !used.mayHaveChanged))) continue;
       if (history.isBatch && rows.length === 0) continue;
+      const entry = historyRange(name).from + positionOfTurn(now, turnNumber);
+      // Nothing else says whose a reply is while no code waits for it.
+      for (const reply of key.replies) if (!reply.claimed || reply.forward !== null) touch(reply).recordedIn = entry;
+      if (!store.isAvailable) continue;
       key.addChanges();
       if (rows.length === 0 && used?.isNew !== true) continue;
       const stored = state.keyHistories!.get(spaceOf(name))!;
@@ -127,7 +133,7 @@ export class HistoryRecorder {
       raiseFormatForHistories(state);
       store.openBuffer();
       const value = encodeTurn([state.version, Number(key.isBirth || used?.isNew === true), rows]);
-      store.put(historyRange(name).from + positionOfTurn(now, turnNumber), value);
+      store.put(entry, value);
     }
   }
 
@@ -145,7 +151,8 @@ export class HistoryRecorder {
     const { state, replies } = this.#node;
     if (input.kind === "system") {
       const name = input.action?.findKey();
-      const isKnown = name !== undefined && this.#rules.of(name) && (this.#exists(name) || this.#hadTurnBy(name));
+      const isKnown =
+        name !== undefined && this.#rules.of(name) && (this.#exists(name) || this.#hasEntryIn(historyRange(name)));
       return isKnown ? name : undefined;
     }
     if (input.kind === "effect" && state.effects.get(input.key)?.isLast === true) return undefined;
@@ -155,8 +162,8 @@ export class HistoryRecorder {
     const name = receiverOfInput(state, this.#kinds, input, reply);
     if (name !== undefined || reply === undefined) return name;
     // An erasure leaves the replies for which no code of the key waits, but it deletes the turn that has made them.
-    const sender = reply.handler === undefined ? reply.sentBy : splitHandler(reply.handler).service;
-    return sender !== undefined && this.#hadTurnBy(sender, reply.at) ? sender : undefined;
+    const from = reply.recordedIn;
+    return from !== undefined && this.#hasEntryIn({ from, below: `${from}\0` }) ? nameInHistoryKey(from) : undefined;
   }
 
   /** Between turns: the key in whose history the input belongs, also if that key could not wake. */
@@ -176,10 +183,8 @@ export class HistoryRecorder {
     return requestOf(input, this.#node.state) !== undefined && !this.#exists(name);
   }
 
-  /** Whether the key's history has a turn, up to this time if one is given. One that cannot be read may have. */
-  #hadTurnBy(name: string, at?: number): boolean {
-    const { from, below } = historyRange(name);
-    const range = { from, below: at === undefined ? below : from + positionOfTurn(at + 1, 0) };
+  /** A range that cannot be read may have one. */
+  #hasEntryIn(range: KeyRange): boolean {
     try {
       const [first] = this.#node.sleepers.store.scan(range);
       return first !== undefined;
@@ -198,7 +203,7 @@ export class HistoryRecorder {
     if (key === undefined) return undefined;
     const { state, replies } = this.#node;
     const task = taskOf(input, state);
-    if (input.kind === "system" && input.action!.name !== undefined) key.add("operator", [input.action!.name]);
+    if (input.kind === "system") key.add("operator", [input.action!.name]);
     else if (task.kind === "request" && !isUpkeep(task.request)) draft.noteMessage(task.request);
     else if (task.kind === "timer") noteTimer(draft, key, state.timers.get(task.id)!);
     else if (task.kind === "outcome") this.#noteOutcome(draft, key, input, task.outcome);
@@ -221,6 +226,16 @@ export class HistoryRecorder {
     const { values, isLast } = outcome.value as Batch;
     if (isLast) draft.noteResult(step, { ok: true, value: yielded + values.length });
     else draft.isBatch = true;
+  }
+
+  /** The node will send a message that did not fit again, so its refusal is a failed try, and not the call's result. */
+  #noteMismatch(key: KeyDraft, input: TurnInput, error: string): void {
+    const { replies } = this.#node;
+    const count = (replies.to(replies.callSettledBy(input))!.held?.attempts ?? 0) + 1;
+    const { id, name } = this.#stepEndedBy(input)!;
+    key.rows.length = 0;
+    if (isRecordedTry(count)) key.add("failure", [name, count, id, undefined], error);
+    if (count === 1) key.add("dead", [], error);
   }
 
   #stepEndedBy(input: TurnInput): HistoryStep | undefined {

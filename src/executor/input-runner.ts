@@ -370,8 +370,7 @@ export class InputRunner {
     }
     if (value instanceof ReplyState) {
       claim(value, { forward: origin });
-      turn.history?.noteWait(value);
-      turn.history?.noteLateAnswer(value);
+      turn.history?.noteForward(value);
       if (isPart) touch(value).isPart = true;
       else if (isFinalCall(origin)) turn.makeFinal(value);
       if (value.outcome !== null) turn.addLocal({ call: value.call, outcome: value.outcome });

@@ -11,6 +11,7 @@ import {
   beginRecord,
   endRecord,
   appendingRecordFormat,
+  historyRecordFormat,
   kindsRecordFormat,
   workRecordFormat,
   partRecordFormat,
@@ -99,9 +100,10 @@ test("newer records, and those of before the first release: by the format that t
     appendingRecordFormat,
     kindsRecordFormat,
     workRecordFormat,
+    historyRecordFormat,
   ])
     assert.deepEqual(readRecord(new Reader(encode(format)), new RecordNames()).head, { ...head, format });
-  for (const format of [workRecordFormat + 1, 1, 0])
+  for (const format of [historyRecordFormat + 1, 1, 0])
     assert.equal(
       codeOf(() => void readRecord(new Reader(encode(format)), new RecordNames())),
       "MK_DIRECTORY_FORMAT",

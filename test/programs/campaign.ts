@@ -12,8 +12,8 @@ of the nodes. At the end of each program all keys are erased, and nothing may be
   draw: drawProgram,
   simpler: simplerPrograms,
   async run(program, options) {
-    const { violations, ledger, visits, flushes } = await runProgram(program, options);
-    const counts = { "entries in their ledgers": ledger.entries.length, visits, flushes };
+    const { violations, ledger, histories, visits, flushes } = await runProgram(program, options);
+    const counts = { "entries in their ledgers": ledger.entries.length, histories: histories.size, visits, flushes };
     return { violations, counts, record: () => ledger.entries.map(formatEntry) };
   },
 });

@@ -109,7 +109,8 @@ const tinyLimits: Readonly<Record<string, readonly number[]>> = {
 export function drawProgram(seed: number): Program {
   const defaults = new Random(seed + 2 ** 28).from([undefined, undefined, "all", "odd", "even"] as const);
   const drawing = new Drawing(seed);
-  const overloaded = withOverload(drawing.program(), new Random(seed + 2 ** 30));
+  const recordsKeys = new Random(seed + 2 ** 26).chance(50);
+  const overloaded = withOverload({ ...drawing.program(), recordsKeys }, new Random(seed + 2 ** 30));
   const program = withImpatience({ ...overloaded, ...(defaults && { defaults }) }, drawing, new Random(seed + 2 ** 27));
   const random = new Random(seed + 2 ** 29);
   if (random.chance(75)) return program;

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { judgeHistories, type Row } from "./history-judge.ts";
 import { judge } from "./judge.ts";
 import { type Entry, Ledger } from "./ledger.ts";
 import type { Program } from "./program.ts";
@@ -17,7 +18,7 @@ const write = { op: "write" } as const;
 const transaction = ["/items/1", "/items/2"].map((callee) => ({ op: "direct", callee, body: [write] }) as const);
 const program: Program = {
   ...{ seed: 1, parts: 1, sleep: "never", holds: false, nightMs: 15_000, born: [] },
-  ...{ fair: true, limits: { backlogBytes: 8_000 } },
+  ...{ fair: true, recordsKeys: true, limits: { backlogBytes: 8_000 } },
   effects: { rate: { count: 2, per: 10 } },
   history: [
     { op: "request", client: "key", to: "orgs/a", via: "plain", body: [tell, tell, { op: "effect" }] },
@@ -134,4 +135,19 @@ test("the judge and its ledger import nothing but each other and the types of pr
   );
   const imported = new Set(texts.flatMap((text) => Array.from(text.matchAll(/ from "(.+)"/g), ([, path]) => path)));
   assert.deepEqual([...imported].sort(), ["./ledger.ts", "./program.ts"]);
+});
+
+test("the judge of histories notices rows that are lost, doubled or another key's", () => {
+  const ledger = Object.assign(new Ledger(() => 0), structuredClone({ ...run.ledger }));
+  ledger.entries.length = ledger.entries.findIndex(({ id }) => id === "last");
+  const history = run.histories.get("orgs/c")!;
+  const rulesFor = (entries: readonly Row[]) =>
+    judgeHistories(ledger, new Map([["orgs/c", { ...history, entries }]]))
+      .map(({ rule }) => rule)
+      .join();
+  assert.equal(rulesFor(history.entries), "");
+  for (const lost of ["message", "call", "result", "change", "answer"])
+    assert.match(rulesFor(history.entries.filter(({ type }) => type !== lost)), /missing/, lost);
+  assert.match(rulesFor([...history.entries, ...history.entries]), /doubled/);
+  assert.match(rulesFor(run.histories.get("orgs/b")!.entries), /another's/);
 });

@@ -31,6 +31,7 @@ const skippedFields = new Set([
     "host",
     "app",
     "kinds",
+    "hiding",
     "edited",
     "named",
     "channels",
@@ -54,7 +55,7 @@ const skippedFields = new Set([
 ]);
 /** These collections have entries in a node that has done nothing. The search follows their entries. */
 const fixedCollections =
-  /^state\.(services|lists|lists\.\*\.copies|startMarks\.after)$|\.(names\.byKind|work\.all|effects\.(queues|fillOrder))$/;
+  /^state\.(services|keyHistories|lists|lists\.\*\.copies|startMarks\.after)$|\.(names\.byKind|work\.all|effects\.(queues|fillOrder))$/;
 
 export function findOpenWork({ name, kernel }: SimulatedMachine): string[] {
   const { state, executor } = coreOf(kernel!);

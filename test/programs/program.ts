@@ -168,6 +168,8 @@ export interface Program {
   readonly sleep: "never" | "idle" | "often";
   readonly holds: boolean;
   readonly fair?: boolean;
+  /** Whether the kinds have the option `history`. */
+  readonly recordsKeys?: boolean;
   /** The versions of the app that have `defaults`. With "odd" and "even", each upgrade adds the setting or takes it back. */
   readonly defaults?: "all" | "odd" | "even" | undefined;
   /** The value of `defaults` in those versions, if it is not "0.6". With `fair`, requests then go round robin. */

@@ -11,6 +11,8 @@ import { closeTurn, turnCount } from "#maceken/heap/changes/barrier.js";
 import { systemOf, type SystemUnderTest } from "#maceken/testing/system-under-test.js";
 import { idOf } from "#maceken/heap/objects/mark.js";
 import { awaitedEvents, waitingCalls } from "#maceken/turn/state/waiting-calls.js";
+import { readHistory } from "#maceken/observe/state/history.js";
+import { judgeHistories, type ReadHistory } from "./history-judge.ts";
 import { changes } from "./first-writes.ts";
 import { judge, type Violation } from "./judge.ts";
 import { type Answer, type FinalState, type GivenUpCall, Ledger, type Request } from "./ledger.ts";
@@ -25,6 +27,7 @@ export interface Result {
   readonly ledger: Ledger;
   /** Undefined if the run has not got that far. */
   readonly final: FinalState | undefined;
+  readonly histories: ReadonlyMap<string, ReadHistory>;
   readonly visits: number;
   readonly flushes: number;
 }
@@ -49,14 +52,14 @@ export async function runProgram(program: Program, { logs = false } = {}): Promi
   servedProbes.clear();
   const run = new Run(program, ledger, logs);
   try {
-    return { violations: await run.play(), ledger, final: run.final, ...run.buffered };
+    return { violations: await run.play(), ledger, final: run.final, histories: run.histories, ...run.buffered };
   } catch (error) {
     // A real process would have ended here, with its open turn.
     closeTurn();
     const [first] = String(error).split("\n");
     const rule = `8, 9: a node has failed: ${first!.replace(/\d+/g, "N").slice(0, 120)}`;
     const detail = run.failure ?? String((error as Error).stack);
-    return { violations: [{ rule, detail }], ledger, final: undefined, ...run.buffered };
+    return { violations: [{ rule, detail }], ledger, final: undefined, histories: run.histories, ...run.buffered };
   } finally {
     await run.stop();
   }
@@ -70,6 +73,7 @@ interface OpenRequest {
 }
 
 class Run {
+  readonly histories = new Map<string, ReadHistory>();
   final: FinalState | undefined;
   readonly #program: Program;
   readonly #ledger: Ledger;
@@ -109,6 +113,8 @@ class Run {
     for (const note of this.#atEnd) note();
     this.final = await this.#readState();
     found.push(...judge(this.#ledger, program, this.final));
+    if (program.recordsKeys) this.#readHistories();
+    found.push(...judgeHistories(this.#ledger, this.histories));
     if (found.length > 0) return found;
     await this.#eraseAll();
     if (machines.seemsBusy) report("8: the watchdog takes an idle node to be in a turn", ["shop"]);
@@ -500,6 +506,13 @@ class Run {
     for (const [cell, change] of this.#firstWrites)
       if (!(await this.#call(cell, "has", change))) lostWrites.push(change);
     return { services, rows: await this.#call("hub", "rows"), lostWrites };
+  }
+
+  #readHistories(): void {
+    for (const key of this.#usedServices().filter((path) => path.startsWith("orgs/"))) {
+      const { kernel } = this.#machines.shop[partOf(key.split("/")[1]!, this.#program.parts)]!;
+      this.histories.set(key, readHistory(kernel!.view, { key, limit: 100_000 }));
+    }
   }
 
   async #eraseAll(): Promise<void> {

@@ -151,6 +151,7 @@ class Actor extends Service<typeof effects> {
     const hook = this.hooks[name];
     if (hook === undefined) return;
     delete this.hooks[name];
+    if (name !== "onChange") this.trace("hook", hook.id);
     // A `restarted()` whose floods exceed the outbox fails every message of its key. That is a bug of the program, and the repair ends it.
     const isRepaired = outside.isRepaired && name === "onRestart";
     const repair = (step: Step): Step => (step.op === "flood" ? { op: "write" } : step);
@@ -730,12 +731,13 @@ const listsOf = (version: number) => lists[version % lists.length]!;
 
 export function shopOf(
   version: number,
-  { sleep: when, holds, fair = false, defaults: versions, setting, effects: setup = {} }: Program,
+  { sleep: when, holds, fair = false, defaults: versions, setting, recordsKeys, effects: setup = {} }: Program,
 ) {
   const { concurrency, rate, markStarts, lanes } = setup;
   const perKey = lanes === undefined ? undefined : { key: (id: string) => `${id.length % lanes}`, concurrency: 1 };
   const work = effect(async (_, _id: string) => {}, { tries: 3, concurrency, rate, markStarts, perKey });
   const sleep = when !== "never";
+  const history = recordsKeys ? ({ keep: "1000 d", hide: ["label"] } as const) : undefined;
   Org.lists = listsOf(version).orgs;
   Item.lists = listsOf(version).items;
   Task.lists = listsOf(version).tasks;
@@ -745,11 +747,11 @@ export function shopOf(
   const option = (value: boolean): boolean | undefined => (value && defaults !== undefined ? undefined : value);
   return app({ version, defaults, fair: option(fair), failure: holds ? "hold" : "answer" })
     .service("hub", () => new Hub("hub"))
-    .keyed("orgs/:org", Org, { sleep })
-    .keyed("orgs/:org/items/:id", Item, { sleep, needsOwner: false })
-    .keyed("orgs/:org/tasks/:id", Task, { sleep, needsOwner: option(true) })
-    .keyed("orgs/:org/fillers/:id", Filler, { sleep, needsOwner: false })
-    .keyed("orgs/:org/cells/:id", Cell, { sleep, needsOwner: false })
+    .keyed("orgs/:org", Org, { sleep, history })
+    .keyed("orgs/:org/items/:id", Item, { sleep, history, needsOwner: false })
+    .keyed("orgs/:org/tasks/:id", Task, { sleep, history, needsOwner: option(true) })
+    .keyed("orgs/:org/fillers/:id", Filler, { sleep, history, needsOwner: false })
+    .keyed("orgs/:org/cells/:id", Cell, { sleep, history, needsOwner: false })
     .keyed("meters/:id", Meter, { sleep })
     .keyed((key) => new Hub(key), { sleep: option(sleep) })
     .outside({ ...effects, work });

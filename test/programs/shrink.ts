@@ -24,6 +24,7 @@ export function* simplerPrograms(program: Program): Iterable<Program> {
   if (program.defaults) yield { ...program, defaults: undefined };
   if (program.setting) yield { ...program, setting: undefined };
   if (program.fair) yield { ...program, fair: false };
+  if (program.recordsKeys) yield { ...program, recordsKeys: false };
   if (program.holds) yield { ...program, holds: false };
   for (const name of Object.keys(program.limits)) yield { ...program, limits: without(program.limits, name) };
   for (const name of Object.keys(program.effects ?? {})) yield { ...program, effects: without(program.effects!, name) };

@@ -10,8 +10,8 @@ import type { StoredHistories } from "../../turn/state/key-tables.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
 
 const minIntervalMs = 100;
-/** The pause between two batches leaves most of the time to other turns. */
-const pauseMs = 10;
+/** The pause after a batch is as long as its step has taken, within these limits, so that other turns get their time. */
+const pauseMs = { min: 10, max: 1_000 } as const;
 const backoffMs = 60_000;
 
 export class HistoryPass {
@@ -19,6 +19,8 @@ export class HistoryPass {
   /** By space: where the passes that are under way go on. */
   readonly #positions = new Map<string, string>();
   #notBefore = 0;
+  /** When the last step began, if it has run a batch. */
+  #batchAt: number | undefined;
   #warnedAt = -Infinity;
 
   constructor(ports: SleepPorts) {
@@ -35,9 +37,13 @@ export class HistoryPass {
   /** Call it between turns. It runs one batch for each kind that is due. */
   advance(): void {
     const { state, clock, executor } = this.#ports;
+    const stepMs = clock.now - (this.#batchAt ?? clock.now);
+    if (stepMs > 0) this.#notBefore = Math.max(this.#notBefore, clock.now + Math.min(stepMs, pauseMs.max));
+    this.#batchAt = undefined;
     if (clock.now < this.dueAt) return;
-    this.#notBefore = clock.now + pauseMs;
+    this.#notBefore = clock.now + pauseMs.min;
     if (!this.#ports.turns.mayRunNow || executor.sorted.bufferUse >= 1) return;
+    this.#batchAt = clock.now;
     try {
       for (const [space, stored] of state.keyHistories!) if (nextPassAt(stored) <= clock.now) this.#trim(space, stored);
     } catch (error) {

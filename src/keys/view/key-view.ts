@@ -285,7 +285,11 @@ export class KeyView {
   waitingWorkOf(name: string): WaitingWork {
     const { state } = this.#source;
     const own = this.read(name)?.state ?? state;
-    return findWaitingWork(own, this.kinds, name, own === state ? this.#indexes?.work : undefined);
+    const inHeap = findWaitingWork(state, this.kinds, name, this.#indexes?.work);
+    if (own === state) return inHeap;
+    // The letter of a message stays in the heap while its key sleeps.
+    const dead = new Map([...inHeap.tables.dead, ...own.dead]);
+    return findWaitingWork({ ...own, dead }, this.kinds, name, undefined);
   }
 
   /** The entries in a range of histories (turn/sorted/history-entries.ts). */

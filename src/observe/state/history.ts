@@ -5,7 +5,7 @@ import { formatName, formatPath } from "../../base/service-key.ts";
 import { formatGiven } from "../../base/visible-text.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { segmentsOfKey } from "../../service/kinds.ts";
-import { stepOfReply } from "../../turn/history/history-draft.ts";
+import { stepOfReply, type HistoryStep } from "../../turn/history/history-draft.ts";
 import {
   decodeTurn,
   type HistoryRow,
@@ -16,13 +16,15 @@ import {
 } from "../../turn/history/history-rows.ts";
 import { historyRange, positionOfTurn, turnInHistoryKey } from "../../turn/sorted/history-entries.ts";
 import { spaceOf } from "../../turn/sorted/sleeper-format.ts";
-import { EventState } from "../../turn/state/node-state.ts";
+import { EventState, ReplyState } from "../../turn/state/node-state.ts";
 import { promiseOfEvent, waitingCalls } from "../../turn/state/waiting-calls.ts";
-import { promiseOfLetter } from "../../turn/work/letter-view.ts";
 import { formatErrorText } from "../format/format-names.ts";
+import { promiseOfLetter, isRetriedByNode } from "../../turn/work/letter-view.ts";
 import { storedNamesOf } from "../format/typed-keys.ts";
 import { presentWaits } from "./waits.ts";
 import { nameOfPart } from "../../base/part.ts";
+import { withoutFinalMark } from "../../turn/state/final-calls.ts";
+import { readLetter } from "../../turn/state/letter-inputs.ts";
 
 export interface HistoryQuery {
   /** As an operator types it, or as it is stored. */
@@ -71,7 +73,10 @@ export interface HistoryEntry {
   readonly ms?: number;
   readonly try?: number;
   readonly isCut?: true;
-  /** In a message, its failures and its answer: the `id` that the call has for its sender. */
+  /**
+   * In a message, its failures and its answer: the `id` that the call has for its sender. A result has it if the
+   * message was sent again, because the callee then knows the call by this number.
+   */
   readonly call?: number;
   readonly isDirect?: true;
 }
@@ -177,14 +182,24 @@ function isWhole({ keys, state }: KernelView, name: string): boolean {
 }
 
 /** The steps for which calls, callbacks and callers of the key wait, in the order of their beginning. */
-function waitsOf({ keys }: KernelView, name: string): HistoryWait[] {
+function waitsOf({ keys, state }: KernelView, name: string): HistoryWait[] {
   const { tables, objects } = keys.waitingWorkOf(name);
-  const unlisted = [...objects.map(promiseOfEvent), ...Array.from(tables.dead.values(), promiseOfLetter)];
-  const awaited = [...waitingCalls(tables, unlisted)].flatMap((call) => [...presentWaits(call, tables)]);
-  const replies = [...tables.calls.values(), ...objects.filter((object) => object instanceof EventState)];
-  const others = replies.filter(({ claimed, promise, isOpen }) => claimed && isOpen && promise === undefined);
-  const byId = new Map([...awaited, ...others.map(stepOfReply)].map((step) => [step.id, step]));
-  return [...byId.values()]
+  const letters = [...tables.dead.values()];
+  const unlisted = [...objects.map(promiseOfEvent), ...letters.map(promiseOfLetter)];
+  const steps = new Map<number, HistoryStep>();
+  for (const call of waitingCalls(tables, unlisted))
+    for (const wait of presentWaits(call, tables)) steps.set(wait.id, { ...wait, id: withoutFinalMark(wait.id) });
+  for (const reply of [...tables.calls.values(), ...objects.filter((object) => object instanceof EventState)]) {
+    const hasCallback = reply.claimed && reply.isOpen && reply.promise === undefined;
+    const isResent = reply.firstTry !== undefined && steps.has(reply.call);
+    if (hasCallback || isResent) steps.set(reply.call, stepOfReply(reply));
+  }
+  for (const [id, letter] of tables.dead) {
+    const refused = isRetriedByNode(state, letter) ? promiseOfLetter(letter)?.source : undefined;
+    if (refused instanceof ReplyState) steps.set(refused.call, stepOfReply(refused));
+    else if (readLetter(letter).kind === "heldRequest") steps.set(id, { id, name: "operator", at: letter.at });
+  }
+  return [...steps.values()]
     .sort((a, b) => (a.at ?? 0) - (b.at ?? 0) || a.id - b.id)
     .map(({ id, name, at }) => ({ name, since: at === undefined ? null : new Date(at).toISOString(), id }));
 }

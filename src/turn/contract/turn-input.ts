@@ -39,8 +39,8 @@ export interface SystemInput {
   /** Stands for `what` in the log, where the turn's changes do not show what it was about. */
   readonly label?: string;
   run(): void;
-  /** Given if the turn acts on the work of one key. `name` is the operator's command, for the key's history. */
-  readonly action?: { readonly name: string | undefined; findKey(): string | undefined } | undefined;
+  /** Given if an operator acts on the work of one key. `name` is the command, for the key's history. */
+  readonly action?: { readonly name: string; findKey(): string | undefined } | undefined;
   /** The turn runs no code of the program, and the kernel depends on it. A failure is a bug, and ends the node. */
   readonly cannotFail?: true;
   /** Given if all that `run` does is this change, so that a simulation can repeat the turn on another state. */

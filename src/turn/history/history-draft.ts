@@ -20,6 +20,7 @@ import { type HistoryRow, type HistoryRowType, rowFlag, rowLayouts } from "./his
 import type { HistoryRules } from "./history-rules.ts";
 import { BoundedCopy, errorInHistory, hiddenText, type Hides } from "./history-values.ts";
 import { touch } from "../../heap/changes/barrier.ts";
+import { withoutFinalMark } from "../state/final-calls.ts";
 
 /** What a draft needs of its turn. */
 interface DraftedTurn {
@@ -36,6 +37,8 @@ export interface HistoryStep {
   readonly name: string;
   /** The address of a call. */
   readonly to?: string;
+  /** The number under which the message of a call was last sent, if it was sent again. */
+  readonly lastCall?: number;
   /** When it began. */
   readonly at: number | undefined;
 }
@@ -47,16 +50,18 @@ const maxRows = 500;
 const maxNameLength = 1_024;
 
 export function stepOfReply(reply: ReplyState): HistoryStep {
-  const { call: id, what, at } = reply;
+  const { what, at } = reply;
+  // A call becomes final only after its row was written.
+  const id = withoutFinalMark(reply.call);
   if (reply instanceof EventState) return { id, name: "event", at };
   if (what.startsWith("outside ")) return { id, name: what.slice("outside ".length), at };
   const { service: to, method: name } = splitHandler(what);
-  return { id, name, to, at };
+  return reply.firstTry === undefined ? { id, name, to, at } : { ...reply.firstTry, name, to, lastCall: id };
 }
 
 /** The number by which the sender knows a call; undefined if it has none. */
 export function callNumberOf(origin: Origin): number | undefined {
-  return origin.kind === "external" || origin.call === 0 ? undefined : origin.call;
+  return origin.kind === "external" || origin.call === 0 ? undefined : withoutFinalMark(origin.call);
 }
 
 /** The rows of one key in one turn. */
@@ -64,6 +69,8 @@ export class KeyDraft {
   readonly name: string;
   readonly hides: Hides;
   readonly rows: HistoryRow[] = [];
+  /** The replies of its calls, and the one that its handler has returned. */
+  readonly replies: ReplyState[] = [];
   snapshot: FieldSnapshot | undefined;
   /** The key did not exist before the turn. */
   isBirth = false;
@@ -198,6 +205,13 @@ export class HistoryDraft {
     if (key?.message !== undefined) touch(reply).handler = `${key.name}.${key.message}`;
   }
 
+  /** The handler has returned this reply. */
+  noteForward(reply: ReplyState): void {
+    this.noteWait(reply);
+    this.noteLateAnswer(reply);
+    this.#current?.replies.push(reply);
+  }
+
   /** `error` is the text in the dead letter, whose stack is left out. */
   noteLetter(error: string): void {
     this.#current?.add("dead", [], error.slice(0, error.length - callsIn(error).length));
@@ -205,7 +219,7 @@ export class HistoryDraft {
 
   // ---- steps
 
-  /** Notes an effect or a call. The reply learns its key, because it may not be awaited when its outcome comes. */
+  /** Notes an effect or a call. */
   noteRequest(reply: ReplyState, args: readonly unknown[]): void {
     const key = this.#current;
     if (key === undefined) return;
@@ -214,7 +228,16 @@ export class HistoryDraft {
     const shown = this.#hidesStep(key, step) ? hiddenText : args;
     if (to === undefined) return key.add("effect", [id, name], shown);
     key.add("call", [id, name, to.includes("/") ? to : `${this.#turn.ownNode}/${to}`], shown);
-    reply.sentBy = key.name;
+    key.replies.push(reply);
+  }
+
+  /** The turn only sends the message of a held call again. That is another try of the same step, and gets no row. */
+  noteResent(earlier: ReplyState, reply: ReplyState): void {
+    const key = this.#current;
+    if (key === undefined) return;
+    const { id, at } = stepOfReply(earlier);
+    reply.firstTry = { id, at };
+    key.rows.length = 0;
   }
 
   /** Call it when something begins to wait for a reply. Effects and calls have their rows already. */
@@ -232,7 +255,7 @@ export class HistoryDraft {
     const { id, name, at = now } = step;
     if (key === undefined) return;
     key.endedStep = id;
-    key.addOutcome("result", [id, name, Math.round(now - at)], outcome, this.#hidesStep(key, step));
+    key.addOutcome("result", [id, name, Math.round(now - at), step.lastCall], outcome, this.#hidesStep(key, step));
   }
 
   /** The turn ends an effect, because nobody waits for it any more. After a timeout, it has its result already. */
@@ -259,7 +282,7 @@ export class HistoryDraft {
     try {
       const outcome = { ok: true, value: run() } as const;
       callee?.addOutcome("answer", [method, step.id], outcome, callee.hides(method));
-      caller?.addOutcome("result", [step.id, method, 0], outcome, this.#hidesStep(caller, step));
+      caller?.addOutcome("result", [step.id, method, 0, undefined], outcome, this.#hidesStep(caller, step));
       return outcome.value;
     } catch (error) {
       while (this.#rollbacks.length > firstRollback) this.#rollbacks.pop()!();
@@ -273,6 +296,7 @@ const saveRows = saverOf<KeyDraft>({
   isBirth: "fixed",
   message: "fixed",
   rows: "truncated",
+  replies: "truncated",
   hidesChanges: "restored",
   isCut: "restored",
   endedStep: "restored",

@@ -10,7 +10,7 @@ export const rowLayouts = {
   effect: { code: 2, fields: ["id", "name"], content: "args" },
   call: { code: 3, fields: ["id", "name", "to"], content: "args" },
   wait: { code: 4, fields: ["id", "name"], content: "args" },
-  result: { code: 5, fields: ["id", "name", "ms"], content: "value" },
+  result: { code: 5, fields: ["id", "name", "ms", "call"], content: "value" },
   change: { code: 6, fields: ["name"], content: "value" },
   timer: { code: 7, fields: ["name"], content: "args" },
   failure: { code: 8, fields: ["name", "try", "id", "call"], content: "error" },

@@ -267,9 +267,11 @@ export class ReplyState {
   declare forwardedBy?: string;
   /** The iterator that takes the outcomes of an effect that yields (yielded-values.ts). Absent in other replies. */
   declare reader?: BatchReader;
-  /** Only for keys with a history: the key that has made the call, and the handler that has returned the reply. */
-  declare sentBy?: string;
+  /** Only for keys with a history: the entry of the turn that has made or returned the reply, and the returning handler. */
+  declare recordedIn?: string;
   declare handler?: string;
+  /** For the same keys, if the message was sent again: the number and the time of its first try. */
+  declare firstTry?: { readonly id: number; readonly at: number | undefined };
   /** The trace of the turn that made the call (TurnTracer). Absent unless the program is traced. */
   declare trace?: string;
   /** The node time at which the call was made, or the event was first awaited. Releases before 0.8.0 do not set it. */

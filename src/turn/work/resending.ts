@@ -74,6 +74,7 @@ export function resend(turn: ActiveTurn, retry: ReplyState, error: unknown): boo
   const reply = sendCopy(turn, earlier);
   if (isFinal(earlier)) turn.makeFinal(reply);
   if (retry.held !== undefined) reply.held = retry.held;
+  turn.history?.noteResent(earlier, reply);
   claim(reply, { promise });
   touch(promise).source = reply;
   return true;

@@ -158,3 +158,38 @@ test("a wrong option is refused", () => {
   const wrong = [true, null, 0, "soon", "30", Infinity, {}, [], { keep: "1 d", hide: "iban" }, { keep: 1, hid: [] }];
   for (const history of wrong) assert.throws(() => shopWith(history as never), { code: "MK_SERVICE_INVALID" });
 });
+
+test("a held message waits for an operator, also if it is the first of its key", async () => {
+  world.hasBug = true;
+  const answer = order("11", { idempotencyKey: "11" })
+    .buggy()
+    .catch(() => {});
+  await reaches("orders/11", "dead");
+  world.hasBug = false;
+  const { entries, waiting } = await read("orders/11");
+  assert.deepEqual([waiting[0]!.name, waiting[0]!.since], ["operator", entries.at(-1)!.at]);
+  await command({ command: "dead retry", ids: [waiting[0]!.id] });
+  await Promise.all([answer, reaches("orders/11", "answer")]);
+  assert.deepEqual(await lines("orders/11"), [
+    ...["message buggy []", "failure buggy 1 a bug", "dead Error: a bug", "operator dead retry"],
+    ...["message buggy []", "answer buggy", 'change status "repaired"'],
+  ]);
+  assert.equal((await read("orders/11")).isWhole, true);
+});
+
+test("a message that the node sends again is one call with failed tries", async () => {
+  world.refusalsLeft = 2;
+  await order("12").place("boots");
+  await reaches("orders/12", "dead");
+  const { waiting } = await read("orders/12");
+  await reaches("orders/12", "wait");
+  const steps = (await read("orders/12")).entries.slice(4).filter(({ type }) => type !== "change");
+  assert.deepEqual(
+    steps.map(({ type }) => type),
+    ["call", "failure", "dead", "failure", "result", "wait"],
+  );
+  const [call, , , second, result] = steps;
+  assert.deepEqual(waiting, [{ name: "charge", since: call!.at, id: call!.id }]);
+  assert.deepEqual([second!.try, second!.id, result!.id], [2, call!.id, call!.id]);
+  assert.equal(result!.call, (await read("invoices/12")).entries[0]!.call);
+});

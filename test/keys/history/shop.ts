@@ -4,7 +4,7 @@ import type { HistoryEntry, KeyHistory } from "#maceken/observe/state/history.js
 import { type StartOptions, started } from "../../lib/started-node.ts";
 import { until } from "../../lib/until.ts";
 
-export const world = { failuresLeft: 0, hasBug: false };
+export const world = { failuresLeft: 0, refusalsLeft: 0, hasBug: false };
 
 const effects = {
   reserve: effect(
@@ -143,8 +143,12 @@ export class Line extends Service {
   }
 }
 
+const validate = (value: unknown) =>
+  world.refusalsLeft-- > 0 ? { issues: [{ message: "not yet" }] } : { value: value as number };
+const cents = { "~standard": { version: 1, vendor: "test", validate } } as const;
+
 export class Invoice extends Service {
-  static readonly messages = { charge: { creates: true } } as const;
+  static readonly messages = { charge: { creates: true, args: [cents] } } as const;
 
   constructor(_id: string) {
     super();
@@ -163,12 +167,13 @@ export function shopWith(history: KindOptions["history"], version = 1) {
 }
 
 export const shop = shopWith({ keep: "30 d", hide: ["unlock", "iban"] });
-export default shop;
 
 export function lineOf(entry: HistoryEntry): string {
   const content = entry.error ?? JSON.stringify(entry.args ?? entry.value);
   return [entry.type, entry.name, entry.try, content].filter((word) => word !== undefined).join(" ");
 }
+
+export type OpenShop = Awaited<ReturnType<typeof openShop>>;
 
 export async function openShop(definition = shop, options: StartOptions<any> = {}) {
   const run = await started<any>(definition, { name: "shop", ...options });

@@ -1,0 +1,93 @@
+/** The changes and the bounded values that a history stores. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { LoginRow, Logins } from "#maceken/better-auth/better-auth.js";
+import { Kinds } from "#maceken/service/kinds.js";
+import { FieldSnapshot } from "#maceken/turn/history/field-snapshot.js";
+import { HistoryRules } from "#maceken/turn/history/history-rules.js";
+import { BoundedCopy } from "#maceken/turn/history/history-values.js";
+import { firstSeedOf } from "../../lib/seed.ts";
+
+const hides = (name: string): boolean => name === "codes";
+
+function changesOf<T extends object>(key: T, change: (key: T) => unknown, areHidden = false): string[] {
+  const snapshot = new FieldSnapshot(key, hides);
+  change(key);
+  const shown = (value: unknown) => JSON.stringify(new BoundedCopy(value, hides).value);
+  return snapshot.findChanges(areHidden).map(({ path, value, isHidden }) => `${path} ${isHidden ? "*" : shown(value)}`);
+}
+
+test("changes have the paths of their fields", () => {
+  assert.deepEqual(
+    changesOf({ list: [{ n: 1 }], nan: Number.NaN }, ({ list }) => list.push({ n: ++list[0]!.n })),
+    ["list.0.n 2", 'list.1 {"n":2}'],
+  );
+  assert.deepEqual(
+    changesOf({ list: [1, 2] }, ({ list }) => list.shift()),
+    ["list [2]"],
+  );
+  assert.deepEqual(
+    changesOf(
+      {
+        map: new Map([
+          ["a", 1],
+          ["b", 2],
+        ]),
+      },
+      ({ map }) => map.set("c", 3).delete("a"),
+    ),
+    ["map.c 3", "map.a null"],
+  );
+  assert.deepEqual(
+    changesOf({ set: new Set([1]) }, ({ set }) => set.add(2)),
+    ["set [1,2]"],
+  );
+  assert.deepEqual(
+    changesOf({ due: new Date(5) }, ({ due }) => due.setTime(0)),
+    ['due "1970-01-01T00:00:00.000Z"'],
+  );
+  const large = { many: Array(5_000).fill(0), deep: { small: { n: 1 } } };
+  assert.deepEqual(
+    changesOf(large, ({ many, deep }) => (many[3] = many[4_000] = ++deep.small.n)),
+    ["many.3 2", "deep.small.n 2"],
+  );
+  const cycle: any = { n: 1 };
+  cycle.self = cycle;
+  assert.deepEqual(
+    changesOf({ cycle }, () => cycle.n++),
+    ["cycle.n 2"],
+  );
+});
+
+test("a path does not give a secret away", () => {
+  assert.deepEqual(
+    changesOf({ codes: new Map() }, ({ codes }) => codes.set("1234", true)),
+    ["codes *"],
+  );
+  assert.deepEqual(
+    changesOf({ used: new Map() }, ({ used }) => used.set("1234", true), true),
+    ["used *"],
+  );
+});
+
+test("calls to the login's services are hidden", () => {
+  class Accounts extends Logins {}
+  const rules = new HistoryRules(new Kinds().with("logins/:realm", Accounts).with("logins/:realm/rows/:id", LoginRow));
+  const callees = ["logins.--main", "logins.--main.--rows.--1", "stock"];
+  assert.deepEqual(
+    callees.map((name) => rules.hidesCall(name, "write")),
+    [true, true, false],
+  );
+});
+
+test("a copy has at most 1 KiB, and is exact unless it says that it is cut", () => {
+  const values = fc.array(fc.jsonValue({ stringUnit: "binary" }), { size: "medium" });
+  const property = fc.property(values, (value) => {
+    const copy = new BoundedCopy(value, () => false);
+    const [text, whole] = [JSON.stringify(copy.value), JSON.stringify(value)];
+    assert.ok(Buffer.byteLength(text) <= 1024);
+    assert.ok(copy.isCut ? Buffer.byteLength(whole) > 900 : text === whole);
+  });
+  fc.assert(property, { seed: firstSeedOf(1), numRuns: 60 });
+});
