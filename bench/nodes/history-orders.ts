@@ -42,13 +42,16 @@ class Order extends Service<typeof effects> {
 
 /** It answers only when it is told to, so that the orders can fall asleep meanwhile. */
 class Billing extends Service {
-  static readonly messages = { charge: true, settle: true } as const;
+  static readonly messages = { charge: true, settle: true, count: { readOnly: true } } as const;
   open: Deferred<string>[] = [];
 
   charge(_order: string, _cents: number) {
     const reply = this.turn.deferReply<string>();
     this.open.push(reply);
     return reply;
+  }
+  count() {
+    return this.open.length;
   }
   settle() {
     for (const reply of this.open.splice(0)) reply.resolve("receipt-5300");
@@ -77,9 +80,12 @@ async function rest(sleeps: boolean): Promise<void> {
   while (state.effects.size + state.local.size > 0) await delay(10);
   if (!sleeps) return;
   Object.assign(options, { sleepsNow: () => true });
-  // The node asks whether to sleep only at the end of a step, which this command causes.
-  await command({ command: "effects resume", names: ["reserve"] });
-  while (state.keyed!.size > 0) await delay(10);
+  // The node asks whether to sleep only at the end of a step, which this read causes.
+  await node.client("billing").count();
+  for (let polls = 0; state.keyed!.size > 0; polls++) {
+    if (polls === 3_000) throw new Error(`${state.keyed!.size} orders do not fall asleep`);
+    await delay(10);
+  }
   Object.assign(options, { sleepsNow: undefined });
 }
 

@@ -4,6 +4,9 @@
  */
 import { fieldsIn, type Hides, maxMembers, type Members, firstMembers } from "./history-values.ts";
 
+/** The walk ends at this many collections that do not fit, because each costs as much as all other values. */
+const maxOversized = 4;
+
 /** An object as it was before the turn. */
 interface Seen {
   readonly object: object;
@@ -102,9 +105,6 @@ export class FieldSnapshot {
     return changes.length > firstChange && !(hasPaths(object, before) && hasPaths(object, now));
   }
 }
-
-/** The walk ends at this many collections that do not fit, because each costs as much as all other values. */
-const maxOversized = 4;
 
 function valuesOf({ members }: Seen): readonly unknown[] {
   return typeof members === "string" ? [] : members.values;

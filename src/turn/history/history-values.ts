@@ -27,11 +27,16 @@ export interface Members {
 
 /** Listing the names of an object costs as much as it has, so the first names of a large one are remembered. */
 const namesOfLarge = new WeakMap<object, readonly string[]>();
+/** By prototype: what MaceKen's own objects are shown as, such as `[Event]`. */
+const labels = new Map<unknown, string>();
 
 /** Returns one member more than `maxMembers` if there are more, and a text for an object that is shown as a whole. */
 export function firstMembers(object: object): Members | string {
   if (Array.isArray(object)) return { names: undefined, values: takeFirst(object, maxMembers + 1) };
-  if (Object.getPrototypeOf(object) === Object.prototype) return fieldsIn(object);
+  const prototype: unknown = Object.getPrototypeOf(object);
+  if (prototype === Object.prototype) return fieldsIn(object);
+  const label = labels.get(prototype);
+  if (label !== undefined) return label;
   if (object instanceof Service) return "[Service]";
   const address = refAddress(object);
   if (address !== undefined) return address;
@@ -48,7 +53,9 @@ export function firstMembers(object: object): Members | string {
   if (object instanceof Error) return errorInHistory(object);
   if (object instanceof DurablePromise) return "[Promise]";
   const name = classOfInstance(object)?.compiledName;
-  return name?.startsWith("maceken#") ? `[${name.replace(/^maceken#|State$/g, "")}]` : fieldsIn(object);
+  if (name?.startsWith("maceken#") !== true) return fieldsIn(object);
+  labels.set(prototype, `[${name.replace(/^maceken#|State$/g, "")}]`);
+  return labels.get(prototype)!;
 }
 
 /** The stored fields of an object, including the private ones. */

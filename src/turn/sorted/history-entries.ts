@@ -9,6 +9,8 @@ import { afterAll } from "../state/sorted-texts.ts";
 import { spaceOf } from "./sleeper-format.ts";
 
 const timeWidth = 9;
+/** Many turns have the same time, and converting so large a number is slow. */
+let lastTime = { at: -1, digits: "" };
 
 /** The histories of the keys in one space whose names begin with `prefix`. */
 export function historiesIn(space: string, prefix = ""): KeyRange {
@@ -24,7 +26,8 @@ export function historyRange(name: string): KeyRange {
 /** The end of the key of a turn's entry. The time comes first, because a restore numbers turns anew. */
 export function positionOfTurn(at: number, turn: number): string {
   const digits = turn.toString(36);
-  return Math.floor(at).toString(36).padStart(timeWidth, "0") + digits.length.toString(36) + digits;
+  if (at !== lastTime.at) lastTime = { at, digits: Math.floor(at).toString(36).padStart(timeWidth, "0") };
+  return lastTime.digits + digits.length.toString(36) + digits;
 }
 
 export function nameInHistoryKey(key: string): string {

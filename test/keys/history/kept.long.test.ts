@@ -14,6 +14,7 @@ import { releasesBefore, unpackData } from "../../fixtures/releases.ts";
 import { Folder } from "../../lib/harness.ts";
 import { Installation } from "../../lib/installation.ts";
 import { findPostgres, PostgresServer } from "../../lib/postgres.ts";
+import { until } from "../../lib/until.ts";
 import { openShop, shopWith } from "./shop.ts";
 
 const kept = Object.entries<KeyHistory>(JSON.parse(readFileSync(keptHistories, "utf8")));
@@ -38,6 +39,10 @@ function historyIn(directory: string, key: string): KeyHistory {
 async function shipIn(options: Parameters<typeof openShop>[1]): Promise<KeyHistory> {
   await using shop = await openShop(ordersApp() as never, options);
   for (const [key, history] of kept) assert.deepEqual(await shop.read(key), history);
+  if (options?.archive !== undefined)
+    await until("the archive has begun", () =>
+      shop.notes.some(({ message }) => /every turn is archived/.test(message)),
+    );
   await shop.order("1").ship();
   await shop.reaches("orders/1", 'change status "sent"');
   return await shop.read("orders/1");
@@ -67,10 +72,11 @@ const skip = findPostgres() === undefined && process.env["CI"] === undefined && 
 
 test("a log in a database keeps histories", { skip }, async () => {
   const server = await PostgresServer.create();
+  const url = `${server.url}?copies=1`;
   try {
-    await run("restore", "data", "shop", "--log", server.url);
-    const shipped = await shipIn({ log: server.url });
-    await run("backup", "shop", "of-database", "--log", server.url);
+    await run("restore", "data", "shop", "--log", url);
+    const shipped = await shipIn({ log: url });
+    await run("backup", "shop", "of-database", "--log", url);
     assert.deepEqual(historyIn("of-database", "orders/1"), shipped);
   } finally {
     await server.remove();
