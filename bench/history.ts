@@ -58,11 +58,11 @@ try {
   await compare("with a history to without, asleep", 1.25, [recording, plain], true);
   const bytes = (await recording.call<number>("fileBytes")) - (await plain.call<number>("fileBytes"));
   console.log(`a history in the files: ${Math.round(bytes)} bytes, target 1200`);
-  await measureReads(recording, (warmUpRounds + rounds) * orders);
   for (const commit of words) {
     const { tree } = await buildCommit(commit, () => {});
     await compare(`without a history, to ${commit}`, 1.02, [await start("plain"), await start("plain", tree)], false);
   }
+  await measureReads(recording, (warmUpRounds + rounds) * orders);
 } finally {
   for (const node of nodes) await node.stop();
   remove();
