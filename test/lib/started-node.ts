@@ -1,4 +1,5 @@
 /** A node in this process, which a test can call, restart and give an operator's commands. */
+import { join } from "node:path";
 import { after } from "node:test";
 import { type MaceNode, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
@@ -22,7 +23,7 @@ export const urlOf = ({ address }: Pick<MaceNode<unknown>, "address">): string =
  * that starts it, or after all tests if the top level of a file does. Do not call this in a `before` hook.
  */
 export async function started<S>(app: GivenNodeOptions<S>["app"], options: StartOptions<S> = {}) {
-  const data = options.data ?? scratchDirectory("node");
+  const data = options.data ?? join(scratchDirectory("node"), "data");
   const place = options.log === undefined ? { data } : {};
   const notes: Note[] = [];
   const onNote = (note: Note): void => {
