@@ -47,7 +47,7 @@ function listFor(kinds: Kinds, definition: ListDefinition, reader: Reader, isUnd
   );
 }
 
-/** A retired module has its own copy of a list, which stands for the declared one while their functions are the same. */
+/** A retired module has its own copy of a list, which stands for the declared one while both have one function. */
 function declaredAs(kinds: Kinds, definition: ListDefinition): DeclaredList[] {
   const all = [...kinds.lists.values()];
   const exact = all.filter((list) => list.definition === definition);

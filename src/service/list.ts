@@ -271,8 +271,8 @@ export interface ListSelection<R> {
  * Filters, searches and sums a group of a list, or the groups of `anyOf`. It sees the same rows as `page`, also in a live query, and wakes no key.
  *
  * It uses no index, but scans the rows between `from` and `below`, so its time grows with their number. A call that would pass 100,000 rows
- * or 64 MiB throws MK_LIST_REFUSED, and never returns a partial answer. While the rows are being rebuilt, the turn waits,
- * unless the list has `staleReads`.
+ * or 64 MiB throws MK_LIST_REFUSED, and never returns a partial answer. While the rows are being rebuilt,
+ * the turn waits, unless the list has `staleReads`.
  * @example
  * class Expense extends Service {
  *   static readonly lists = {

@@ -86,7 +86,7 @@ export function csvSource(source: SourceText, required: readonly string[], optio
     return `If only totals or notes follow from this line on, add --skip-last ${count}. `;
   }
 
-  /** Yields the records that are meant as rows. A broken one is never skipped, because it hides the rest of the file. */
+  /** Yields the records that are meant as rows. A broken one is never skipped, because it hides all later rows. */
   function* recordsFrom(line: number, warnings?: CsvWarnings): Generator<CsvRecord, void> {
     const held: CsvRecord[] = [];
     const onBlankText = (blankLine: number): void => warnings?.noteBlankText(blankLine);

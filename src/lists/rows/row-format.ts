@@ -6,7 +6,8 @@
  * The first sequence is the *group*, and the second the *position* (sortable.ts). The state and the index in memory share these texts,
  * so a row costs no objects, and a changed row is found by comparing texts.
  *
- * A row with the field `text` has this in place of the value. Each of its words (service/words.ts) has a space on both sides.
+ * A row with the field `text` has this in place of the value. Each of its words (service/words.ts) has a space or a
+ * joint on both sides.
  *
  *   0x7F   the length of the value, in two bytes   the value   the words
  *

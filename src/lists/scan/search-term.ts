@@ -1,6 +1,6 @@
 /**
- * Finds one term of a search among the words of a row (service/words.ts). In version 2 a term is a regular expression for
- * all its spellings, so that the rows need to store only one.
+ * Finds one term of a search among the words of a row (service/words.ts). In version 2 a term is a regular
+ * expression for all its spellings, so that the rows need to store only one.
  */
 import type { SearchVersion } from "../../service/words.ts";
 import type { ScannedRow } from "./scanned-row.ts";
