@@ -38,8 +38,9 @@ export class DurablePromise {
   /** In an app with keys, for the promise of a reply or timer: the keyed service that waits, or null for a named one (turn/work/key-of-work.ts). */
   declare owner?: object | null;
   /**
-   * A node time for operators (observe/state/waits.ts). A sleep has its start, and the promise of a held call has its first
-   * failure. The result of a function has the time at which it joined the wait of another function. Absent otherwise.
+   * A node time for operators (observe/state/waits.ts). A sleep has its start, and the promise of a held call has its
+   * first failure. The result of a function has the time at which it joined the wait of another function. Absent
+   * otherwise.
    */
   declare at?: number;
 

@@ -138,12 +138,14 @@ function List<
   const rows = answer === undefined ? [] : rowsOf(answer);
   const afterKey = answer?.sleepers?.afterKey;
   const next = afterKey !== undefined ? { afterKey } : answer?.more && rows.length > 0 && { after: rows.at(-1)!.id };
+  const emptyText = filter === undefined ? none : "Nothing matches the filter.";
   useKeptFocus();
   /** The highest ID that was seen. Infinity while there are several pages, because new rows cannot be recognised then. */
   const seen = useRef<number>(undefined);
   useEffect(() => {
     // A filter may match nothing in many sleeping keys, so the page reads on until it has a row.
-    if (filter !== undefined && afterKey !== undefined && rows.length === 0) setAfter(after.with(-1, { afterKey }));
+    if (filter !== undefined && afterKey !== undefined && rows.length === 0)
+      setAfter([...after.slice(0, Math.max(1, after.length - 1)), { afterKey }]);
     if (answer === undefined) seen.current = undefined;
     if (answer === undefined || after.length > 1) return;
     const fresh = seen.current === undefined ? [] : rows.filter(({ id }) => id > seen.current!);
@@ -159,13 +161,7 @@ function List<
       {answer === undefined && error === undefined && <p class="soft">Reading …</p>}
       {answer !== undefined && before?.(answer, again)}
       {answer !== undefined && rows.length === 0 && (
-        <p>
-          {afterKey === undefined
-            ? filter
-              ? "Nothing matches the filter."
-              : none
-            : "None so far. The next page reads more sleeping keys."}
-        </p>
+        <p>{afterKey === undefined ? emptyText : "None so far. The next page reads more sleeping keys."}</p>
       )}
       {rows.length > 0 && children(rows, again)}
       {(after.length > 1 || next) && (

@@ -42,7 +42,9 @@ export type StateOperation =
   /** With `owner`, it is only about the effects of that owner, and an empty `name` stands for all of them. */
   | { readonly kind: "pauseEffect" | "resumeEffect"; readonly name: string; readonly owner?: string | undefined }
   | { readonly kind: "rebuildList"; readonly id: string }
-  /** `id` identifies the suspended call, as `maceken calls ls` shows it. `find` runs in the turn, in place of a search. */
+  /**
+   * `id` identifies the suspended call, as `maceken calls ls` shows it. `find` runs in the turn, in place of a search.
+   */
   | { readonly kind: "cancelCall"; readonly id: number; find?(): WaitingCall | undefined }
   /** `name` is that of the timer's service, which may be asleep. */
   | { readonly kind: "cancelTimer"; readonly name: string; readonly id: number; onFound?(): void }

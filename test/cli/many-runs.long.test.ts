@@ -1,6 +1,6 @@
 /**
- * Goal: filters choose the same calls, letters and timers, and actions take each of them once, whether keys sleep or not,
- * in parts, and on a stopped node. Method: the real commands on one small shop in each of these states.
+ * Goal: filters choose the same calls, letters and timers, and actions take each of them once, whether keys sleep or
+ * not, in parts, and on a stopped node. Method: the real commands on one small shop in each of these states.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -96,6 +96,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "moved-frames",
     "nested-work",
     "passages",
+    "promise-joins",
     "ready-jobs",
     "same-awaits",
     "suspended-calls",

@@ -15,6 +15,7 @@ import { programVersion } from "../lib/program-version.ts";
 import { type TestNode, TestWorld } from "../lib/test-world.ts";
 import { attentionOf } from "#maceken/node/operators/attention.js";
 import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
+import { operateOnLetters } from "#maceken/node/operators/dead-letters.js";
 
 const hourMs = 3_600_000;
 
@@ -88,6 +89,20 @@ test("calls that nobody awaits are counted at once in a small heap, and in the b
   assert.equal(calls.count(), 3);
   a.value("job.go", 6_000);
   assert.deepEqual([calls.count(), await calls.countNow()], [3, 6_003]);
+});
+
+test("a retry of all letters takes each once, although they return under their old numbers", async (t) => {
+  const a = nodeWith(`go() { for (let i = 0; i < 20; i++) this.turn.schedule(this.fail, 0); } fail() { null.x; }`);
+  a.value("job.go");
+  a.test.pass(hourMs);
+  const retried: number[] = [];
+  t.mock.method(performance, "now", () => 1_000 * retried.length);
+  const node = { kernel: a.kernel, operate: async ({ id }: { id: number }) => retried.push(id) } as never;
+  let answer = await operateOnLetters(node, "retry", { all: true });
+  assert.equal(answer.left, 12);
+  while (answer.more && retried.length < 40)
+    answer = await operateOnLetters(node, "retry", { all: true, upTo: answer.upTo, after: answer.after });
+  assert.deepEqual(retried, [...a.kernel.state.dead.keys()]);
 });
 
 test("a search finds no internals of a call, and reaches the newest turns although it is late", () => {

@@ -1,4 +1,6 @@
-/** What `calls`, `dead` and `timers` have in common: the options that choose many entries, and cancelling in batches. */
+/**
+ * What `calls`, `dead` and `timers` have in common: the options that choose many entries, and cancelling in batches.
+ */
 import type { CancelAnswer } from "../../node/operators/cancel-commands.ts";
 import type { EntryId } from "../../node/operators/listing.ts";
 import { formatNames } from "../../observe/format/format-names.ts";

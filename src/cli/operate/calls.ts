@@ -125,7 +125,9 @@ async function cancel(
   if (filter === undefined && ended.length > 0) throw noSuchCall(ended.map(idText).join(", "));
 }
 
-/** A call whose key wakes or falls asleep during the listing comes with both sorts of ID, and must be cancelled once. */
+/**
+ * A call whose key wakes or falls asleep during the listing comes with both sorts of ID, and must be cancelled once.
+ */
 async function matchingCalls(node: AskedNode, filter: WorkFilter): Promise<CancelTarget[]> {
   const calls: CancelTarget[] = [];
   const asleep = new Set<string | undefined>();

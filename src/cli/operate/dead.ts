@@ -207,15 +207,22 @@ async function operateOn(
   let sum: DeadAnswer = { done: 0, told: 0, cannotRun: 0, more: false, upTo: 0 };
   const send = async (batch: LetterChoice): Promise<void> => {
     const answer = await order<DeadAnswer>({ ...request, ...batch });
-    const { done, told = 0, cannotRun, missing = [], left = 0 } = answer;
+    const { done, told = 0, missing = [], left = 0 } = answer;
+    // A node of a release before 0.8.0 has no cursor, and counts all the letters that cannot run in each answer.
+    const cannotRun = answer.cannotRun + (batch.after === undefined ? 0 : sum.cannotRun);
     total ||= done + cannotRun + missing.length + left;
-    // The last answer counts all the letters that cannot run, so `cannotRun` is not added.
-    sum = { ...answer, done: sum.done + done, told: sum.told! + told, missing: [...(sum.missing ?? []), ...missing] };
+    sum = {
+      ...answer,
+      cannotRun,
+      done: sum.done + done,
+      told: sum.told! + told,
+      missing: [...(sum.missing ?? []), ...missing],
+    };
     progress.show(sum.done + cannotRun, total);
   };
   if (ids.length === 0) await send({});
   for (let i = 0; i < ids.length; i += idsAtOnce) await send({ ids: ids.slice(i, i + idsAtOnce) });
-  while (sum.more) await send({ upTo: sum.upTo });
+  while (sum.more) await send({ upTo: sum.upTo, after: sum.after });
   return { ...sum, total };
 }
 

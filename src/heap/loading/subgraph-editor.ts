@@ -1,7 +1,7 @@
 /**
- * Changes fields and roots in the *image of a subgraph*, the serialised objects of a sleeping key (images/subgraph-image.ts),
- * for a tool that has no program. The objects never enter the heap. They keep their shapes, so the new image needs no
- * shape that the log lacks.
+ * Changes fields and roots in the *image of a subgraph*, the serialised objects of a sleeping key
+ * (images/subgraph-image.ts), for a tool that has no program. The objects never enter the heap. They keep their shapes,
+ * so the new image needs no shape that the log lacks.
  */
 import { Reader } from "../../codec/reader.ts";
 import { tag } from "../../codec/tags.ts";
@@ -29,7 +29,9 @@ export class SubgraphEditor extends ImageWriter {
     });
   }
 
-  /** Returns the objects of an image, which the caller may change before `write`. The first is the array of its roots. */
+  /**
+   * Returns the objects of an image, which the caller may change before `write`. The first is the array of its roots.
+   */
   read(image: Uint8Array): object[] {
     this.#placeholders.clear();
     const { roots, objects, shapes } = this.#decoder.decode(new Reader(image));

@@ -90,7 +90,9 @@ export interface WorkIndex {
   readonly isLive: boolean;
 }
 
-/** The state with only the work of one awake key in its tables, so that a search for its calls costs what that key has. */
+/**
+ * The state with only the work of one awake key in its tables, so that a search for its calls costs what that key has.
+ */
 export function withWorkOf(state: NodeState, name: string, index: WorkIndex | undefined): NodeState {
   if (index?.isLive !== true) return state;
   const { timers, calls, suspended, dead } = index.work;

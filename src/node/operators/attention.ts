@@ -1,7 +1,7 @@
 /**
- * What an operator should know of a node and do about it, the worst first: requests that are refused, a full disk, peers that are
- * away, slow handlers, effects that fail, dead letters, calls that are stuck. Tables are scanned in short time slices, so that
- * turns run in between. Where only some troubles of a kind are named, the rest are counted.
+ * What an operator should know of a node and do about it, the worst first: requests that are refused, a full disk,
+ * peers that are away, slow handlers, effects that fail, dead letters, calls that are stuck. Tables are scanned in
+ * short time slices, so that turns run in between. Where only some troubles of a kind are named, the rest are counted.
  */
 import { statfsSync } from "node:fs";
 import { pending } from "../../async/durable-promise.ts";

@@ -312,6 +312,7 @@ function letterCommand(action: "retry" | "drop"): WriteRow<LetterChoice, Promise
       all: optional(exactly(true)),
       filter: letterFilter,
       skipsMissing: optional(exactly(true)),
+      after,
       upTo: optional(naturalNumber),
     },
     // A request that names no letters must not mean all of them.

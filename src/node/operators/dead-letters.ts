@@ -66,6 +66,8 @@ export interface LetterChoice {
   /** As an operator types it: `orgs/acme`. */
   readonly owner?: string | undefined;
   readonly upTo?: number | undefined;
+  /** Leaves out the letters that earlier requests have handled. A call that is refused again gets its old number. */
+  readonly after?: number | undefined;
   /** Narrows the choice. */
   readonly filter?: WorkFilter | undefined;
   /** An ID in `ids` that does not exist is no error. */
@@ -83,7 +85,8 @@ export interface DeadAnswer {
   readonly upTo: number;
   /** The chosen letters that were gone when their turn came. Absent if there are none. */
   readonly missing?: readonly number[];
-  /** Given with `more`: how many of the chosen letters are left. */
+  /** Given with `more`: the last letter that was handled, and how many of the chosen ones are left. */
+  readonly after?: number;
   readonly left?: number;
 }
 
@@ -149,6 +152,7 @@ export async function operateOnLetters(
   const isRetry = action === "retry";
   const hasIds = request.ids !== undefined;
   const upTo = request.upTo ?? kernel.lastId;
+  let after = request.after ?? -1;
   const chosen: number[] = [];
   // The check may need a read of the letter's sleeping key.
   const isPossible = (letter: DeadLetter): boolean => !isRetry || canRetryLetter(kernel, letter);
@@ -156,8 +160,9 @@ export async function operateOnLetters(
   await inSlices(letterIds(kernel.state, request), (id) => {
     if (id === undefined || !matcher.matchesLetter(dead.get(id)!, kernel.state)) return;
     if (hasIds && !isPossible(dead.get(id)!)) throw cannotRetry(id, dead.get(id)!);
-    if (hasIds || id <= upTo) chosen.push(id);
+    if (hasIds || (id > after && id <= upTo)) chosen.push(id);
   });
+  if (!hasIds) chosen.sort((a, b) => a - b);
   const counts = { done: 0, told: 0, cannotRun: 0 };
   const missing = request.ids?.filter((id) => !chosen.includes(id)) ?? [];
   const operateOn = async (id: number): Promise<void> => {
@@ -173,6 +178,7 @@ export async function operateOnLetters(
   const endMs = performance.now() + answerAfterMs;
   const isComplete = await inBatches(chosen, batches, async (batch) => {
     await Promise.all(batch.map(operateOn));
+    after = batch.at(-1)!;
     return hasIds || counts.done === 0 || performance.now() < endMs;
   });
   const { done, told, cannotRun } = counts;
@@ -183,7 +189,7 @@ export async function operateOnLetters(
     more: !isComplete,
     upTo,
     ...(missing.length > 0 && { missing }),
-    ...(!isComplete && { left: chosen.length - done - cannotRun - missing.length }),
+    ...(!isComplete && { after, left: chosen.length - done - cannotRun - missing.length }),
   };
 }
 

@@ -192,7 +192,10 @@ function searchBlock(
 
 const internalNumbers = /\b(?:call|dead letter|State \{ (?:call|id):) \d+|^\(node\)\.\w+\[\d+\]/g;
 
-/** A turn is searched as `maceken log` prints it, without the numbers of calls, timers and letters. Undefined if it does not match. */
+/**
+ * A turn is searched as `maceken log` prints it, without the numbers of calls, timers and letters. Undefined if it does
+ * not match.
+ */
 function turnHit({ turn, atMs, input, changes, kept, sent }: TurnDescription, matches: Matches): Hit | undefined {
   const isMeant = (line: string): boolean => matches(line.replace(internalNumbers, ""));
   const lines = [...changes, ...kept].map(({ text }) => text).concat(sent.map(({ to, text }) => `-> ${to}: ${text}`));

@@ -3,6 +3,7 @@
  * read without the app's code, so frames have their fields but no methods.
  */
 import { DurablePromise, pending, rejected } from "../../async/durable-promise.ts";
+import { Join } from "../../async/promise-joins.ts";
 import { isFrame, titleOfFrame } from "../../async/suspended-calls.ts";
 import { firstLine, MaceKenError, nameAndMessageOf } from "../../base/error.ts";
 import { splitHandler } from "../../base/service-key.ts";
@@ -35,12 +36,18 @@ export class CallDescriber {
     this.#keep = keep;
   }
 
-  /** Describes the change of a frame or a promise. Returns false for any other object. */
+  /** Describes the change of a frame, a promise or a join. Returns false for any other object. */
   take(object: object, before: ReadonlyMap<string, unknown>): boolean {
     if (isFrame(object)) this.#note(this.#serviceOfFrame(object));
-    else if (!(object instanceof DurablePromise)) return false;
+    else if (!(object instanceof DurablePromise)) return object instanceof Join || this.#isResultOfJoin(object);
     else if (before.get("state") === pending && object.state !== pending) this.#settled(object, before);
     return true;
+  }
+
+  /** Whether this is the array in which a join collects its results, and no service has stored it. */
+  #isResultOfJoin(object: object): boolean {
+    const isOfJoin = Array.isArray(object) && this.#paths.parentsOf(object).some((parent) => parent instanceof Join);
+    return isOfJoin && this.serviceOf(object) === undefined;
   }
 
   /** Describes a wait that begins. */

@@ -177,7 +177,10 @@ export class TurnDescriber extends PatchDescriber implements LogWatch {
     });
   }
 
-  /** The input of the turn, if it is a request or an operator's action. The entries that such a turn removes are not its input. */
+  /**
+   * The input of the turn, if it is a request or an operator's action. The entries that such a turn removes are not its
+   * input.
+   */
   #requestOf({ consumed, label }: RecordHead, { keyed, ownRequest, action }: SystemDescriber): InputWords | undefined {
     if (action !== undefined) return { text: action };
     if (label === undefined) return consumed === undefined ? (keyed ?? ownRequest) : undefined;

@@ -1,8 +1,8 @@
 /**
  * Finds the paths of objects in a graph that changes: `auction.lots["x"].bids[0]`, `bank.#secret`. For each object it
- * remembers a few parents that refer to it, and checks those links when the path is requested. A path through the fields
- * of a service wins over one through a call or a timer. Iterative everywhere, because a graph may be a chain of a million
- * objects.
+ * remembers a few parents that refer to it, and checks those links when the path is requested. A path through the
+ * fields of a service wins over one through a call or a timer. Iterative everywhere, because a graph may be a chain of
+ * a million objects.
  */
 import { isDense } from "../../codec/built-in.ts";
 import { fieldText } from "../format/field-text.ts";
@@ -87,6 +87,11 @@ export class GraphPaths {
     return [...new Set([...fromData, ...valid.reverse()])].slice(0, keptLinks);
   }
 
+  /** The containers that have referred to an object, as far as they are remembered. */
+  parentsOf(object: object): object[] {
+    return (this.#links.get(object) ?? []).map(({ container }) => container);
+  }
+
   /** The path of an object. It begins with a class in parentheses if the known links do not lead to a named object. */
   of(object: object): string {
     return this.locate(object).path;
@@ -102,7 +107,10 @@ export class GraphPaths {
     return { path: start + steps.reverse().join(""), ...(name !== undefined && { name }) };
   }
 
-  /** Searches depth first for the links from an object up to a named one. If there is none, it returns the first dead end. */
+  /**
+   * Searches depth first for the links from an object up to a named one. If there is none, it returns the first dead
+   * end.
+   */
   #search(object: object, passesInternals: boolean): { readonly name?: string; readonly links: readonly Link[] } {
     const links: Link[] = [];
     const seen = new Set([object]);

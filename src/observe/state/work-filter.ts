@@ -104,7 +104,9 @@ export function serviceOfWaiting({ promise, call }: WaitingCall, state: NodeStat
   return undefined;
 }
 
-/** If a call of a named service had no caller, its letter has only the class. That is enough where one service has it. */
+/**
+ * If a call of a named service had no caller, its letter has only the class. That is enough where one service has it.
+ */
 export function serviceOfLetter(letter: DeadLetter, { services }: NodeState): string | undefined {
   const name = nameOfLetter(letter);
   if (name !== "") return name;

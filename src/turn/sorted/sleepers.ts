@@ -187,7 +187,9 @@ export class Sleepers {
     this.store.replace(sleeperKey(after.name), viewOfSleeper(after, after.image));
   }
 
-  /** Gives a key that sleeps on an image with less work. A tag that it has several times is lost once for each mention. */
+  /**
+   * Gives a key that sleeps on an image with less work. A tag that it has several times is lost once for each mention.
+   */
   shrink(sleeper: Sleeper, image: Uint8Array, lostTags: readonly string[], lostEntries: readonly string[]): void {
     const tags = [...sleeper.tags];
     for (const tag of lostTags) {

@@ -63,7 +63,9 @@ const maxEntries = 20;
 const objectNumbers = new WeakMap<object, number>();
 let lastObjectNumber = 0;
 
-/** Refs, dates and small plain data are compared by value, and other objects by identity. No code of the program runs. */
+/**
+ * Refs, dates and small plain data are compared by value, and other objects by identity. No code of the program runs.
+ */
 function signatureOf(value: unknown, depth: number): string {
   if (typeof value !== "object" || value === null) return `${typeof value} ${JSON.stringify(String(value))}`;
   const address = refAddress(value);
