@@ -314,6 +314,26 @@ test("beyond the limit of dead letters, no call is lost, and other failures stil
   assert.deepEqual([run.charges(), run.letters().length], [250, 1]);
 });
 
+test("an operator's retry sends nothing for a join that nobody awaits", () => {
+  const run = kernels();
+  run.ask("place", "stored join");
+  run.world.run(10_000);
+  run.ask("cancel", "");
+  run.world.run(1_000);
+  run.repair();
+  run.operate("retryDeadLetter");
+  assert.deepEqual([run.status(), run.charges()], ["given up", 0]);
+});
+
+test("while the callee refuses, 500 held calls are retried at 200 a second", () => {
+  const run = kernels();
+  for (let id = 0; id < 500; id++) run.ask("place", "plain");
+  run.world.run(900);
+  assert.equal(release.refusals, 500);
+  run.world.run(2_000);
+  assert.equal(release.refusals, 900);
+});
+
 test("one-way messages wait for an operator, in a quota as large as the general one", () => {
   const run = kernels({ limits: { maxDeadLetters: 1_100 } });
   for (let id = 0; id < 1_105; id++) run.ask("place", "one-way");

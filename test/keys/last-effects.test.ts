@@ -82,7 +82,7 @@ async function start(t: TestContext) {
     async recover(): Promise<string[]> {
       isDown = false;
       await operate((turn) => {
-        for (const id of [...turn.state.dead.keys()]) retryLetter(turn, id);
+        for (const id of [...turn.state.dead.keys()]) retryLetter(turn, id, "operator");
       });
       await system.advance("3 h");
       return deleted.sort();

@@ -50,6 +50,7 @@ class RetryQueue {
   /** `lastMessage` is the last message of the node to itself that the batch has made. It is undefined until its turn. */
   lastBatch: { readonly at: number; readonly size: number; lastMessage: number | undefined } | undefined;
   refusedAt = -Infinity;
+  calleeStartedAt = -Infinity;
 
   constructor(callee: string) {
     this.callee = callee;
@@ -73,6 +74,7 @@ class RetryQueue {
   }
 
   endPauses(now: number): void {
+    this.calleeStartedAt = now;
     const retries = [...this.paused.items];
     this.paused.clear();
     for (const retry of retries) {
@@ -86,11 +88,10 @@ export class ResendSchedule {
   /** When `advance` has to be called, in node time. */
   dueAt = Infinity;
   readonly #ports: ResendPorts;
+  /** An empty queue stays, because its last batch may still be under way. The program has only so many messages. */
   readonly #queues = new Map<string, RetryQueue>();
   /** By letter. A retry that is only in its queue is outdated. */
   readonly #retries = new Map<number, Retry>();
-  /** The last start of each callee that has ever refused a call. */
-  readonly #calleeStartedAt = new Map<string, number>();
 
   constructor(ports: ResendPorts) {
     this.#ports = ports;
@@ -109,7 +110,7 @@ export class ResendSchedule {
     if (!isRetriedByNode(state, letter)) return;
     const { to, since } = mismatchOf(letter)!;
     const queue = this.#queueOf(to);
-    const lastedMs = clock.now - Math.max(since, this.#calleeStartedAt.get(queue.callee)!);
+    const lastedMs = clock.now - Math.max(since, queue.calleeStartedAt);
     const pauseMs = Math.min(maxPauseMs, minPauseMs + Math.max(0, lastedMs));
     const retry = { letter: id, owner: topOfName(nameOfLetter(letter) ?? ""), dueAt: clock.now + pauseMs };
     queue.paused.add(retry);
@@ -122,7 +123,6 @@ export class ResendSchedule {
     const callee = to.includes("/") ? nodeOfAddress(to as Address) : "";
     const name = `${callee} ${splitHandler(to).method}`;
     if (!this.#queues.has(name)) this.#queues.set(name, new RetryQueue(callee));
-    if (!this.#calleeStartedAt.has(callee)) this.#calleeStartedAt.set(callee, -Infinity);
     return this.#queues.get(name)!;
   }
 
@@ -138,9 +138,8 @@ export class ResendSchedule {
   /** The callee may run other code now. Undefined stands for all callees. */
   calleeStarted(callee: string | undefined): void {
     const { now } = this.#ports.clock;
-    const isMeant = (name: string): boolean => callee === undefined || name === callee;
-    for (const name of this.#calleeStartedAt.keys()) if (isMeant(name)) this.#calleeStartedAt.set(name, now);
-    for (const queue of this.#queues.values()) if (isMeant(queue.callee)) queue.endPauses(now);
+    for (const queue of this.#queues.values())
+      if (callee === undefined || queue.callee === callee) queue.endPauses(now);
     if (this.#queues.size > 0) this.dueAt = now;
   }
 
@@ -148,10 +147,9 @@ export class ResendSchedule {
     const { now } = this.#ports.clock;
     if (now < this.dueAt) return;
     this.dueAt = Infinity;
-    for (const [name, queue] of this.#queues) {
+    for (const queue of this.#queues.values()) {
       if (this.#nextBatchAt(queue) <= now) this.#sendBatch(queue);
-      if (queue.due.size + queue.paused.length === 0) this.#queues.delete(name);
-      else this.dueAt = Math.min(this.dueAt, this.#nextBatchAt(queue));
+      this.dueAt = Math.min(this.dueAt, this.#nextBatchAt(queue));
     }
   }
 

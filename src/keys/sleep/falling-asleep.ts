@@ -345,8 +345,9 @@ export class FallingAsleep {
 
   #isIdle({ name, bytes }: Candidate): boolean {
     if (this.#indexes.recent.isUsedInSweep(name) || !this.#state.keyed!.has(name)) return false;
-    // The outcome is on its way in a message of the node to itself, which shares it with the reply.
-    if (this.#indexes.work.calls.of(name).some(([, { outcome }]) => outcome !== null)) return false;
+    // An outcome or a retry is on its way in a message of the node to itself, which may share objects with the key.
+    const isUnderWay = ({ outcome, retriedBy }: ReplyState): boolean => outcome !== null || retriedBy !== undefined;
+    if (this.#indexes.work.calls.of(name).some(([, reply]) => isUnderWay(reply))) return false;
     const reason = this.#whyAwake(name);
     if (reason === undefined) return !this.#staysBusy(name);
     this.#noteStuck(reason, name);

@@ -8,7 +8,7 @@ import { settle, type DurablePromise } from "../../async/durable-promise.ts";
 import { abandonCall, outermost } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { splitHandler } from "../../base/service-key.ts";
+import { splitHandler, upkeepService } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { entryOf } from "../../service/message-table.ts";
@@ -157,7 +157,9 @@ export function releaseHeld(turn: ActiveTurn, id: number, input: HeldRequest | H
     if (mismatch !== undefined)
       reply.held = { letter: id, since: mismatch.since, attempts: turn.state.dead.get(id)!.attempts };
     turn.state.calls.set(reply.call, reply);
-    if (effect === undefined) turn.addLocal({ call: reply.call, outcome });
+    // The node's own retries stay in one queue, so that a batch is done before the next one (kernel/peers/resend-schedule.ts).
+    const owner = by === "node" ? turn.sendingOwner(upkeepService) : undefined;
+    if (effect === undefined) turn.addLocal({ call: reply.call, outcome }, owner);
     else runEffectAgain(turn, effect);
   }
 }

@@ -70,7 +70,7 @@ export function resend(turn: ActiveTurn, retry: ReplyState, error: unknown): boo
     noteGivenUp(turn, earlier.what, error as MaceKenError);
     return false;
   }
-  if (retry.retriedBy === "node" && (interest === "unclear" || needsOperator(state, promise))) return false;
+  if (interest === "unclear" || (retry.retriedBy === "node" && needsOperator(state, promise))) return false;
   const reply = sendCopy(turn, earlier);
   if (isFinal(earlier)) turn.makeFinal(reply);
   if (retry.held !== undefined) reply.held = retry.held;
