@@ -1,4 +1,4 @@
-/** The history of a key, with what its callees did. It follows the key live, and is all that the support token opens. */
+/** The history of a key, with what its callees did. It is live, and is all that the support token opens. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Overview } from "../node/operators/dashboard-data.ts";
 import { CallFollower, type CallReader, readCallAt, type TimelineEntry } from "../node/operators/history-client.ts";

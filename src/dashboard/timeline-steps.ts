@@ -1,4 +1,4 @@
-/** Turns the entries of a history into the rows of a timeline, one for each step, and places them on an axis of time. */
+/** Turns the entries of a history into the rows of a timeline, one per step, and places them on a time axis. */
 import type { JoinedHistory, TimelineEntry } from "../node/operators/history-client.ts";
 import type { HistoryEntry, HistoryWait } from "../observe/state/history.ts";
 
@@ -57,13 +57,13 @@ export function timelineSteps({ entries, waiting }: JoinedHistory): TimelineStep
     if (step === undefined) continue;
     step.wait = wait;
     step.isOpen = true;
-    if (step.origin !== undefined && step.origin.end === undefined) step.origin.isOpen = true;
+    if (step.origin?.first.type === "message" && step.origin.end === undefined) step.origin.isOpen = true;
   }
   return steps;
 }
 
-function began({ type, id }: HistoryEntry, wait: HistoryWait): boolean {
-  return wait.name === "operator" ? type === "dead" : id === wait.id;
+function began({ type, id, at }: HistoryEntry, wait: HistoryWait): boolean {
+  return wait.name === "operator" ? type === "dead" && at <= (wait.since ?? at) : id === wait.id;
 }
 
 /** Undefined if the entry begins a step, or if its step began before the turns that are shown. */

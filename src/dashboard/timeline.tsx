@@ -96,6 +96,7 @@ function StepFacts({ step: { first, end, failures, changes }, layout }: StepProp
   const isCut = [first, end, ...failures, ...changes].some((entry) => entry?.isCut);
   const facts: readonly (readonly [title: string, text: string | undefined])[] = [
     ["Began", `${exactTime(first.at)}, in turn ${first.turn} of ${shown(first.node)}`],
+    ["From", shown(first.from ?? "")],
     ["User", jsonLines(first.user)],
     ["Arguments", Array.isArray(first.args) ? first.args.map(jsonLines).join(",\n") : jsonLines(first.args)],
     ...failures.map(

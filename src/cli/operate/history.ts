@@ -23,7 +23,7 @@ export const command: CommandSpec = {
   name: "history",
   summary: "show what has happened to a key, also across nodes",
   description: [
-    "Shows the key's messages, steps, failed tries and changes, the oldest first, and what it waits for. Times are in UTC.",
+    "Shows the key's messages, steps, failed tries and changes, and what it waits for. Times are in UTC.",
     "The key's kind needs the option `history`. The command wakes no key, and also works on a stopped node.",
     "--calls asks other nodes at their dashboards. FILE is that of `maceken find`, and may have support tokens.",
     `If a node is absent or refuses, the rest is shown, and the exit code is ${exitCode.incomplete}.`,

@@ -117,7 +117,7 @@ function distanceOf(entry: HistoryEntry, call: SoughtCall): number {
   if (!(isFromSamePart || entry.from === call.node) || !hasSameArguments(entry, call)) return Infinity;
   if (entry.call === id) return -1;
   const at = Date.parse(entry.at);
-  // A call that was refused or is still on its way has no entry, and must not be taken for its repetition or forerunner.
+  // A call that was refused or is still on its way has no entry, and must not be taken for an equal one.
   const isForerunner = at < sentAt && entry.call !== undefined && answeredAt === undefined;
   if (entry.turn <= afterTurn || at > failedAt || isForerunner) return Infinity;
   return at >= sentAt ? at - sentAt : sentAt - at + earlyPenaltyMs;
