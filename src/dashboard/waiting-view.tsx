@@ -248,7 +248,8 @@ function SuspendedCalls({ query }: ViewAddress) {
                 ))}
               </td>
               <td>
-                {waitingSince && <b>{spanText(Date.now() - Date.parse(waitingSince))}</b>} for{" "}
+                {waitingSince && <b>{spanText(Date.now() - Date.parse(waitingSince))}</b>}
+                {waitsFor[0]?.startsWith("until ") && join === undefined ? " " : " for "}
                 {shownWithKeys(waitText(waitsFor, join))}
                 {since !== null && since !== waitingSince && <div class="soft">the call began {timeText(since)}</div>}
               </td>
