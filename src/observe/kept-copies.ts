@@ -22,6 +22,7 @@ export type KeptCounts = Readonly<
     | "calls"
     | "timers"
     | "throttled"
+    | "histories"
     | "scans"
     | "lost"
     | "crashes",
@@ -55,6 +56,7 @@ export function countKept({ state, channels, keys, ledger, clock }: KernelView):
     timers,
     // A hash does not hide a value that can be guessed, such as a phone number.
     throttled: [...(state.throttled ?? [])].filter(([key, until]) => isPauseOfLane(key) && until > clock.now).length,
+    histories: Number([...(state.keyHistories?.values() ?? [])].some(({ trimmedAt }) => trimmedAt !== undefined)),
     scans: countScans(state),
     lost: keys.damage.lost().length,
     // The ledger has a request under the name of its key, and other inputs under their numbers.

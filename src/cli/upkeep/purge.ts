@@ -89,6 +89,7 @@ const workTexts: Record<Exclude<keyof KeptCounts, "answers" | "answerFiles">, (c
     `timers of other services (${count}) and the calls that await them, until they are over or cancelled`,
   throttled: (count) =>
     `hashes of the owners and \`perKey\` keys that a provider has throttled (${count}), until the node runs after their pauses, which last at most 25 days`,
+  histories: () => "the histories of other keys, which show their calls to and from an erased key, until they expire",
   scans: (count) =>
     `the positions of rebuilds of lists and of upgrades (${count}), which name a key or a group, until they are done`,
   lost: (count) => `the bounds of lost data (${count}), which name keys, until \`maceken forget --all\``,

@@ -62,6 +62,12 @@ test("the kept histories go through a backup into the parts of their keys", asyn
   }
 });
 
+test("a purge keeps the histories of other keys, and says so", async () => {
+  unpackData(keptData, pathOf("purged"));
+  assert.match(await run("purge", "purged"), /the histories of other keys/);
+  for (const [key, history] of kept) assert.deepEqual(historyIn("purged", key), history);
+});
+
 test("an archive keeps histories", async () => {
   const shipped = await shipIn({ data: unpackData(keptData, pathOf("archived")), archive: pathOf("archive") });
   await run("restore", "archive", "restored");
