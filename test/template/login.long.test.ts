@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { edit, followSection, productProject } from "../docs/product-project.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
@@ -259,6 +260,17 @@ test("a new password or address ends earlier links, and an address moves only wh
   assert.deepEqual([(await hal.ok(copy, []))[0].email, await reset(fourth)], [newEmail, 400]);
 });
 
+test("no login with the old password outlives a reset", async () => {
+  const kim = await site.user("kim");
+  let current = password;
+  for (const delayMs of [10, 40, 80, 160]) {
+    const reset = { token: await kim.resetToken(), newPassword: password + delayMs };
+    await Promise.all([nobody.ok("/auth/reset-password", reset), delay(delayMs).then(() => kim.logIn(current))]);
+    assert.equal(await kim.ok("/auth/get-session"), null);
+    current = reset.newPassword;
+  }
+});
+
 test("a session that keeps writing cannot prevent a reset", async () => {
   const ida = await site.user("ida");
   const token = await ida.resetToken();
@@ -331,6 +343,30 @@ test("a tenant can refuse its creation and deletion, and a route of the program 
   assert.deepEqual(await ann.ok("/auth/organization/list"), orgs);
   await ann.ok(`${org}/items/1/giveBack`, []);
   await ann.ok("/auth/organization/delete", { organizationId });
+  assert.doesNotMatch(site.server.stderr, /dead letter|MK_(?!\w*SLOW)/);
+});
+
+test("an organisation with 320 members lists them all with their roles, and can be deleted", async () => {
+  edit(site.project, "login.ts", "membershipLimit: 100", "membershipLimit: 500");
+  const route = `if (path.startsWith("/fill/")) return login.auth.$context.then(async ({ adapter }) => {
+    await Promise.all(Array.from({ length: 318 }, async (_, at) => {
+      const user = await adapter.create({ model: "user", data: { name: "A", email: at + "@example.org" } });
+      const data = { organizationId: path.slice(6), userId: user.id, role: "member", createdAt: new Date() };
+      await adapter.create({ model: "member", data });
+    }));
+    response.end();
+  });`;
+  edit(site.project, "server.ts", "const file =", `${route} const file =`);
+  await site.takeOver();
+  const organizationId = await ann.found();
+  await ann.ok(`/fill/${organizationId}`);
+  await ann.admit(organizationId, ben, "admin");
+  const all = `/api/orgs/${organizationId}/members/${await ben.id()}/all`;
+  const members = await ben.ok(all, []);
+  assert.deepEqual([members.length, members.at(-1).name, members.at(-1).role], [320, "ben", "admin"]);
+  await ann.ok("/auth/organization/leave", { organizationId });
+  await ben.ok("/auth/organization/delete", { organizationId });
+  assert.equal(await ben.status(all, []), 403);
   assert.doesNotMatch(site.server.stderr, /dead letter|MK_(?!\w*SLOW)/);
 });
 
