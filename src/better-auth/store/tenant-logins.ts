@@ -51,6 +51,10 @@ export interface TenantMember<Role extends string = string> {
  *     return ref(Org, org);
  *   }
  * }
+ * export default app({ version: 1, defaults: "0.8" })
+ *   .keyed("orgs/:org", Org)
+ *   .keyed("logins/:realm", Accounts)
+ *   .keyed("logins/:realm/loginRows/:id", LoginRow);
  */
 export abstract class TenantLogins extends Logins {
   /** Returns the `ref` of a tenant. Both messages may refuse with a Rejection, whose message the user then gets. */
