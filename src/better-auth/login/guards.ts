@@ -76,7 +76,8 @@ async function checkCaller(login: LoginContext, call: GenericEndpointContext): P
   const { context, headers, path, request } = call;
   if (context.session && isBanned(context.session.user)) throw new login.api.APIError("UNAUTHORIZED");
   const changesAddress = path === "/verify-email";
-  if (!changesAddress && (request?.method !== "POST" || openToUnconfirmed.some((pattern) => pattern.test(path)))) return;
+  if (!changesAddress && (request?.method !== "POST" || openToUnconfirmed.some((pattern) => pattern.test(path))))
+    return;
   const user = context.session?.user ?? (await login.userWith(headers));
   // Otherwise the reader of the link would give their address to a stranger's account. Better Auth compares the users.
   if (changesAddress && user === undefined) throw call.redirect("/?error=LOG_IN_FIRST");
