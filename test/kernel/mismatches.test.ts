@@ -34,7 +34,7 @@ class Till extends Service {
   }
   closed() {}
 }
-const till = (): any => ref("billing/till");
+const till = (): any => ref<Till>("billing/till");
 
 class Order extends Service {
   static readonly messages: any = {
