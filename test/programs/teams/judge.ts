@@ -117,10 +117,12 @@ export const rules = {
       return isLate && !history.needsOperator(left.id);
     }),
 
-  "no call stays listed as held when the versions fit": (history) =>
-    history
-      .all("listed")
-      .filter(({ app }) => !history.all("began").some((job) => job.app === app && history.needsOperator(job.id))),
+  "no call stays listed as held when the versions fit": (history) => {
+    const jobs = history.all("began").filter(({ id }) => history.needsOperator(id));
+    // The letter of a stored join that is never awaited stays until an operator drops it.
+    const joins = history.all("asked").filter(({ id, isStored }) => isStored && !history.first("awaited", stepOf(id)));
+    return history.all("listed").filter(({ app }) => ![...jobs, ...joins].some((each) => each.app === app));
+  },
 
   "a call is sent again within seconds of the callee's start": (history) =>
     history.resent.filter(({ id, now }) => {

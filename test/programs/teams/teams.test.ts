@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { firstSeedOf } from "../../lib/seed.ts";
 import { drawProgram } from "./draw.ts";
 import { countsOf } from "./judge.ts";
+import type { Step, Team } from "./program.ts";
 import { runProgram } from "./run.ts";
 
 const seeds = 5 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
@@ -19,4 +20,15 @@ test(`the teams of the seeds ${first} to ${last} deploy in any order, and lose n
     resent += countsOf(entries, program)["sent again"]!;
   }
   assert.ok(resent > 0, "the sample has held calls");
+});
+
+test("an operator's retry sends nothing for the stored join of a cancelled job", async () => {
+  const team: Team = { holds: "app", first: { refuses: ["schema"], sends: "schema" } };
+  const step: Step = { wait: { op: "all", of: [{ op: "send", account: "a" }] }, storedMs: 300 };
+  const history = [
+    { app: "shop", op: "job", order: "a", via: "message", body: [step] },
+    { app: "shop", op: "cancel", order: "a" },
+  ] as const;
+  const { violations } = await runProgram({ seed: 1, shop: team, billing: team, history });
+  assert.deepEqual(violations, []);
 });
