@@ -53,9 +53,9 @@ const skippedFields = new Set([
   // The next message removes the times of earlier ones, and the next acknowledgement the size of a full outbox.
   ...["sentAt", "fullOutboxBytes"],
 ]);
-/** These collections have entries in a node that has done nothing. The search follows their entries. */
+/** These collections have entries in a node that has no work. The search follows their entries. */
 const fixedCollections =
-  /^state\.(services|keyHistories|lists|lists\.\*\.copies|startMarks\.after)$|\.(names\.byKind|work\.all|effects\.(queues|fillOrder))$/;
+  /^state\.(services|keyHistories|lists|lists\.\*\.copies|startMarks\.after)$|\.(names\.byKind|work\.all|resends\.queues|effects\.(queues|fillOrder))$/;
 
 export function findOpenWork({ name, kernel }: SimulatedMachine): string[] {
   const { state, executor } = coreOf(kernel!);
