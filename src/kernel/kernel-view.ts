@@ -13,6 +13,7 @@ import type { HeapSweeper } from "./sleep/sweeper.ts";
 import type { MemoryUse } from "./waiting/memory-use.ts";
 import type { DueTimers, InputWait, WaitingInputs } from "./waiting/waiting-inputs.ts";
 import type { RefusalTally } from "./peers/refusal-counts.ts";
+import type { ResendSchedule } from "./peers/resend-schedule.ts";
 
 export type { DueTimers, EffectBacklog, EffectProgress, InputWait, Reach };
 
@@ -69,7 +70,7 @@ export interface KernelView {
     isPaused(peer: string): boolean;
   };
   /** Both know nothing unless the kernel runs. */
-  readonly resends: { retryAt(letter: number): number | undefined };
+  readonly resends: Readonly<Pick<ResendSchedule, "retryAt" | "isActive" | "triesUnderWay">>;
   readonly refusals: { recent(now: number): RefusalTally[] };
 
   readonly memory: Readonly<Pick<MemoryUse, "snapshot" | "addedBytes" | "tableBytes" | "verdict">>;

@@ -10,7 +10,7 @@ export interface OperationPorts {
   readonly effects: Pick<EffectQueues, "hurry" | "resumed">;
   readonly restarts: Pick<ChannelRestarts, "forgetPeer">;
   readonly expiry: Pick<IdempotencyExpiry, "turn">;
-  readonly resends: { delete(letter: number): void };
+  readonly resends: { delete(letter: number): void; pause(): void };
   readonly executor: OperatedState;
 }
 
@@ -22,6 +22,8 @@ export function operationTurn(kernel: OperationPorts, operation: Operation): Ext
         what: `forget ${operation.peer}`,
         run: () => kernel.restarts.forgetPeer(operation.peer),
       };
+    case "pauseResends":
+      return { kind: "system", what: "pause the retries of refused calls", run: () => kernel.resends.pause() };
     case "expireKeys":
       return kernel.expiry.turn();
     case "hurryEffect":

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { app, finalCall, MaceKenError, ref, Service } from "maceken";
+import { app, finalCall, MaceKenError, peerKeys, ref, Service } from "maceken";
 import { startSystem } from "maceken/testing";
 import { z } from "zod";
 import type { AppDefinition } from "#maceken/service/app.js";
@@ -47,8 +47,10 @@ class Order extends Service {
   };
   status = "new";
   job: any;
-  constructor(_id: string) {
+  id: string;
+  constructor(id: string) {
     super();
+    this.id = id;
   }
   place(how: string) {
     this.job = this.pay(how);
@@ -78,6 +80,7 @@ class Order extends Service {
       if (how === "final") await finalCall(till().charge(5));
       if (how === "passed on") await till().passOn(5);
       if (how === "itself") await this.turn.send(this.own, 5);
+      if (how === "key") await (peerKeys("billing") as any).bills(this.id).charge(5);
       if (how === "bug") await till().buggy(5);
       if (how === "final bug") await finalCall(till().buggy(5));
       if (how === "guard") await till().closed();
@@ -113,9 +116,9 @@ const holding = { version: 1, defaults: "0.8", failure: "hold" } as const;
 const shopWith = (options: object = {}) => app({ ...holding, ...options }).keyed("orders/:id", Order);
 const billingWith = (options: object = {}) => app({ ...holding, ...options }).service("till", () => new Till());
 
-async function mismatched(options: object = {}, shop: any = shopWith()) {
+async function mismatched(options: object = {}, billing: any = billingWith()) {
   Object.assign(release, { fits: false, hasBug: false, refusals: 0 });
-  const system: any = await startSystem({ shop, billing: billingWith() }, options);
+  const system: any = await startSystem({ shop: shopWith(), billing }, options);
   return {
     system,
     order: (id = "1") => system.client("shop/orders")(id),
@@ -160,6 +163,22 @@ test("all parts of a caller learn of the callee's start", async () => {
   assert.deepEqual(new Set(ids.map(run.status)), new Set(["paid"]));
   assert.equal(run.charges().length, ids.length);
 });
+
+class Bill extends Till {
+  constructor(_id: string) {
+    super();
+  }
+}
+for (const former of [{ was: "invoices/:id" }, { wasUnnamed: true }] as const)
+  test(`a refusal by a renamed kind of an older app in parts is a mismatch: ${Object.keys(former)}`, async () => {
+    const billing = app({ version: 1 }).keyed("bills/:id", Bill, former);
+    await using run = await mismatched({ parts: { billing: 2 } }, billing);
+    const ids = ["1", "2", "3", "ann@example.org", "a b"];
+    for (const id of ids) await run.order(id).place("key");
+    await run.system.advance("10 s");
+    await run.repair();
+    assert.deepEqual(new Set(ids.map(run.status)), new Set(["paid"]));
+  });
 
 const endings = {
   "a time limit": ["within", "helper", "race"],

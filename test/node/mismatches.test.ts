@@ -1,8 +1,10 @@
 /** Goal: both teams see a mismatch, and an operator can act on it while the node is stopped. Method: two real nodes in this process. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { app, ref, Service } from "maceken";
 import { z } from "zod";
+import { nodeInternals } from "#maceken/node/node.js";
 import { Folder } from "../lib/harness.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
@@ -24,10 +26,13 @@ class Till extends Service {
 }
 
 class Orders extends Service {
-  static readonly messages: any = { pay: true, tip: true };
+  static readonly messages: any = { pay: true, payMany: true, tip: true };
   async pay(cents: number) {
     await ref<Till>("billing/till").charge(cents);
     return "paid";
+  }
+  payMany(count: number) {
+    for (let cents = 0; cents < count; cents++) void this.pay(cents);
   }
   tip(cents: number) {
     ref<Till>("billing/till").charge(cents);
@@ -78,4 +83,26 @@ test("both nodes name the message, the reason and the time, and each sort of cal
     assert.equal(await charges(), "1");
   });
   await until("the start has sent the retried call", async () => (await charges()) === "1,2");
+});
+
+test("dropping all letters also stops the calls whose try is under way", async () => {
+  release.fits = false;
+  const base = app({ version: 1, defaults: "0.8", failure: "hold" });
+  const shop = await started(
+    base.service("till", () => new Till()).service("orders", () => new Orders()),
+    { name: "billing" },
+  );
+  await shop.node.client("orders").payMany(300);
+  const { state, counters, resends } = nodeInternals(shop.node).kernel.view;
+  await until("all calls are held", () => counters.parked === 300);
+  assert.match(
+    JSON.stringify(await shop.command({ command: "frames ls" })),
+    /"waitsFor":\["reply of billing\/till.charge"/,
+  );
+  while (resends.triesUnderWay === 0) await setImmediate();
+  await until(
+    "no letter is left",
+    async () => !((await shop.command({ command: "dead drop", all: true })) as { more: boolean }).more,
+  );
+  assert.deepEqual([state.dead.size, state.calls.size], [0, 0]);
 });

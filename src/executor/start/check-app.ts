@@ -47,6 +47,7 @@ import type { StateSurvey } from "./state-survey.ts";
 import type { KeyView } from "../../keys/view/key-view.ts";
 import { serviceOfFrame } from "../../turn/work/key-of-work.ts";
 import { formatSleepers, type UpgradeFacts } from "./upgrade-facts.ts";
+import { shellWord } from "../../base/visible-text.ts";
 
 export interface AppFit {
   /** Pending work that the app can no longer do. The app says that this becomes dead letters. */
@@ -157,11 +158,6 @@ function remedyForTimers(lost: readonly string[]): { remedy?: string } {
       `Cancel the timers while the node is stopped, with ${commands.join(" and ")}; --service limits that to one kind. ` +
       "Otherwise keep the method until no pending work calls it.",
   };
-}
-
-/** The name of a method may have `#` or `$`, which a shell would interpret. */
-function shellWord(method: string): string {
-  return /^\w+$/.test(method) ? method : `'${method}'`;
 }
 
 export function describeFit({

@@ -209,6 +209,8 @@ export type Operation =
   | { readonly kind: "forgetPeer"; readonly peer: string }
   /** Removes a batch of the idempotency keys whose time is over. Only for a node that runs. */
   | { readonly kind: "expireKeys" }
+  /** The node retries no refused call for some seconds, so that their letters stay in the table. */
+  | { readonly kind: "pauseResends" }
   /** Writes the tombstones of all deleted entries of the sorted files. "compact" then merges all files into one. */
   | { readonly kind: "flushSorted" | "compact"; readonly damage?: SortedMerge["damage"] };
 

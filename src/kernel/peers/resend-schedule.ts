@@ -24,6 +24,8 @@ const slowIntervalMs = 5;
 const maxOutboxLength = 1_000;
 /** How often a queue looks whether its last batch is done. */
 const pollMs = 10;
+/** A try that was not refused within this time counts as accepted. An operator pauses the tries for as long. */
+const refusalTimeoutMs = 5_000;
 
 export interface ResendPorts {
   readonly state: NodeState;
@@ -92,6 +94,9 @@ export class ResendSchedule {
   readonly #queues = new Map<string, RetryQueue>();
   /** By letter. A retry that is only in its queue is outdated. */
   readonly #retries = new Map<number, Retry>();
+  /** When each letter has left the table for a try that may still be refused, the oldest first. */
+  readonly #triedAt = new Map<number, number>();
+  #pausedUntil = 0;
 
   constructor(ports: ResendPorts) {
     this.#ports = ports;
@@ -107,6 +112,7 @@ export class ResendSchedule {
   add(id: number): void {
     const { state, clock } = this.#ports;
     const letter = state.dead.get(id)!;
+    this.#triedAt.delete(id);
     if (!isRetriedByNode(state, letter)) return;
     const { to, since } = mismatchOf(letter)!;
     const queue = this.#queueOf(to);
@@ -128,6 +134,27 @@ export class ResendSchedule {
 
   delete(letter: number): void {
     this.#retries.delete(letter);
+  }
+
+  pause(): void {
+    this.#forgetAcceptedTries();
+    this.#pausedUntil = this.#ports.clock.now + refusalTimeoutMs;
+  }
+
+  get isActive(): boolean {
+    return this.#retries.size + this.triesUnderWay > 0;
+  }
+
+  /** The number of letters that have left the table and may return. */
+  get triesUnderWay(): number {
+    return this.#triedAt.size;
+  }
+
+  #forgetAcceptedTries(): void {
+    for (const [letter, at] of this.#triedAt) {
+      if (this.#ports.clock.now - at < refusalTimeoutMs) return;
+      this.#triedAt.delete(letter);
+    }
   }
 
   /** The earliest node time of the letter's next try. */
@@ -158,6 +185,7 @@ export class ResendSchedule {
     const { state, clock, channels, peers } = this.#ports;
     const { now } = clock;
     if (due.size === 0 && paused.dueAt > now) return paused.dueAt;
+    if (now < this.#pausedUntil) return this.#pausedUntil;
     const channel = channels.get(callee);
     const isAway = channel !== undefined && !["connected", "resting"].includes(peers.reachOf(callee).state);
     if (isAway) return now + minPauseMs;
@@ -173,14 +201,16 @@ export class ResendSchedule {
     const retries = queue.takeBatch(clock.now);
     const batch: RetryQueue["lastBatch"] = { at: clock.now, size: retries.length, lastMessage: undefined };
     queue.lastBatch = batch;
+    this.#forgetAcceptedTries();
     const run = (): void => {
       const turn = activeTurn("retrying refused calls");
       for (const retry of retries) {
         if (this.#retries.get(retry.letter) !== retry) continue;
         this.#retries.delete(retry.letter);
         const letter = state.dead.get(retry.letter);
-        if (letter !== undefined && isRetriedByNode(state, letter))
-          retryDeadLetter(turn, executor.sleepers, retry.letter, "node");
+        if (letter === undefined || !isRetriedByNode(state, letter)) continue;
+        this.#triedAt.set(retry.letter, clock.now);
+        retryDeadLetter(turn, executor.sleepers, retry.letter, "node");
       }
       batch.lastMessage = turn.outputs.localIds.at(-1) ?? 0;
     };

@@ -74,7 +74,7 @@ function awaitedNumberOf({ promise }: WaitingCall): number {
   // The loop also visits the promises that it adds.
   for (const { source } of promises) {
     if (source instanceof TimerState) newest = Math.max(newest, source.id);
-    else if (source instanceof ReplyState) newest = Math.max(newest, source.call);
+    else if (source instanceof ReplyState) newest = Math.max(newest, source.firstTry?.id ?? source.call);
     else for (const child of source === null ? [] : childrenOf(source)) if (child !== null) promises.add(child);
   }
   return newest;

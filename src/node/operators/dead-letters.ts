@@ -19,6 +19,7 @@ import { requireOwners } from "./effect-commands.ts";
 import { canRetry, jobOf, summarizeLetter, outdatedFramesOf } from "../../turn/work/letter-view.ts";
 import { fateOf } from "../../turn/work/outdated-frames.ts";
 import { type WorkFilter, WorkMatcher } from "../../observe/state/work-filter.ts";
+import { delay } from "../../base/timers-node.ts";
 
 export interface DeadLetterReport {
   readonly id: number;
@@ -92,6 +93,7 @@ export interface DeadAnswer {
 
 /** A request for all letters is answered after this time, long before its caller's timeout. */
 const answerAfterMs = 2_000;
+const recallPollMs = 200;
 /** Other system turns, such as those of a sweep, wait behind a batch. */
 const batches = { goalMs: 100, maxCount: 256 };
 
@@ -150,6 +152,7 @@ export async function operateOnLetters(
 ): Promise<DeadAnswer> {
   const { dead } = kernel.state;
   const isRetry = action === "retry";
+  if (!isRetry) await recallTries({ kernel, operate });
   const hasIds = request.ids !== undefined;
   const upTo = request.upTo ?? kernel.lastId;
   let after = request.after ?? -1;
@@ -191,6 +194,15 @@ export async function operateOnLetters(
     ...(missing.length > 0 && { missing }),
     ...(!isComplete && { after, left: chosen.length - done - cannotRun - missing.length }),
   };
+}
+
+/** The letter of a refused call is not in the table during a try. This pauses the tries, and waits for those under way. */
+async function recallTries({ kernel: { resends }, operate }: Pick<NodeWriter, "kernel" | "operate">): Promise<void> {
+  while (resends.isActive) {
+    await operate({ kind: "pauseResends" });
+    if (resends.triesUnderWay === 0) return;
+    await delay(recallPollMs);
+  }
 }
 
 export function noSuchLetter(id: number | string): MaceKenError {

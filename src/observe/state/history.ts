@@ -188,7 +188,8 @@ function waitsOf({ keys, state }: KernelView, name: string): HistoryWait[] {
   const unlisted = [...objects.map(promiseOfEvent), ...letters.map(promiseOfLetter)];
   const steps = new Map<number, HistoryStep>();
   for (const call of waitingCalls(tables, unlisted))
-    for (const wait of presentWaits(call, tables)) steps.set(wait.id, { ...wait, id: withoutFinalMark(wait.id) });
+    for (const wait of presentWaits(call, { ...state, ...tables }))
+      steps.set(wait.id, { ...wait, id: withoutFinalMark(wait.id) });
   for (const reply of [...tables.calls.values(), ...objects.filter((object) => object instanceof EventState)]) {
     const hasCallback = reply.claimed && reply.isOpen && reply.promise === undefined;
     const isResent = reply.firstTry !== undefined && steps.has(reply.call);

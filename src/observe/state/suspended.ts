@@ -15,6 +15,7 @@ import { formatValue } from "../format/print-view.ts";
 import { firstItems } from "../../base/first-items.ts";
 import { serviceOfCall } from "../../turn/work/key-of-work.ts";
 import { oldestWaitAt, presentWaits } from "./waits.ts";
+import { takeFirst } from "../../base/first-items.ts";
 
 export interface SuspendedFunctionReport {
   /** `Bank.transfer` */
@@ -111,12 +112,7 @@ function largeJoinOf(promise: DurablePromise, frames: readonly CallFrame[]): Joi
 }
 
 function firstFew<T>(items: Iterable<T>): T[] {
-  const first: T[] = [];
-  for (const item of items) {
-    first.push(item);
-    if (first.length === maxPerCall) break;
-  }
-  return first;
+  return takeFirst(items, maxPerCall);
 }
 
 /** `12  bank.transfer, since …, waits for reply of north/depot.move`, and a line for each function. */

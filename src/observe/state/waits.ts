@@ -17,7 +17,7 @@ export interface PresentWait {
   readonly at: number | undefined;
 }
 
-type WaitTables = Pick<NodeState, "calls" | "timers">;
+type WaitTables = Pick<NodeState, "calls" | "timers" | "restoredAt">;
 
 /** The waits of a call, in the order of its code. For a call of a sleeping key, pass the state of the key's copy. */
 export function* presentWaits({ promise, call }: WaitingCall, state: WaitTables): Generator<PresentWait, void> {
@@ -47,14 +47,15 @@ export function oldestWaitAt(waits: Iterable<PresentWait>): number | undefined {
   return oldest;
 }
 
-function waitForReply(promise: DurablePromise, reply: ReplyState, { calls }: WaitTables): PresentWait {
+function waitForReply(promise: DurablePromise, reply: ReplyState, { calls, restoredAt = -1 }: WaitTables): PresentWait {
   const { call: id, what } = reply;
   // Sending a refused message again does not make its wait younger.
-  const at = reply.held?.since ?? reply.at;
+  const at = reply.firstTry?.at ?? reply.at;
   const isEvent = reply instanceof EventState;
   // An event is in the table only between its outcome and the turn that continues the call.
   const isConsumed = reply.claimed && !calls.has(id) && (!isEvent || reply.outcome !== null);
-  if (isConsumed) return waitForOperator(id, promise.at ?? at);
+  const isResent = reply.awaitsResend === true && reply.at! > restoredAt;
+  if (isConsumed && !isResent) return waitForOperator(id, promise.at ?? at);
   if (isEvent) return { kind: "event", name: "event", id, text: what, at };
   const text = `reply of ${what}`;
   if (what.startsWith("outside ")) return { kind: "effect", name: what.slice("outside ".length), id, text, at };

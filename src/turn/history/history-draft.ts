@@ -232,12 +232,9 @@ export class HistoryDraft {
   }
 
   /** The turn only sends the message of a held call again. That is another try of the same step, and gets no row. */
-  noteResent(earlier: ReplyState, reply: ReplyState): void {
+  noteResent(): void {
     const key = this.#current;
-    if (key === undefined) return;
-    const { id, at } = stepOfReply(earlier);
-    reply.firstTry = { id, at };
-    key.rows.length = 0;
+    if (key !== undefined) key.rows.length = 0;
   }
 
   /** Call it when something begins to wait for a reply. Effects and calls have their rows already. */

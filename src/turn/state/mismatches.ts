@@ -4,7 +4,7 @@
  */
 import type { ErrorCode } from "../../base/error-codes.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { formatHandler, formatName, splitHandler } from "../../base/service-key.ts";
+import { formatHandler, formatName, formatPath, isPathName, pathOfName, splitHandler } from "../../base/service-key.ts";
 
 const mismatches: ReadonlySet<string> = new Set([
   "MK_SERVICE_UNKNOWN",
@@ -31,11 +31,20 @@ const beforeName = /^(?:there is no service|the arguments of|(?:the schema of )?
  * Whether the error is about this very message, such as `bank.hold` or `shop/bank.hold`. A handler of a release before
  * 0.4.0 may have done its work, and then passed on the refusal of another message with `certainlyDidNotRun`.
  */
-export function namesMessage({ message }: MaceKenError, what: string): boolean {
+export function namesMessage({ code, message }: MaceKenError, what: string): boolean {
   const { service, method } = splitHandler(what.slice(what.indexOf("/") + 1));
   const [prefix = ""] = beforeName.exec(message) ?? [];
   const text = message.slice(prefix.length);
-  return [service, formatName(service)].some(
+  const names = [service, formatName(service)];
+  // The receiver may store a renamed kind under another path, or under none. No release before 0.4.0 has kinds.
+  if (isPathName(service) && mismatches.has(code)) {
+    const key = formatPath(pathOfName(service)?.slice(-1) ?? []);
+    for (const end of [`.${method}`, " has no message "]) {
+      const name = text.slice(0, Math.max(0, text.indexOf(key + end))) + key;
+      if (name === key || name.endsWith(`/${key}`)) names.push(name);
+    }
+  }
+  return names.some(
     (name) =>
       text === `${name} on this node` ||
       text === `${name} has no message ${method}` ||

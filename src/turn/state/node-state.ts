@@ -259,6 +259,8 @@ export class ReplyState {
   declare promise?: DurablePromise | undefined;
   /** The encoded arguments, until the reply is awaited or has a final outcome (kept-messages.ts). */
   declare sent?: string | undefined;
+  /** The message was refused, and the node sends it again by itself, unless it has been restored since. */
+  declare awaitsResend?: boolean;
   /** Only in the reply through which a held call gets its error again. */
   declare retriedBy?: Retrier;
   /** The letter that the call had because of a mismatch. It returns under the same number if the next try is refused too. */

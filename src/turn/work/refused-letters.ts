@@ -10,6 +10,7 @@ import { type RefusedShare, separateShares } from "../state/letter-inputs.ts";
 import { lengthOfArguments } from "../state/payload.ts";
 import type { RequestMessage } from "../state/node-state.ts";
 import { hasWaitingCaller } from "../current/answers.ts";
+import type { ParkOptions } from "../contract/turn-options.ts";
 
 /** The quota of each peer, where mismatches are not held. All peers that are not configured share one quota. */
 const max = { letters: 1_000, bytes: 4 * 1024 * 1024 };
@@ -26,13 +27,14 @@ export function refusedLetter(
   request: RequestMessage,
   failure: MaceKenError,
   holds: boolean,
-): { readonly error: string; readonly attempts: number; readonly refused: RefusedShare } | undefined {
+): ParkOptions["letter"] {
   const { origin, service, method, args, unread } = request;
   if (decisions.has(failure.code) && !holds) return undefined;
   if (origin.kind === "external" || hasWaitingCaller(turn, origin)) return undefined;
   const bytes = (unread?.length ?? lengthOfArguments(args)) + service.length + method.length;
   const refused = { share: shareOf(turn, request, holds), bytes };
-  if (hasRoomInShare(turn, refused, service)) return { error: String(failure), attempts: 1, refused };
+  if (hasRoomInShare(turn, refused, service))
+    return { error: String(failure), code: failure.code, attempts: 1, refused };
   turn.ports.refusals?.dropped(request, failure);
   return undefined;
 }

@@ -41,10 +41,12 @@ function isFinal({ call }: ReplyState): boolean {
 export function keepMismatchLetter(turn: ActiveTurn, call: HeldCall, { held }: ReplyState, error: string): void {
   const { state, now } = turn;
   const { letter, since, attempts } = held ?? { letter: turn.nextId(), since: now, attempts: 0 };
-  const { what } = call.promise.source as ReplyState;
-  const mismatch = { to: what, since, needsOperator: needsOperator(state, call.promise) };
+  const refused = call.promise.source as ReplyState;
+  const mismatch = { to: refused.what, since, needsOperator: needsOperator(state, call.promise) };
   const input = { ...call, mismatch, refused: { share: separateShares.heldCalls, bytes: 0 } };
   putLetter(state, letter, new DeadLetter(now, input, error, attempts + 1, turn.entered.currentName));
+  state.dead.get(letter)!.code = (call.outcome.error as MaceKenError).code;
+  touch(refused).awaitsResend = !mismatch.needsOperator;
   turn.outputs.mismatchLetter = letter;
 }
 
@@ -74,7 +76,8 @@ export function resend(turn: ActiveTurn, retry: ReplyState, error: unknown): boo
   const reply = sendCopy(turn, earlier);
   if (isFinal(earlier)) turn.makeFinal(reply);
   if (retry.held !== undefined) reply.held = retry.held;
-  turn.history?.noteResent(earlier, reply);
+  reply.firstTry = earlier.firstTry ?? { id: withoutFinalMark(earlier.call), at: earlier.at };
+  turn.history?.noteResent();
   claim(reply, { promise });
   touch(promise).source = reply;
   return true;
