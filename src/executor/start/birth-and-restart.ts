@@ -117,7 +117,7 @@ export function runRestart(
   const resumed = work.resumed.map((each) => ({ ...each, owner: serviceOfFrame(state, each.frame) }));
   for (const { park, owner } of work.lost) {
     if (isErased(owner)) continue;
-    enterAtStart(turn, owner);
+    enterAtStart(turn, keys, owner);
     park(turn);
   }
   if (state.returned !== undefined) delete touch(state).returned;
@@ -146,7 +146,7 @@ export function runRestart(
       runStartStep("MK_UPGRADE_FAILED", `${method}, which goes on for a suspended call,`, () =>
         resumeElsewhere(frame, method),
       );
-    enterAtStart(turn, owner);
+    enterAtStart(turn, keys, owner);
     if (owner === undefined) resume();
     else runAsKey(turn, owner, resume);
   }

@@ -15,6 +15,8 @@ import { scheduleErasure, scheduleListPass, scheduleUpgrade } from "../../keys/l
 import { adoptPromises } from "../../turn/work/key-of-work.ts";
 import { requireVolatiles } from "../../turn/state/postponed-volatiles.ts";
 import { spacesOf } from "../../turn/sorted/all-key-names.ts";
+import { markHistoryGap } from "../../turn/sorted/history-entries.ts";
+import { lastNameOf } from "../../turn/state/service-table.ts";
 
 /** Before any code of the program runs. `changesOf` is absent at birth. */
 export function beginKeys(
@@ -64,10 +66,15 @@ export function declareHistories(state: NodeState, kinds: Kinds, now: number): v
 }
 
 /** Call it before the first turn continues stored work of a key, so that the turn's end writes the key's rows. */
-export function enterAtStart({ entered, state }: ActiveTurn, service: object | undefined): void {
+export function enterAtStart(
+  { entered, state }: ActiveTurn,
+  keys: KeyedServices | undefined,
+  service: object | undefined,
+): void {
   if (service === undefined) return;
   requireVolatiles(service);
   if (state.lists !== undefined) entered.addAtStart(service);
+  if (keys !== undefined) markHistoryGap(state, keys.indexes.sleepers.store, lastNameOf(service));
 }
 
 /** Runs a hook of one key, with the functions that it makes ready, so that the work which they start belongs to that key. */

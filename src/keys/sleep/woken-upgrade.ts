@@ -28,6 +28,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import type { WakingPorts } from "./waking.ts";
 import { reachableFrom } from "../../turn/work/key-of-work.ts";
 import { heldFramesOf } from "./sleeping-letters.ts";
+import { markHistoryGap } from "../../turn/sorted/history-entries.ts";
 
 /** Returns the copy of a key with its new fields. Returns undefined, and does nothing, if only waking can upgrade the key. */
 export function upgradeCopy(
@@ -147,6 +148,7 @@ class KeyUpgrade {
     outdated?.bringUpToDate();
     completeKey(this.#name, this.#subgraph);
     turn.entered.trial?.initialised?.();
+    if (lost.length > 0) markHistoryGap(turn.state, this.#ports.sleepers.store, this.#name);
     for (const { park } of lost) park(turn);
     const from = this.#era?.missed.get(shapes[objects.indexOf(service)]!.number)?.upgradeFrom;
     if (from !== undefined) {
@@ -158,6 +160,7 @@ class KeyUpgrade {
     for (const [frame, fate] of fates) {
       if (!("method" in fate)) continue;
       this.#step = `${fate.method}, which goes on for a suspended call,`;
+      markHistoryGap(turn.state, this.#ports.sleepers.store, this.#name);
       resumeElsewhere(frame, fate.method);
     }
     this.#runReadyFunctions();

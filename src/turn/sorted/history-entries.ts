@@ -2,11 +2,13 @@
  * The entries that histories have in the sorted files. Stored data depend on this format.
  *
  *   h SPACE " " NAME " " TIME TURN   one turn of a key, as history/history-rows.ts encodes it
- *   h SPACE " " NAME " "             an empty *gap mark*, which says that turns of the key were deleted
+ *   h SPACE " " NAME " "             an empty *gap mark*, which says that turns of the key were deleted, or not recorded
  */
 import type { KeyRange } from "../../base/sorted-files.ts";
 import { afterAll } from "../state/sorted-texts.ts";
 import { spaceOf } from "./sleeper-format.ts";
+import type { NodeState } from "../state/node-state.ts";
+import type { SortedStore } from "./sorted-store.ts";
 
 const timeWidth = 9;
 /** Many turns have the same time, and converting so large a number is slow. */
@@ -40,4 +42,11 @@ export function turnInHistoryKey(key: string): { readonly at: number; readonly t
   if (position === "") return { at: 0, turn: 0 };
   const at = Number.parseInt(position.slice(0, timeWidth), 36);
   return { at, turn: Number.parseInt(position.slice(timeWidth + 1), 36) };
+}
+
+/** Call it when a deployment continues or gives up work of a key, because that is not recorded. */
+export function markHistoryGap({ keyHistories }: NodeState, store: SortedStore, name: string | undefined): void {
+  if (name === undefined || keyHistories?.get(spaceOf(name))?.trimmedAt === undefined) return;
+  const { from } = historyRange(name);
+  if (store.getUnlessDamaged(from) === undefined) store.put(from, "");
 }

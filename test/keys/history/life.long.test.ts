@@ -7,6 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { nodeInternals } from "#maceken/node/node.js";
 import { StoppedNode } from "#maceken/node/stopped-node.js";
 import { Folder } from "../../lib/harness.ts";
+import { programVersion } from "../../lib/program-version.ts";
 import { until } from "../../lib/until.ts";
 import { type OpenShop, openShop, shopWith } from "./shop.ts";
 
@@ -131,4 +132,29 @@ for (const sleeps of [false, true])
     });
     await run.reaches("orders/1", 'change status "cancelled"');
     assert.deepEqual((await run.lines("orders/1")).slice(-2), ["operator calls cancel", 'change status "cancelled"']);
+  });
+
+for (const sleeps of [false, true])
+  test(`a deployment that gives up work leaves a gap, ${sleeps ? "asleep" : "awake"}`, async () => {
+    const appOf = (version: number): any =>
+      programVersion(`
+        const { app, Service } = require("maceken");
+        class Order extends Service {
+          static messages = { remind: true, set: true, show: { readOnly: true } };
+          remind() { this.turn.schedule(this.ring${version}, "1 h"); }
+          ring${version}() {}
+          set() { this.isSet = true; }
+          show() {}
+        }
+        exports.default = app({ version: ${version}, missingMethods: "dead-letters" })
+          .keyed("orders/:id", Order, { history: "1 d" });
+      `);
+    const first = await openShop(appOf(1));
+    for (const id of ["1", "2"]) await first.order(id).set();
+    await first.order("1").remind();
+    if (sleeps) await putToSleep(first);
+    await first.node.stop();
+    const { order, read } = await openShop(appOf(2), { data: first.data });
+    await order("1").set();
+    assert.deepEqual([(await read("orders/1")).isWhole, (await read("orders/2")).isWhole], [false, true]);
   });
