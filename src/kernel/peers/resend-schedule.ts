@@ -17,9 +17,11 @@ import type { ChannelTable } from "../records/channel-table.ts";
 
 const minPauseMs = 1_000;
 const maxPauseMs = 300_000;
-const maxBatchSize = 100;
-/** While the callee refuses the message or is behind, a queue sends one call in this time. */
+/** The answers of other owners may wait in the channel behind those of one batch. */
+const maxBatchSize = 25;
+/** While the callee refuses the message or is behind, a queue sends one call in this time, and works for this share of the time. */
 const slowIntervalMs = 5;
+const slowDutyCycle = 0.1;
 /** The callee counts as behind when this many messages wait for it. */
 const maxOutboxLength = 1_000;
 /** How often a queue looks whether its last batch is done. */
@@ -42,6 +44,15 @@ interface Retry {
   dueAt: number;
 }
 
+interface Batch {
+  readonly at: number;
+  readonly size: number;
+  /** The last message of the node to itself that the batch has made. It is undefined until its turn. */
+  lastMessage: number | undefined;
+  /** For how long the batch was seen to be under way. */
+  busyMs: number;
+}
+
 /** The retries of the calls that have sent one message to one node. */
 class RetryQueue {
   /** Empty for messages of a service to itself. */
@@ -49,8 +60,7 @@ class RetryQueue {
   readonly paused = new DueHeap<Retry>((a, b) => a.dueAt < b.dueAt || (a.dueAt === b.dueAt && a.letter < b.letter));
   /** The retries whose pause is over, by owner. The owner that is served moves to the end. */
   readonly due = new Map<string, Queue<Retry>>();
-  /** `lastMessage` is the last message of the node to itself that the batch has made. It is undefined until its turn. */
-  lastBatch: { readonly at: number; readonly size: number; lastMessage: number | undefined } | undefined;
+  lastBatch: Batch | undefined;
   refusedAt = -Infinity;
   calleeStartedAt = -Infinity;
 
@@ -191,15 +201,19 @@ export class ResendSchedule {
     if (isAway) return now + minPauseMs;
     if (lastBatch === undefined) return now;
     const { at, size, lastMessage } = lastBatch;
-    if (lastMessage === undefined || state.local.has(lastMessage)) return now + pollMs;
+    if (lastMessage === undefined || state.local.has(lastMessage)) {
+      lastBatch.busyMs = now - at;
+      return now + pollMs;
+    }
     const isSlow = now - refusedAt < minPauseMs || (channel?.outbox.length ?? 0) > maxOutboxLength;
-    return at + (isSlow ? size * slowIntervalMs : pollMs);
+    if (!isSlow) return at + pollMs;
+    return at + Math.min(minPauseMs, Math.max(size * slowIntervalMs, lastBatch.busyMs / slowDutyCycle));
   }
 
   #sendBatch(queue: RetryQueue): void {
     const { state, clock, executor } = this.#ports;
     const retries = queue.takeBatch(clock.now);
-    const batch: RetryQueue["lastBatch"] = { at: clock.now, size: retries.length, lastMessage: undefined };
+    const batch: Batch = { at: clock.now, size: retries.length, lastMessage: undefined, busyMs: 0 };
     queue.lastBatch = batch;
     this.#forgetAcceptedTries();
     const run = (): void => {
