@@ -70,7 +70,7 @@ export function runnerOf(
     limits: defaultLimits,
     ledger: new RunLedger(),
     queue: { addEffectOutcome: consume },
-    turns: { runNow: ({ run }: { run(): void }) => run() },
+    turns: { recordFailure() {}, runNow: ({ run }: { run(): void }) => run() },
     executor: {},
     emit: (effect: KernelEffect) => emitted.push(effect),
     note: ({ message }: { message: string }) => notes.push(message),
