@@ -26,12 +26,13 @@ export class SearchTerm {
   readonly #bits: readonly number[];
   readonly #pattern: RegExp | undefined;
 
-  constructor(words: string, version: SearchVersion) {
+  /** `isDecimal` says that the zeros at the beginning of a number count if it follows another number. */
+  constructor(words: string, version: SearchVersion, isDecimal: boolean = false) {
     this.#words = words;
     this.#wordsAfterSpace = ` ${words}`;
     this.#isWhole = words.endsWith(" ");
     this.#bits = bitsOfTerm(words);
-    this.#pattern = version === 1 || words.length > maxPatternLength ? undefined : patternOf(words);
+    this.#pattern = version === 1 || words.length > maxPatternLength ? undefined : patternOf(words, isDecimal);
   }
 
   isIn(row: ScannedRow, signature: string | undefined): boolean {
@@ -71,7 +72,7 @@ export class SearchTerm {
  * Folded words have no character with a meaning in an expression. Only the last run has alternatives that can match the
  * same text, so the engine never backtracks far.
  */
-function patternOf(words: string): RegExp {
+function patternOf(words: string, isDecimal: boolean): RegExp {
   // A joint within a number, as in 1'000, must not turn the digits behind it into leading zeros.
   const joined = words.replace(/(?<=[1-9][\d']*)'(?=\d)/g, "");
   const runs = [...joined.matchAll(/([ ']?)(\d+|[^\d ']+)/g)];
@@ -83,7 +84,8 @@ function patternOf(words: string): RegExp {
     // The expression includes the character before the term, because a lookbehind makes it six times as slow.
     if (at === 0) source += isNumber ? "\\D" : "[ '\\d]";
     else source += isNumber === wasNumber && (isNumber || separator === " ") ? "[ ']" : "[ ']?";
-    source += isNumber ? patternOfNumber(run, !isWhole && at === runs.length - 1) : withOptionalJoints(run);
+    const ignoresZeros = isNumber && !(isDecimal && wasNumber);
+    source += ignoresZeros ? patternOfNumber(run, !isWhole && at === runs.length - 1) : withOptionalJoints(run);
     wasNumber = isNumber;
   }
   return new RegExp(isWhole ? `${source}(?=[ '])` : source, "g");

@@ -55,14 +55,20 @@ export function parseSearch(
 ): TextSearch | undefined {
   if (typed.length > maxSearchLength) throw searchTooLong();
   if (typed.trim() === "") return undefined;
-  const distinct = new Set<string>();
+  const distinct = new Map<string, boolean>();
   for (const match of typed.matchAll(version === 1 ? typedTerm : typedTermWithInches)) {
     const words = foldedWords(match[0], version);
-    if (words !== "") distinct.add(match.groups!["quoted"] === undefined ? words : `${words} `);
+    const term = match.groups!["quoted"] === undefined ? words : `${words} `;
+    if (words !== "") distinct.set(term, distinct.get(term) || hasDecimal(match[0]));
   }
   if (distinct.size > maxTerms) throw searchTooLong();
-  const terms = Array.from(distinct, (words) => new SearchTerm(words, version));
+  const terms = Array.from(distinct, ([words, isDecimal]) => new SearchTerm(words, version, isDecimal));
   return new TextSearch(list, terms, anyTerm);
+}
+
+/** Folding removes the decimal mark, so only the typed text shows it. Several points make a date, as in 5.1.2027. */
+function hasDecimal(typed: string): boolean {
+  return /\p{Nd}[.,\u066b]\p{Nd}/u.test(typed.normalize("NFKC").replace(/(?:\.\p{Nd}+){2,}/gu, ""));
 }
 
 function searchTooLong(): Rejection {

@@ -20,6 +20,7 @@ test("the spellings of a word find each other", () => {
     ["\u02bbohana", "'ohana", "ohana"],
     ["INV0042", "inv-42", "INV42", "inv/042"],
     ["2027-01-05", "2027/1/5"],
+    ["05.01.2027", "5.1.2027"],
     ["1'000", "1000"],
     ["1403", "۱۴۰۳", "١٤٠٣", "१४०३", "๑๔๐๓", "１４０３", "𝟙𝟜𝟘𝟛"],
     ["\u0639\u0644\u064a", "\u0639\u0644\u06cc", "\u0639\u0644\u0649"],
@@ -41,6 +42,9 @@ test("a text is found at each keystroke, by its pieces, and not by other numbers
   const cases: [text: string, found: string[], missed: string[]][] = [
     ["Conan O'Brien's", ["brien", "o brien", '"conan obrien"', '"o brien"'], ["rien", "conanobrien"]],
     ["INV0042 10kg", ["42", "0042", "004", "kg", '"10 kg"'], ["2", "420", "0004", '"4"']],
+    ["12.05", ["012.05", '"12,05"'], ["12.5", "12,5", '"12.5"', "12.005", "١٢٫٥", "１２．５", "12.5 12-5"]],
+    ["12.5", ['"12.5"'], ['"12.05"', "12.05", "12.0"]],
+    ["EUR1.234.567,05 1,012.05", [], ["eur1.234.567,5", "1,012.5", "1.12"]],
     ["1042 4200", ["42"], ["042", '"42"', "200"]],
     ["1\ufe0f\u20e3Onboarding \u2139\ufe0fHolidays #\u20e3Tags", ["onboarding", "holidays", "tags"], ["i"]],
     ['Pipe 1/2" to 3/4"', ['3/4" pipe 1/2"'], ["12"]],
