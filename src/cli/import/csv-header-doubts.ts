@@ -35,7 +35,8 @@ export function looksLikeRow(names: readonly string[], rows: readonly CsvRecord[
 }
 
 /** Whether the first of these rows has values. Years and months do not count, because they also name columns. */
-export function cannotBeHeader([first, ...others]: readonly CsvRecord[]): boolean {
+export function cannotBeHeader([first, ...below]: readonly CsvRecord[]): boolean {
+  const others = below.filter((row) => !repeatsHeader(row, first!));
   const isPeriod = (cell: string): boolean => /^(?:\d\d?[-/.])?(?:19|20)\d\d(?:[-/.]\d\d?)?$/.test(cell);
   return first!.cells.some((cell) => looksLikeValue(cell) && !isPeriod(cell)) || looksLikeRow(first!.cells, others);
 }

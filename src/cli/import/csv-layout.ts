@@ -5,7 +5,7 @@
 import { nearestName } from "../../base/near-names.ts";
 import { type CellOptions, decodeCell } from "./csv-cells.ts";
 import { cannotBeHeader, looksLikeValue, repeatsHeader } from "./csv-header-doubts.ts";
-import { type CsvRecord, csvRecords, isFilled, quoteRemedy, usesQuotes } from "./csv-records.ts";
+import { type CsvRecord, csvRecords, isFilled, quoteRemedy } from "./csv-records.ts";
 import type { SourceText } from "./source-text.ts";
 
 export interface CsvOptions extends CellOptions {
@@ -53,8 +53,6 @@ export const delimiterNames: Readonly<Record<string, string>> = {
 const columnsRemedy = "If the file has no header, name its columns with --columns a,b,c.";
 
 const maxTitleLines = 30;
-/** A sentence with more delimiters is unlikely to have exactly as many as the table below it. */
-const maxTitleCells = 4;
 const sampleRows = 200;
 const sampleLength = 256 * 1024;
 /** A first line such as `sep=;` tells Excel which delimiter the file uses. */
@@ -268,13 +266,6 @@ class Sample {
     return this.#options.skipsRepeatedHeaders ? rows.filter((row) => !repeatsHeader(row, header)) : rows;
   }
 
-  /** The parser takes quotes behind a space for ordinary characters. */
-  #nameIn(cell: string, delimiter: string): string {
-    const quoted = usesQuotes(delimiter, this.#options) ? /^ +"(.*)" *$/.exec(cell)?.[1] : undefined;
-    const name = quoted?.replaceAll('""', '"') ?? cell;
-    return (decodeCell(name, this.#options) ?? name).trim();
-  }
-
   /**
    * Some programs end only the header, or only the rows, with a delimiter. If the rows disagree, the majority decides,
    * so that a refusal names the odd row. `named`: the width of the header up to its last name.
@@ -291,7 +282,7 @@ class Sample {
     const [header, ...below] = this.#records(delimiter, line);
     if (header === undefined || header.fault !== undefined) return undefined;
     const rows = this.#fromFirstRow(this.#withoutRepeats(header, below));
-    const names = header.cells.map((cell) => this.#nameIn(cell, delimiter));
+    const names = header.cells.map((cell) => (decodeCell(cell, this.#options) ?? cell).trim());
     const named = names.findLastIndex(isFilled) + 1;
     const width = this.#widthOf(rows, names.length, named);
     // A row of one cell would fit under any delimiter.
@@ -360,8 +351,9 @@ function doubtAboutHeader({ header, names, rows, width, delimiter, hasTitle, has
   if (first === undefined) return undefined;
   const isSpaced = delimiter.length > 1 || hasSpaces;
   const isSetOff = first.line > header.line + 1 && second?.line === first.line + 1;
-  const isAboveRows =
-    !isSetOff && first.cells.length === width && (names.length > maxTitleCells || cannotBeHeader(rows));
+  // Quotes behind a space stay in the name, which hardly anybody means.
+  const hasQuotes = names.some((name) => name.startsWith('"'));
+  const isAboveRows = !isSetOff && first.cells.length === width && !hasQuotes && cannotBeHeader(rows);
   const mayBeTitle = isProse(header) && !isProse(first) && !isAboveRows;
   if (isSpaced ? hasTitle && names.length === 2 : mayBeTitle)
     return "it has a space behind each delimiter, like a sentence";
