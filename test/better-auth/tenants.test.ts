@@ -57,6 +57,8 @@ const product = app({ version: 1, defaults: "0.8", failure: "hold" })
 
 const reference = (model: string) => ({ type: "string", references: { model, field: "id" } }) as const;
 const schema = {
+  user: { fields: { banned: { type: "boolean" }, role: { type: "string" } } },
+  session: { fields: { impersonatedBy: { type: "string" } } },
   organization: { fields: {} },
   member: { fields: { organizationId: reference("organization"), userId: reference("user") } },
   invitation: { fields: { expiresAt: { type: "date" } } },
@@ -102,6 +104,47 @@ test("a crash or a refusal leaves each organisation with its tenant and its memb
   assert.deepEqual(system.deadLetters("product"), []);
 });
 
+test("a tenant stays if the right to delete it is lost before the commit, also behind another write", async (t) => {
+  const { system, db } = await start(t);
+  await insertUser(db, "ann");
+  const founding = insert(db, "organization", "acme");
+  for (let step = 0; step < 10; step++) await system.advance("1 min");
+  await founding;
+  await insert(db, "member", "ann", { organizationId: "acme", userId: "ann" });
+  const deletion = db.transaction(async (inner) => {
+    // An API key records its use before the route checks any right.
+    await inner.update({ model: "user", where: where({ id: "ann" }), update: { image: "used" } });
+    if ((await idsOf(inner, "member")).length === 0) throw new Error("no right");
+    await inner.delete({ model: "organization", where: where({ id: "acme" }) });
+    await db.delete({ model: "member", where: where({ id: "ann" }) });
+  });
+  await assert.rejects(deletion, /no right/);
+  await system.advance("5 min");
+  assert.deepEqual([await idsOf(db, "organization"), system.read("product/orgs")("acme")?.id], [["acme"], "acme"]);
+  assert.deepEqual(system.deadLetters("product"), []);
+});
+
+test("an impersonation ends with the password, role, session or account of its operator", async (t) => {
+  const { db } = await start(t);
+  await insertUser(db, "customer");
+  const changes: [id: string, model: string, update?: object][] = [
+    ["reset", "account", { password: "new" }],
+    ["banned", "user", { banned: true }],
+    ["demoted", "user", { role: "user" }],
+    ["renamed", "user", { name: "Ann" }],
+    ["deleted", "user"],
+    ["revoked", "session"],
+  ];
+  for (const [id, model, update] of changes) {
+    await insertUser(db, id, { role: "admin" });
+    if (model !== "user") await insert(db, model, id, { userId: id });
+    await insert(db, "session", `by ${id}`, { userId: "customer", impersonatedBy: id });
+    const record = { model, where: where({ id }) };
+    await (update ? db.update({ ...record, update }) : db.delete(record));
+  }
+  assert.deepEqual(await idsOf(db, "session"), ["by renamed"]);
+});
+
 test("only `expireUnused` deletes invitations and accounts, and never an account that has logged in", async (t) => {
   const { system, db, plain } = await start(t);
   await insertUser(plain, "older");
@@ -133,6 +176,20 @@ test("only with `revokeOnChange` does a new password end the sessions and tokens
   await db.update({ model: "account", where: where({ id: "ann" }), update: { password: "new" } });
   await plain.update({ model: "account", where: where({ id: "ben" }), update: { password: "new" } });
   for (const model of ["session", "verification"]) assert.deepEqual(await idsOf(db, model), ["ben"]);
+});
+
+test("a transaction can create a record again that it has deleted", async (t) => {
+  const { system, db } = await start(t);
+  const ids = ["gone", "kept"];
+  for (const id of ids) await insert(db, "verification", id, { value: "old" });
+  await db.transaction(async (inner) => {
+    await inner.deleteMany({ model: "verification", where: [] });
+    assert.equal(await inner.count({ model: "verification" }), 0);
+    for (const id of ids) await insert(inner, "verification", id, { value: "new" });
+    await inner.delete({ model: "verification", where: where({ id: "gone" }) });
+  });
+  const [gone, kept] = ids.map((id) => system.read("product/loginRows")("main", `verification:${id}`));
+  assert.deepEqual([gone, kept?.record["value"], await idsOf(db, "verification")], [undefined, "new", ["kept"]]);
 });
 
 test("an offset loads no skipped record", async (t) => {

@@ -47,12 +47,29 @@ before(async () => {
     `KEY"]!, { host: "127.0.0.1", port: ${stripePort}, protocol: "http", telemetry: false }`,
   );
   edit(project, "login.ts", "plugins: [", `betterAuth: { trustedOrigins: ["${issuer}"] }, plugins: [`);
+  addFurtherOptions(project);
   await site.takeOver({ OPERATORS: await operator.id(), STRIPE_KEY: "key", STRIPE_WEBHOOK_SECRET: "secret" });
 });
 after(async () => {
   for (const mock of mocks) mock.close();
   await site.stop();
 });
+
+/** Adds plugins that the recipe lacks, and a role of the program's own, with which admins cannot cancel invitations. */
+function addFurtherOptions(project: string): void {
+  const imports = `import { emailOTP, magicLink, phoneNumber } from "better-auth/plugins";
+    import { defaultAc, ownerAc } from "better-auth/plugins/organization/access";
+    const mailCode = async (to: string, code: string) =>
+      console.log("Mail to %s: http://localhost/?link=%s", to, code);`;
+  edit(project, "login.ts", "import { roles }", `${imports} import { roles }`);
+  const roles = 'roles: { admin: defaultAc.newRole({ ...ownerAc.statements, invitation: ["create"] }) },';
+  edit(project, "login.ts", "organization: {", `organization: { ${roles}`);
+  const options = `plugins: [
+      emailOTP({ sendVerificationOTP: ({ email, otp }) => mailCode(email, otp) }),
+      magicLink({ sendMagicLink: ({ email, token }) => mailCode(email, token) }),
+      phoneNumber({ sendOTP() {} }),`;
+  edit(project, "login.ts", "plugins: [", options);
+}
 
 /** All these requests are equal but for `headers`. */
 function add(org: string, headers: Record<string, string> = {}): Promise<number> {
@@ -127,6 +144,28 @@ test("an operator creates, promotes, demotes and deletes users, but not the last
   assert.equal((await operator.ok(`/api/orgs/${org}/members/${await operator.id()}/all`, [])).length, 1);
 });
 
+test("a role of the program replaces the built-in one", async () => {
+  const invitationId = await operator.invite(await operator.found(), nobody);
+  assert.equal(await operator.status("/auth/organization/cancel-invitation", { invitationId }), 403);
+});
+
+test("a phone number has ten guesses", async () => {
+  const guess = { phoneNumber: "+15550100", password };
+  const guesses = Array.from({ length: 11 }, () => nobody.status("/auth/sign-in/phone-number", guess));
+  assert.deepEqual((await Promise.all(guesses)).sort(), [...Array(10).fill(401), 429]);
+});
+
+test("the ban of an operator ends their impersonation", async () => {
+  const [deputy, customer] = [await site.user("deputy"), await site.user("customer")];
+  const [userId, org] = [await deputy.id(), await customer.found()];
+  await operator.ok("/auth/admin/set-role", { userId, role: "admin" });
+  const { headers } = await deputy.ask("/auth/admin/impersonate-user", { userId: await customer.id() });
+  deputy.cookie = /^.*session_token=[^;]+/m.exec(headers.getSetCookie().join("\n"))![0];
+  assert.equal(await add(org, { cookie: deputy.cookie }), 200);
+  await operator.ok("/auth/admin/ban-user", { userId });
+  assert.deepEqual(await Promise.all([deputy, customer].map(({ cookie }) => add(org, { cookie }))), [401, 200]);
+});
+
 async function startSso(user: Visitor, providerId: string): Promise<{ url: URL; cookie: string }> {
   const { body, headers } = await user.ask("/auth/sign-in/sso", { providerId, callbackURL: "/" });
   const cookies = headers.getSetCookie().map((each) => each.split(";")[0]);
@@ -172,6 +211,44 @@ test("a provider that has claimed an address loses the account to its owner", as
   await fay.ok("/auth/sign-up/finish", { token, name: "Fay", newPassword: password });
   for (const each of [claimant, await oidcUser("fay")]) assert.equal(await each.ok("/auth/get-session"), null);
   assert.equal((await fay.logIn()).status, 200);
+});
+
+const mailedCode = (owner: Visitor, route: string): Promise<string> =>
+  owner.mailedToken(() => owner.ok(`/auth/${route}`, { email: owner.email, type: "sign-in" }));
+/** Each of these confirms the address, and logs its owner in. */
+const confirmations: Record<string, (owner: Visitor, userId: string) => Promise<unknown>> = {
+  async reset(owner) {
+    const otp = await mailedCode(owner, "email-otp/request-password-reset");
+    await owner.ok("/auth/email-otp/reset-password", { email: owner.email, otp, password });
+    await owner.logIn();
+  },
+  async code(owner) {
+    const otp = await mailedCode(owner, "email-otp/send-verification-otp");
+    await owner.ok("/auth/sign-in/email-otp", { email: owner.email, otp });
+  },
+  link: async (owner) => owner.ask(`/auth/magic-link/verify?token=${await mailedCode(owner, "sign-in/magic-link")}`),
+  async operator(owner, userId) {
+    await operator.ok("/auth/admin/update-user", { userId, data: { emailVerified: true } });
+    await owner.ok("/auth/reset-password", { token: await owner.resetToken(), newPassword: password });
+    await owner.logIn();
+  },
+};
+for (const [way, confirm] of Object.entries(confirmations))
+  test(`a provider loses a claimed address at its first confirmation, by ${way}`, async () => {
+    const [claimant, owner] = [await oidcUser(`by-${way}`), new Visitor(site, `by-${way}`)];
+    const userId = await claimant.id();
+    await confirm(owner, userId);
+    for (const each of [claimant, await oidcUser(`by-${way}`)]) assert.equal(await each.ok("/auth/get-session"), null);
+    await operator.ok("/auth/admin/update-user", { userId, data: { emailVerified: true } });
+    assert.equal(await owner.id(), userId);
+  });
+
+test("a mailed code has three guesses", async () => {
+  const code = await mailedCode(nobody, "email-otp/send-verification-otp");
+  const statuses: number[] = [];
+  for (const otp of ["a", "b", "c", code])
+    statuses.push(await nobody.status("/auth/sign-in/email-otp", { email: nobody.email, otp }));
+  assert.deepEqual(statuses, [400, 400, 400, 403]);
 });
 
 test("a user logs in by SAML", async () => {

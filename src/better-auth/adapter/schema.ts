@@ -29,7 +29,12 @@ export function loginSchemaOf(helpers: AdapterHelpers, options: MaceKenAdapterOp
     invitations: namesOf(helpers, "invitation", ["email", "status"]),
     tokens: namesOf(helpers, "verification", ["identifier", "value"]),
     ...(options.revokeOnChange && {
-      revoking: { accounts: namesOf(helpers, "account", ["userId", "password"]), sessions },
+      revoking: {
+        accounts: namesOf(helpers, "account", ["userId", "password"]),
+        sessions,
+        impersonations: namesOf(helpers, "session", ["impersonatedBy"]),
+        operators: namesOf(helpers, "user", ["banned", "role"]),
+      },
     }),
     ...(options.expireUnused && {
       unused: {

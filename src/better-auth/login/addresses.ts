@@ -37,7 +37,7 @@ export function addressOptions(login: LoginContext): BetterAuthOptions {
         user.emailVerified
           ? login.mail({ kind: "confirmAddress", to: user.email, url })
           : mailSignUp(login, user.email),
-      // Better Auth calls this only for the first address of an account.
+      // This refuses /verify-email for a first address, and the routes of `emailOTP` that confirm or change one.
       beforeEmailVerification: () => Promise.reject(invalidLink(login)),
     },
     user: {
@@ -76,6 +76,29 @@ export function signUpRoutes(login: LoginContext): NonNullable<BetterAuthPlugin[
       return { status: true };
     }),
   };
+}
+
+/**
+ * If this call confirms an account to which its caller is not logged in, the earlier credentials of that account go. A
+ * database hook could not do that, because it does not get the user as they were before the update.
+ */
+export function revokeOnConfirmation(login: LoginContext, call: GenericEndpointContext): void {
+  const { body, context, headers, params, path } = call;
+  const records = context.internalAdapter;
+  const updateUser: typeof records.updateUser = async (id, fields) => {
+    const confirms = fields["emailVerified"] && !(await records.findUserById(id))?.emailVerified;
+    if (confirms && (await login.userWith(headers))?.id !== id) {
+      // The password that the caller has just set stays, and so does the provider that vouches for the address.
+      const provider = params?.["id"] ?? params?.["providerId"] ?? body?.provider;
+      const kept = path?.endsWith("/reset-password") ? "credential" : provider;
+      for (const account of await records.findAccounts(id))
+        if (account.providerId !== kept) await records.deleteAccount(account.id);
+      await records.deleteUserSessions(id);
+    }
+    return records.updateUser(id, fields);
+  };
+  // Each call has its own copy of the context.
+  context.internalAdapter = { ...records, updateUser };
 }
 
 async function mailSignUp(login: LoginContext, email: string): Promise<void> {
@@ -119,10 +142,6 @@ async function openAccount(
   if (typeof newPassword !== "string" || newPassword.length < min || newPassword.length > max)
     throw login.refusal(`A password has ${min} to ${max} characters.`);
   const hash = await password.hash(newPassword);
-  if (unconfirmed !== null) {
-    await records.deleteAccounts(unconfirmed.id);
-    await records.deleteUserSessions(unconfirmed.id);
-  }
   const fields = { email, name, emailVerified: true };
   const user = await (unconfirmed
     ? records.updateUser(unconfirmed.id, fields)

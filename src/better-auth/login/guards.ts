@@ -1,6 +1,6 @@
 /** The plugin of Better Auth that checks each call: its fields, its caller, and how often a password was guessed. */
 import type { BetterAuthOptions, BetterAuthPlugin, GenericEndpointContext } from "better-auth";
-import { signUpRoutes } from "./addresses.ts";
+import { revokeOnConfirmation, signUpRoutes } from "./addresses.ts";
 import { isBanned, type LoginContext } from "./context.ts";
 import { refuseLastAdmin } from "./organizations.ts";
 
@@ -29,6 +29,7 @@ export function guardPlugin(login: LoginContext): BetterAuthPlugin {
     await setShouldSkipSessionRefresh(true);
     if (!addedPaths.has(call.path)) checkFields(login, call);
     await checkCaller(login, call);
+    revokeOnConfirmation(login, call);
     const account = await guessedAccount(login, call);
     if (account !== undefined && !guessed.has(requestOf(call))) {
       if (!(await login.guessesOf(account).take()))
@@ -92,8 +93,8 @@ function hasPassword({ body, path }: { body?: GenericEndpointContext["body"]; pa
 async function guessedAccount(login: LoginContext, call: GenericEndpointContext): Promise<string | undefined> {
   const { body, context, headers, path } = call;
   if (!hasPassword(call)) return undefined;
-  // Routes like /sign-in/email and /sign-in/username are named after their field.
-  const field = /^\/sign-in\/(.+)/.exec(path)?.[1];
+  // Routes like /sign-in/email and /sign-in/phone-number are named after their field, which is in camel case.
+  const field = /^\/sign-in\/(.+)/.exec(path)?.[1]?.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
   if (field !== undefined) return typeof body[field] === "string" ? body[field] : undefined;
   return (context.session?.user ?? (await login.userWith(headers)))?.email;
 }

@@ -45,7 +45,7 @@ export interface TenantLoginOptions<
   readonly plugins?: Plugins | undefined;
   /** Further options of Better Auth. Values replace those of `tenantLogin`, but arrays and hooks are added to them. */
   readonly betterAuth?: Omit<BetterAuthOptions, "database" | "plugins"> | undefined;
-  /** Further options of the plugin `organization`, which are added in the same way. */
+  /** Further options of the plugin `organization`, which are added in the same way. A role is replaced whole. */
   readonly organization?: OrganizationOptions | undefined;
 }
 
@@ -83,6 +83,8 @@ export function mergeOptions<T>(base: T, added: T | undefined): T {
       return added(...args);
     }) as T;
   if (typeof base !== "object" || typeof added !== "object" || base === null || added === null) return added ?? base;
+  // A role is one value: its `authorize` is no hook, and has to answer synchronously.
+  if ("authorize" in added) return added;
   const merged = { ...base } as T;
   for (const name of Object.keys(added) as (keyof T)[])
     merged[name] = mergeOptions((base as T)[name], (added as T)[name]);

@@ -93,6 +93,9 @@ export interface LoginSchema {
   readonly revoking?: {
     readonly accounts: ModelNames<"userId" | "password"> | undefined;
     readonly sessions: ModelNames<"userId"> | undefined;
+    /** These two are set with the plugin `admin`. */
+    readonly impersonations: ModelNames<"impersonatedBy"> | undefined;
+    readonly operators: ModelNames<"banned" | "role"> | undefined;
   };
   /** Set by the option `expireUnused`. */
   readonly unused?: {

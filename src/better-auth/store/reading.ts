@@ -35,7 +35,9 @@ export function loginRow(realm: string, model: string, id: RecordId): Direct<Log
 export function loadRecord(realm: string, model: string, id: RecordId): LoginRecord | undefined {
   if (String(id).length > maxRecordIdLength) return undefined;
   try {
-    return loginRow(realm, model, id).get();
+    const record = loginRow(realm, model, id).get();
+    // Within a turn, `RecordWriter` may leave the key of a deleted record empty.
+    return "id" in record ? record : undefined;
   } catch (error) {
     if (isRejection(error, "MK_NO_SUCH_KEY")) return undefined;
     throw error;

@@ -30,6 +30,9 @@ export class RecordWriter {
   readonly #realm: string;
   readonly #schema: LoginSchema;
   #bulkRecords = 0;
+  /** A turn cannot create a key that it has erased. So keys with these IDs are emptied, and erased only at its end. */
+  #createdIds = new Set<string>();
+  readonly #emptied = new Map<string, [model: string, id: LoginRecord["id"]]>();
 
   constructor(owner: RecordOwner, schema: LoginSchema) {
     this.#owner = owner;
@@ -39,10 +42,13 @@ export class RecordWriter {
 
   /** Returns the result of the last step. See `LoginBatch` for `expected`. */
   applyAll(steps: readonly LoginStep[], expected: readonly string[]): LoginResult {
+    this.#createdIds = new Set(steps.filter(({ action }) => action === "create").map(({ set }) => String(set?.["id"])));
     try {
       const results = steps.map((step, at) =>
         at < expected.length ? this.#replay(step, expected[at]!) : this.#apply(step),
       );
+      for (const key of this.#emptied.values())
+        if (loadRecord(this.#realm, ...key) === undefined) loginRow(this.#realm, ...key).remove();
       return results.at(-1)!;
     } catch (error) {
       // Otherwise the node would try the batch again, and keep its password hashes in a dead letter.
@@ -143,7 +149,10 @@ export class RecordWriter {
     // The cascade of an earlier record on the same page may have reached this one.
     const before = loadRecord(this.#realm, model, id);
     if (before === undefined) return;
-    loginRow(this.#realm, model, id).remove();
+    if (this.#createdIds.has(String(id))) {
+      loginRow(this.#realm, model, id).put(model, {} as LoginRecord, null);
+      this.#emptied.set(`${model}:${id}`, [model, id]);
+    } else loginRow(this.#realm, model, id).remove();
     for (const key of this.#schema.foreignKeys) if (key.parent === model) this.#cascade(key, before[key.parentField]);
     this.#afterChange({ model, before });
   }

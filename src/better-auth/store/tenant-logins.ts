@@ -3,8 +3,8 @@
  * the store can include, so its creation and deletion are sagas. Calls can be suspended in the async methods while a
  * user upgrades MaceKen, so these must keep their names and their text.
  */
-import { MaceKenError } from "maceken";
-import { isReadStep } from "../steps/steps.ts";
+import { isRejection, MaceKenError } from "maceken";
+import { trialCode } from "../steps/steps.ts";
 import type { LoginBatch, LoginChange, LoginRecord, LoginResult, LoginSchema, LoginStep } from "../steps/steps.ts";
 import { Logins } from "./logins.ts";
 import { indexedRecords, loadRecord } from "./reading.ts";
@@ -78,11 +78,12 @@ export abstract class TenantLogins extends Logins {
     const { steps, isTrial } = batch;
     const removal = steps.find(({ action, model }) => action === "remove" && model === "organization");
     if (isTrial || removal === undefined) return super.write(batch);
-    // The first reads have checked the user's right. A conflict must show now, because closing cannot be undone.
-    const firstWrite = steps.findIndex((step) => !isReadStep(step));
-    void super.write({ ...batch, steps: steps.slice(0, firstWrite) });
     const ids = indexedRecords(this.realm, removal.model, removal.where, removal.limit).map(({ id }) => String(id));
-    return this.closeTenants(ids, steps.slice(firstWrite));
+    return this.closeTenants(ids, batch);
+  }
+
+  private tryBatch(batch: LoginBatch): void {
+    void super.write({ ...batch, isTrial: true });
   }
 
   private async createTenant(id: LoginRecord["id"]): Promise<void> {
@@ -96,9 +97,15 @@ export abstract class TenantLogins extends Logins {
     await this.#copyAll("organizationId", id);
   }
 
-  private async closeTenants(ids: readonly string[], steps: readonly LoginStep[]): Promise<LoginResult> {
+  private async closeTenants(ids: readonly string[], batch: LoginBatch): Promise<LoginResult> {
+    // Any step may have checked the user's right. A conflict must show now, because closing cannot be undone.
+    try {
+      await this.turn.send(this.tryBatch, batch);
+    } catch (error) {
+      if (!isRejection(error, trialCode)) throw error;
+    }
     await this.awaitUnlessGone(ids.map((id) => this.tenant(id).close()));
-    return await this.#apply(steps);
+    return await this.#apply(batch.steps);
   }
 
   private async awaitUnlessGone(replies: readonly (PromiseLike<unknown> | undefined)[]): Promise<void> {
