@@ -28,6 +28,7 @@ import {
   type RecordHead,
   RecordNames,
 } from "./records/record.ts";
+import { countForOperator } from "../turn/work/letter-view.ts";
 
 export type { LastUses, RecordHead };
 
@@ -349,7 +350,7 @@ export class KernelLoader {
     check.compare(outdated);
     this.#onState?.(kernel.state);
     const work = check.requireFit(outdated, indexes?.survey);
-    const { size: letters } = kernel.state.dead;
+    const letters = countForOperator(kernel.state);
     if (letters > 0)
       kernel.note({
         level: "warn",

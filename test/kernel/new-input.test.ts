@@ -22,7 +22,7 @@ const named = {
   "kernel/kernel-core.ts": ["#take"],
   "kernel/operations.ts": ["operationTurn"],
   "kernel/start/poison-inputs.ts": ["nameOf"],
-  "kernel/waiting/retry-lanes.ts": ["#isPending", "groupOf"],
+  "kernel/waiting/retry-lanes.ts": ["#isPending", "queueKeyOf"],
   "kernel/waiting/turn-queue.ts": ["#laneOf"],
   "executor/input-runner.ts": ["run"],
   "turn/running/consume.ts": ["consume"],

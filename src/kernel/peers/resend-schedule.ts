@@ -10,6 +10,7 @@ import { splitHandler, topOfName } from "../../base/service-key.ts";
 import { type OperatedState, retryDeadLetter } from "../../executor/operator-turns.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
+import { countRefusedCalls } from "../../turn/state/dead-letters.ts";
 import { mismatchOf, nameOfLetter } from "../../turn/state/letter-inputs.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { isRetriedByNode } from "../../turn/work/letter-view.ts";
@@ -114,6 +115,7 @@ export class ResendSchedule {
 
   /** Call it after the first turn of a process. */
   begin(): void {
+    if (countRefusedCalls(this.#ports.state) === 0) return;
     for (const letter of this.#ports.state.dead.keys()) this.add(letter);
     this.calleeStarted(undefined);
   }

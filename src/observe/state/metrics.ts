@@ -14,7 +14,7 @@ import { dueTimersOf, inputFigures, type QueueFigures, queueFigures } from "./ba
 import { causeTexts, type PartView } from "./missing-parts.ts";
 import { awakeReasonTexts, type SleepFigures } from "../format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "./sleep-figures.ts";
-import { separateShares } from "../../turn/state/letter-inputs.ts";
+import { countRefusedCalls } from "../../turn/state/dead-letters.ts";
 
 /** Answers to requests over HTTP, by their status: below 400, below 500, 503, and the others. */
 export type AnswerCounts = Record<"ok" | "refused" | "unavailable" | "failed", number>;
@@ -172,7 +172,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   gauge(
     "refused_calls",
     "The dead letters of calls that are held because their message does not fit its receiver.",
-    kernel.hasState ? (kernel.state.refused?.get(separateShares.heldCalls)?.letters ?? 0) : 0,
+    kernel.hasState ? countRefusedCalls(kernel.state) : 0,
   );
   gauge(
     "suspended_calls",

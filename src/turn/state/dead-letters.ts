@@ -48,6 +48,11 @@ export function hasRoomForLetter(
   return hasShare(dead, letterBytes, limit, service, (letter) => [ownerOf(letter), letter.bytes ?? 0]);
 }
 
+/** The number of letters of calls that are held because of a mismatch. */
+export function countRefusedCalls({ refused }: LetterTable): number {
+  return refused?.get(separateShares.heldCalls)?.letters ?? 0;
+}
+
 function separateShareOf({ input }: Letter): string | undefined {
   const share = "refused" in input ? input.refused?.share : undefined;
   return share === separateShares.oneWay || share === separateShares.heldCalls ? share : undefined;

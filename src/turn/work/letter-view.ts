@@ -15,6 +15,7 @@ import { mismatchOf, readLetter, unawaited, type UndeliveredMessage } from "../s
 import type { DeadLetter, EffectState, NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 import { interestIn, isAwaited } from "../state/wanted-answers.ts";
+import { countRefusedCalls } from "../state/dead-letters.ts";
 
 /** What people are shown of a letter's input, whatever its shape. A field is undefined where the letter does not have it. */
 export interface LetterSummary {
@@ -106,6 +107,12 @@ export function isHeldLetter(letter: DeadLetter): boolean {
 /** Whether the node retries the letter by itself. */
 export function isRetriedByNode({ restoredAt = -1 }: Pick<NodeState, "restoredAt">, letter: DeadLetter): boolean {
   return mismatchOf(letter)?.needsOperator === false && letter.at > restoredAt;
+}
+
+/** The number of letters that the node does not retry by itself. */
+export function countForOperator(state: NodeState): number {
+  if (countRefusedCalls(state) === 0) return state.dead.size;
+  return [...state.dead.values()].filter((letter) => !isRetriedByNode(state, letter)).length;
 }
 
 /** The promise that a held call waits for, or has waited for until it was cancelled; undefined for any other letter. */
