@@ -20,8 +20,8 @@ const site = new Site(productProject(root), (await freePorts(1))[0]!);
 after(() => site.stop());
 let operator: Visitor;
 
-/** Ann and Ben are the admins of an organisation, and Ann has invited Cy. */
-async function newScene(name: string) {
+/** Ann and Ben are the admins of an organisation, and Ann has invited Cy. She is also logged in on a laptop. */
+async function newScene(name: string, routes: readonly string[]) {
   const [ann, ben, cy] = await Promise.all([site.user(`a${name}`), site.user(`b${name}`), site.user(`c${name}`)]);
   const { id: organizationId, members } = await ann.ok("/auth/organization/create", { name, slug: name });
   const { id: memberId, userId } = members[0];
@@ -30,14 +30,29 @@ async function newScene(name: string) {
   // This lets the server remember the login.
   await ann.ok(`/api/orgs/${organizationId}/items`, ["free"], oneClient);
   const device = new Visitor(site, `a${name}`);
-  return { ann, ben, cy, device, cookie: ann.cookie, organizationId, memberId, userId, invitationId, token };
+  const laptop = new Visitor(site, `a${name}`);
+  assert.equal((await laptop.logIn()).status, 200);
+  // Dee has no account yet, and `moved` is Ann at her next address.
+  const [dee, moved] = [new Visitor(site, `d${name}`), new Visitor(site, `m${name}`)];
+  const signUpToken =
+    routes.includes("sign-up/finish") && (await dee.mailedToken(() => ann.invite(organizationId, dee)));
+  const moveToken = routes.includes("verify-email") && (await startMove(ann, moved));
+  const visitors = { ann, ben, cy, dee, device, laptop, moved };
+  const signUp = { token: signUpToken, name, newPassword: password };
+  return { ...visitors, cookie: ann.cookie, organizationId, memberId, userId, invitationId, token, signUp, moveToken };
 }
 type Scene = Awaited<ReturnType<typeof newScene>>;
 
-/** The first four are Ann's. */
-type Credential = "password" | "session" | "link" | "role" | "ben's role" | "invitation";
+/** Returns the token that completes the change of address. */
+async function startMove(user: Visitor, { email: newEmail }: Visitor): Promise<string> {
+  const consent = await site.mailedLink(user.email, newEmail, () => user.ok("/auth/change-email", { newEmail }));
+  return new URL(await site.mailedLink(newEmail, "Confirm", () => user.ask(consent))).searchParams.get("token")!;
+}
+
+type AnnsCredential = "address" | "password" | "session" | "laptop" | "link" | "role";
+type Credential = AnnsCredential | "ben's role" | "invitation" | "dee's link";
 interface Act {
-  readonly by: "ann" | "ben" | "cy" | "device" | "operator";
+  readonly by: "ann" | "ben" | "cy" | "dee" | "device" | "laptop" | "operator";
   readonly route: string;
   readonly needs: readonly Credential[];
   readonly revokes: readonly Credential[];
@@ -45,7 +60,7 @@ interface Act {
 }
 
 const oneClient = { "x-forwarded-for": "198.51.100.1" };
-const logins = ["password", "session", "link"] as const;
+const logins = ["password", "session", "laptop", "link"] as const;
 const act = (
   by: Act["by"],
   route: string,
@@ -54,10 +69,14 @@ const act = (
   fields: Act["fields"] = () => ({}),
 ): Act => ({ by, route, needs, revokes, fields });
 const acts: readonly Act[] = [
-  act("device", "sign-in/email", ["password"], [], ({ ann }) => ({ email: ann.email, password })),
+  act("device", "sign-in/email", ["address", "password"], [], ({ ann }) => ({ email: ann.email, password })),
   act("device", "reset-password", ["link"], logins, ({ token }) => ({ token })),
   act("ann", "change-password", ["session", "password"], logins, () => ({ currentPassword: password })),
-  act("ann", "revoke-sessions", ["session"], ["session"]),
+  act("ann", "revoke-sessions", ["session"], ["session", "laptop"]),
+  act("laptop", "revoke-other-sessions", ["laptop"], ["session"]),
+  act("ann", "sign-out", [], ["session"]),
+  act("ann", "verify-email", ["session", "address"], ["address", "link"]),
+  act("dee", "sign-up/finish", ["dee's link", "role"], ["dee's link"], ({ signUp }) => signUp),
   act("ann", "update-user", ["session"], [], () => ({ name: crypto.randomUUID() })),
   act("ann", "delete-user", ["session", "password"], [...logins, "role"], () => ({ password })),
   act("ann", "organization/create", ["session"], [], () => ({ name: "More", slug: crypto.randomUUID() })),
@@ -70,20 +89,23 @@ const acts: readonly Act[] = [
   act("ben", "organization/update-member-role", ["ben's role"], ["role"], () => ({ role: "member" })),
   act("ben", "organization/leave", ["ben's role"], ["ben's role"]),
   act("cy", "organization/accept-invitation", ["invitation"], ["invitation"]),
+  act("cy", "organization/reject-invitation", ["invitation"], ["invitation"]),
   act("operator", "admin/set-user-password", [], logins),
-  act("operator", "admin/ban-user", [], ["password", "session"]),
+  act("operator", "admin/ban-user", [], ["password", "session", "laptop"]),
   act("operator", "admin/remove-user", [], [...logins, "role"]),
 ];
 
 /** Returns the status, or 0 if the answer was lost. */
 function perform(scene: Scene, { by, route, fields }: Act): Promise<number> {
   const { organizationId, memberId, userId, invitationId, cookie } = scene;
+  if (route === "verify-email")
+    return scene.ann.status(`/auth/${route}?token=${scene.moveToken}`, undefined, { cookie }).catch(() => 0);
   const body = { organizationId, memberId, userId, invitationId, newPassword: crypto.randomUUID(), ...fields?.(scene) };
   return { ...scene, operator }[by].status(`/auth/${route}`, body, by === "ann" ? { cookie } : {}).catch(() => 0);
 }
 
 async function judgeCredentials(scene: Scene, pair: readonly Act[], statuses: readonly number[]): Promise<void> {
-  const { ann, ben, cy, device, cookie, organizationId, invitationId, token } = scene;
+  const { ann, ben, cy, dee, device, laptop, moved, cookie, organizationId, invitationId, token } = scene;
   const what = `${pair.map(({ route }) => route).join(" and ")}: ${statuses}`;
   assert.ok(
     statuses.every((status) => status < 500),
@@ -96,7 +118,10 @@ async function judgeCredentials(scene: Scene, pair: readonly Act[], statuses: re
 
   const org = `/api/orgs/${organizationId}`;
   const uses: Record<Credential, () => Promise<number>> = {
-    password: async () => (await ann.logIn()).status,
+    address: async () => (await ann.logIn()).status,
+    password: async () => (scene.moveToken && (await moved.logIn()).status === 200 ? 200 : uses.address()),
+    laptop: () => laptop.status("/auth/list-sessions"),
+    "dee's link": () => dee.status("/auth/sign-up/finish", scene.signUp),
     session: () => ann.status(`${org}/items`, ["free"], { cookie, ...oneClient }),
     link: () => ann.status("/auth/reset-password", { token, newPassword: password }),
     role: () => ann.status(`${org}/add`, ["Saw"]),
@@ -107,7 +132,7 @@ async function judgeCredentials(scene: Scene, pair: readonly Act[], statuses: re
     assert.match(String(await uses[revoked]()), /40[013]/, `${revoked} after ${what}`);
   // This also holds if the answer was lost.
   if ((await uses.password()) === 200) return;
-  for (const old of [cookie, device.cookie])
+  for (const old of [cookie, device.cookie, laptop.cookie])
     assert.equal(await ann.ok("/auth/get-session", undefined, { cookie: old }), null, what);
 }
 
@@ -174,7 +199,8 @@ test("no race and no kill revives a credential, or separates an organisation fro
   let lost = 0;
   for (let round = 0; queue.length > 0; round++) {
     const batch = queue.splice(0, 10);
-    const scenes = await Promise.all(batch.map((_, at) => newScene(`${round}-${at}`)));
+    const routes = batch.map((pair) => pair.map(({ route }) => route));
+    const scenes = await Promise.all(routes.map((pair, at) => newScene(`${round}-${at}`, pair)));
     const kills = round % 2 === 1;
     let answersBeforeKill = 1 + (numbers.pop()! % batch.length);
     const race = async (scene: Scene, each: Act): Promise<number> => {
