@@ -1,7 +1,7 @@
 /** The changes and the bounded values that a history stores. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fc } from "../../lib/fast-check.ts";
+import fc from "../../lib/fast-check.ts";
 import { LoginRow, Logins } from "#maceken/better-auth/better-auth.js";
 import { Kinds } from "#maceken/service/kinds.js";
 import { FieldSnapshot } from "#maceken/turn/history/field-snapshot.js";
