@@ -50,7 +50,7 @@ const [closedPort] = await freePorts(1);
 let mails = 0;
 const shop = appOf({ counter: FaultyCounter, clerk: EffectUser }).outside({
   // One in four needs a second try.
-  mail: effect(() => assert.ok(mails++ % 5 > 0), { retryDelayMs: 1 }),
+  mail: effect(() => assert.ok(mails++ % 5 > 0, "no mail"), { retryDelayMs: 1 }),
   decline: effect(() => Promise.reject(new Rejection("the card is declined"))),
   broken: effect(() => assert.fail("the password is wrong"), { tries: 1 }),
   book: transaction(new pg.Pool({ host: "127.0.0.1", port: closedPort! }), () => {}),
