@@ -1,9 +1,9 @@
 /**
  * The encoded arguments that a reply keeps while its message may have to be sent again (work/resending.ts).
  *
- * They are a text with a character for each byte, because a typed array in the heap makes a message 30 % slower. Once the reply
- * is awaited, they are the `value` of its pending promise. The answer then replaces them without a write to the reply, which
- * saves another 4 % (bench/programs/kept-messages.ts).
+ * They are a text with a character for each byte, because a typed array in the heap makes a message 30 % slower
+ * (bench/programs/kept-messages.ts). Once the reply is awaited, they are the `value` of its pending promise. So they
+ * stay through all tries, and go when anything settles that promise, also in an older release.
  */
 import { pending } from "../../async/durable-promise.ts";
 import { touch } from "../../heap/changes/barrier.ts";
