@@ -97,6 +97,7 @@ function copyFiles(here, folder, framework) {
   // npm leaves files called .gitignore out of packages.
   renameSync(join(folder, "gitignore"), join(folder, ".gitignore"));
   copy("page/steady.js", "public/steady.js");
+  if (framework === "product") appendFileSync(join(folder, ".gitignore"), "build/\n");
   if (otherApps.includes(framework)) return appendFileSync(join(folder, ".gitignore"), ".env\n");
   if (framework === "next") {
     appendFileSync(join(folder, ".gitignore"), ".next/\nnext-env.d.ts\n*.tsbuildinfo\n");

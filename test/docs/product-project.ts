@@ -16,13 +16,18 @@ export const productPackages: readonly string[] = [
   "zod",
 ];
 
-/** Returns the project's folder, which is below `root`. */
+/** Returns the project's folder, which is below `root`. Its page is built. */
 export function productProject(root: string): string {
   installedProject(root, packInto(root), productPackages);
   const command = ["node_modules/maceken/bin/maceken.js", "new", "lending", "--with", "product"];
   execFileSync(process.execPath, command, { cwd: root });
   renameSync(join(root, "node_modules"), join(root, "lending/node_modules"));
+  buildPage(join(root, "lending"));
   return join(root, "lending");
+}
+
+export function buildPage(project: string): void {
+  execFileSync("npm", ["run", "build"], { cwd: project, env: userEnvironment });
 }
 
 /** Replaces a text that the file has exactly once. */

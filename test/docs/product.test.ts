@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync, type SpawnSyncReturns } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { writeFiles } from "../lib/consumer-project.ts";
@@ -67,6 +67,7 @@ test("its code is that of a new project, which compiles and passes its tests", (
   addPayments(project);
   writeFiles(project, { "app.test.ts": read("app.test.ts") + invoiceTest });
   run("node_modules/typescript/bin/tsc");
+  rmSync(join(project, "build"), { recursive: true });
   assert.match(run("run-tests.js"), /pass 3\n/);
 });
 

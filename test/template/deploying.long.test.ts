@@ -3,16 +3,16 @@
  * Method: a new project's real server, and a bank that loses answers.
  */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, renameSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { addPayments, edit, productProject } from "../docs/product-project.ts";
+import { addPayments, buildPage, edit, productProject } from "../docs/product-project.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { until } from "../lib/until.ts";
-import { maceken, Site, type Visitor } from "./site.ts";
+import { maceken, serverCommand, Site, type Visitor } from "./site.ts";
 
 const root = temporaryDirectory("product");
 const project = productProject(root);
@@ -36,6 +36,27 @@ after(async () => {
 test("the checker's generated calls find no violation", async () => {
   const { stdout, stderr } = await site.run([maceken, "check", "app.ts"]).ended;
   assert.match(stdout, /no violation found/, stdout + stderr);
+});
+
+test("a missing or outdated page is refused while the old process serves, and a start needs no esbuild", async () => {
+  const script = async (): Promise<string> => (await fetch(`${site.localUrl}/page.js`)).text();
+  async function assertRefused(reason: RegExp): Promise<void> {
+    const { code, stderr } = await site.run(serverCommand).ended;
+    assert.equal(code, 2);
+    assert.match(stderr, reason);
+    assert.match(stderr, /npm run build/);
+    assert.match(await script(), /Forgot your password/);
+  }
+  assert.match(readFileSync(join(project, ".gitignore"), "utf8"), /^build\/$/m);
+  edit(project, "account.tsx", "Forgot your", "Lost your");
+  await assertRefused(/^account.tsx has been changed/);
+  removeDirectory(join(project, "build"));
+  await assertRefused(/has not been built/);
+  buildPage(project);
+  const esbuild = join(project, "node_modules/esbuild");
+  renameSync(esbuild, `${esbuild}-away`);
+  await site.takeOver().finally(() => renameSync(`${esbuild}-away`, esbuild));
+  assert.match(await script(), /Lost your password/);
 });
 
 /** The snippets in the page's sentences, as a second version of `Org`. */

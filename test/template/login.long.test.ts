@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { edit, followSection, productProject } from "../docs/product-project.ts";
+import { buildPage, edit, followSection, productProject } from "../docs/product-project.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { type Answer, maceken, password, serverCommand, Site, Visitor } from "./site.ts";
@@ -392,6 +392,7 @@ test("a product can add shared data and a role, and raise the cost of its hashes
   );
   for (const heading of ["A further role", "A costlier hash"])
     followSection(project, "docs/recipes/product-login.md", heading);
+  buildPage(project);
   await site.succeed(["node_modules/typescript/bin/tsc"]);
   await site.takeOver();
   assert.equal(await ann.ok("/api/rates/get", []), 7);

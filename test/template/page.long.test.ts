@@ -8,7 +8,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { edit, followSection, productProject } from "../docs/product-project.ts";
+import { buildPage, edit, followSection, productProject } from "../docs/product-project.ts";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
@@ -50,7 +50,11 @@ for (const mode of ["nginx", "dev"]) {
     let pictures = 0;
 
     async function start(): Promise<void> {
-      if (mode === "nginx") return site.start();
+      if (mode === "nginx") {
+        buildPage(site.project);
+        return site.start();
+      }
+      removeDirectory(join(site.project, "build"));
       site.server = site.run(["dev.js", "--restart", ...serverCommand], {
         SITE_URL: undefined,
         LOGIN_SECRET: undefined,

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import "./build.ts";
 
 const data = mkdtempSync(join(tmpdir(), "product-"));
 const origin = "https://localhost";

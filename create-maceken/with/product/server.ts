@@ -2,9 +2,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { parseArgs } from "node:util";
-import { build } from "esbuild";
 import { startNode } from "maceken";
 import product from "./app.ts";
+import { readBuiltPage } from "./built-page.ts";
 import { createLogin, type ProductNode } from "./login.ts";
 
 if (existsSync(".env")) process.loadEnvFile();
@@ -24,14 +24,15 @@ if (!/^https?:\/\//.test(siteUrl) || secret.length < 32) {
   console.error("Set SITE_URL to your site's URL, and LOGIN_SECRET to at least 32 random characters. README.md explains both.");
   process.exit(2);
 }
+if (isDevelopment) await import("./build.ts");
+const script = readBuiltPage();
 export const login = await createLogin(() => node, siteUrl, secret);
 
-const { outputFiles: [script] } = await build({ entryPoints: ["page.tsx"], bundle: true, minify: true, write: false });
 const files = new Map([
   ["/", { type: "text/html", read: () => readFileSync("public/index.html") }],
   ["/page.css", { type: "text/css", read: () => readFileSync("public/page.css") }],
   ["/steady.js", { type: "text/javascript", read: () => readFileSync("public/steady.js") }],
-  ["/page.js", { type: "text/javascript", read: () => script!.contents, etag: `"${script!.hash}"` }],
+  ["/page.js", { type: "text/javascript", read: () => script.contents, etag: script.etag }],
 ]);
 
 // The node opens the port, so that the next version can take over without a failed request.
