@@ -1,5 +1,5 @@
 /**
- * Takes the pictures of the demo that the README and the site's front page show. It starts `npm run dev` with empty data,
+ * Takes the pictures of the demo that the site's front page shows. It starts `npm run dev` with empty data,
  * places orders in Chromium, and presses the button that kills the stock's process.
  */
 import { spawn } from "node:child_process";

@@ -6,7 +6,7 @@
  */
 export const quick = {
   name: "quick",
-  about: "chosen tests of every room, in about 90 seconds on two cores",
+  about: "chosen tests of every room, in about two minutes on two cores",
   /** Of processor time. */
   budgetSeconds: 180,
   files: {

@@ -8,13 +8,13 @@ export const repository = resolve(fileURLToPath(new URL("..", import.meta.url)))
 
 /** Of the paths that a file begins with, the longest decides. */
 const sections = {
-  Start: ["README.md", "docs/", "docs/guide/when-to-use.md", "CHANGELOG.md"],
+  Start: ["README.md", "docs/", "docs/guide/when-to-use.md", "SECURITY.md", "CHANGELOG.md"],
   Tutorial: ["docs/learn/"],
   Guide: ["docs/guide/"],
   Recipes: ["docs/recipes/"],
   Operate: [
     ...["running", "deploying", "upgrades", "older-programs"],
-    ...["data", "overload", "replicated-log", "parts", "troubleshooting"],
+    ...["data", "overload", "replicated-log", "parts", "histories", "troubleshooting"],
   ].map((page) => `docs/guide/${page}.md`),
   Reference: ["docs/reference/", "docs/settings.md"],
   "Error codes": ["docs/errors/"],

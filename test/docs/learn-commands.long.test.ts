@@ -3,7 +3,6 @@
  * typed into a shell, in a new project with the packed package; only ports are others, and the minute for which a seat is held is shorter.
  */
 import assert from "node:assert/strict";
-import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -13,10 +12,10 @@ import { Browser, findBrowser } from "../lib/browser.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
+import { closeTerminals, commandLines, has, openTerminal, runCommand, type Terminal } from "./terminals.ts";
 
 const patienceMs = 60_000;
 const project = scratchDirectory("learn");
-const { NODE_TEST_CONTEXT: _, ...env } = process.env;
 
 /** The ports that the pages name, and those that are free here. */
 const ports = new Map(["2525", "7101", "7102", "8080", "8081", "9090"].map((port) => [port, port]));
@@ -24,12 +23,6 @@ const withPorts = (text: string): string => text.replace(/\b\d{4}\b/g, (number) 
 /** Chapter 4 waits until a seat is free again. */
 const withoutMinute = (text: string): string => text.replaceAll("1 min", "10 s");
 
-/** A command that goes on until somebody presses Ctrl-C. */
-interface Terminal {
-  readonly process: ChildProcess;
-  readonly ended: Promise<void>;
-  said: string;
-}
 const terminals = new Set<Terminal>();
 
 before(async () => {
@@ -44,54 +37,19 @@ before(async () => {
     writeFileSync(join(chapters, name), name.startsWith("4-time") ? withoutMinute(text) : text);
   }
 });
-after(async () => {
-  // Also those that a page has frozen, if its test failed.
-  for (const { process: shell, ended } of terminals) {
-    if (shell.exitCode === null) process.kill(-shell.pid!, "SIGKILL");
-    await ended;
-  }
-});
+// This also ends processes that a page has frozen, if its test failed.
+after(() => closeTerminals(terminals, "SIGKILL"));
 
-/** Ctrl-C goes to all processes of a terminal, which are a group. */
-async function pressCtrlC(): Promise<void> {
-  for (const { process: shell, ended } of terminals) {
-    if (shell.exitCode === null) process.kill(-shell.pid!, "SIGINT");
-    await ended;
-  }
-  terminals.clear();
-}
+const pressCtrlC = (): Promise<void> => closeTerminals(terminals, "SIGINT");
 
 async function until(holds: () => boolean | Promise<boolean>, what: () => string): Promise<void> {
   for (const end = performance.now() + patienceMs; !(await holds()); await delay(50))
     assert.ok(performance.now() < end, `${what()}\n${[...terminals].map(({ said }) => said).join("\n")}`);
 }
 
-/** Whether an output has this text, in which `…` stands for anything. */
-function has(output: string, expected: string): boolean {
-  let at = 0;
-  for (const part of expected.split("…").map((each) => each.trim())) {
-    at = output.indexOf(part, at);
-    if (at < 0) return false;
-    at += part.length;
-  }
-  return true;
-}
-
 async function open(command: string, expected: string): Promise<void> {
-  const shell = spawn("bash", ["-c", `exec ${command}`], {
-    cwd: project,
-    env,
-    stdio: ["ignore", "pipe", "pipe"],
-    detached: true,
-  });
-  const terminal: Terminal = {
-    process: shell,
-    ended: new Promise((resolve) => shell.once("close", () => resolve())),
-    said: "",
-  };
+  const terminal = openTerminal(project, command);
   terminals.add(terminal);
-  for (const stream of [shell.stdout, shell.stderr])
-    stream.on("data", (bytes: Buffer) => (terminal.said += String(bytes)));
   await until(
     () => has(terminal.said, expected),
     () => `${command} does not say ${expected}`,
@@ -116,20 +74,11 @@ async function type(line: string): Promise<void> {
   const ready = timesReady();
   const hall = readFileIfAny("hall.ts");
   let output = "";
-  let hasFailed = false;
   const once = async (): Promise<boolean> => {
-    output = await new Promise((resolve) =>
-      execFile(
-        "bash",
-        ["-c", typed.endsWith("&") ? `${command.slice(0, -1)} >/dev/null 2>&1 &` : command],
-        { cwd: project, env },
-        (error, stdout, stderr) => {
-          hasFailed = error !== null;
-          resolve(stdout + stderr);
-        },
-      ),
-    );
-    return has(output, expected) && hasFailed === expected.startsWith("violated");
+    const script = typed.endsWith("&") ? `${command.slice(0, -1)} >/dev/null 2>&1 &` : command;
+    const result = await runCommand(project, script);
+    output = result.output;
+    return has(output, expected) && result.hasFailed === expected.startsWith("violated");
   };
   // What only looks may look again: a reader is slower than this test.
   if (/ ls |\/plan|\/income/.test(typed)) await until(once, () => `${typed} says ${output}, not ${expected}`);
@@ -179,13 +128,7 @@ for (const page of readdirSync(join(repository, "docs/learn")).sort())
       .filter(({ language }) => language === "")
       // readme-commands.long.test.ts makes the project and calls its samples.
       .filter(({ text }) => !/ new shop|ann\/place/.test(text))
-      .flatMap(({ text }) =>
-        text
-          .replaceAll(/\\\n */g, "")
-          .replaceAll("\n# ", " # ")
-          .trimEnd()
-          .split("\n"),
-      )
+      .flatMap(({ text }) => commandLines(text))
       .filter((line) => /^(?:cp|curl|kill|node|npm|npx) /.test(line));
     assert.ok(lines.length >= 4, page);
     if (lines.some((line) => line.startsWith("npx maceken run "))) await pressCtrlC();

@@ -33,6 +33,10 @@ test("no line of a sample has more than 78 characters", () => {
   );
 });
 
+test("the page on teams has at most 2,000 words", () => {
+  assert.ok(readDocument("docs/guide/teams.md").match(/\S+/g)!.length <= 2_000);
+});
+
 test("planted mistakes are found", () => {
   const [fits, wide] = ["…".repeat(78), "x".repeat(79)];
   const block = (language: string): string => `${wide}\n\`\`\`${language}\n${fits}\n${wide}\n\`\`\`\n`;

@@ -42,7 +42,7 @@ describe("the tarball", () => {
     );
     const strange = tarball.paths.filter(
       (path) =>
-        !/^(?:package\.json|LICENSE|bin\/(?:maceken|not-built)\.js|(?:README|CHANGELOG)\.md|create-maceken\/(?:(?:create|project)\.js|(?:template|page)\/[\w.-]+|with\/[\w./[\]-]+)|dist\/bundle\/(?:[\w-]+\.c?js|start-script\.json|dashboard\.html)|dist\/compiler-version|dist\/.+\.d\.ts|docs\/(?:(?:guide|errors|learn|recipes|reference)\/(?:\w+\/)?)?[\w-]+\.md|docs\/(?:turn\.svg|demo\.webp)|docs\/deploy\/[\w@.]+|docs\/monitoring\/(?:alerts\.yml|grafana\.json)|examples\/(?:helpdesk\/public|tutorial\/4-time\/plan)\/\w+\.(?:html|css|js)|examples\/[\w/-]+(?:\.test)?\.(?:ts|md))$/.test(
+        !/^(?:package\.json|LICENSE|bin\/(?:maceken|not-built)\.js|(?:README|CHANGELOG|SECURITY)\.md|create-maceken\/(?:(?:create|project)\.js|(?:template|page)\/[\w.-]+|with\/[\w./[\]-]+)|dist\/bundle\/(?:[\w-]+\.c?js|start-script\.json|dashboard\.html)|dist\/compiler-version|dist\/.+\.d\.ts|docs\/(?:(?:guide|errors|learn|recipes|reference)\/(?:\w+\/)?)?[\w-]+\.md|docs\/(?:turn\.svg|timeline\.webp)|docs\/deploy\/[\w@.]+|docs\/monitoring\/(?:alerts\.yml|grafana\.json)|examples\/(?:helpdesk\/public|tutorial\/4-time\/plan)\/\w+\.(?:html|css|js)|examples\/[\w/-]+(?:\.test)?\.(?:ts|md))$/.test(
           path,
         ),
     );
@@ -57,6 +57,7 @@ describe("the tarball", () => {
       "LICENSE",
       "README.md",
       "CHANGELOG.md",
+      "SECURITY.md",
       "dist/bundle/index.js",
       "dist/index.d.ts",
       "dist/bundle/maceken.js",
