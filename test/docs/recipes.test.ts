@@ -298,6 +298,74 @@ test("jobs reach the new service once, whether the old worker or a new program s
   assert.deepEqual(sent, ["tea", "milk"]);
 });
 
+/** A node "a" with the classes of the patterns for queues. */
+async function startQueuePatterns(): Promise<Anything> {
+  const { Draft } = await moduleOf("from-a-queue/draft");
+  const { Run } = await moduleOf("from-a-queue/run");
+  const { Queue } = await moduleOf("from-a-queue/queue");
+  const { Report } = await moduleOf("from-a-queue/report");
+  const a = (app({ version: 1, defaults: "0.8", failure: "hold" }) as Anything)
+    .keyed("drafts/:id", Draft)
+    .keyed("runs/:id", Run)
+    .service("queue", () => new Queue())
+    .service("report", () => new Report());
+  return await startSystem({ a });
+}
+
+test("a burst of edits is published once, five seconds after its last edit", async () => {
+  await using system = await startQueuePatterns();
+  const published = (): string[] => system.read("a/drafts")("1").published;
+  for (const text of ["a", "ab", "abc"]) {
+    await system.client("a/drafts")("1").edit(text);
+    system.crash("a");
+    await system.advance("4 s");
+    assert.deepEqual(published(), []);
+  }
+  await system.advance("1 s");
+  assert.deepEqual(published(), ["abc"]);
+  await system.client("a/drafts")("1").edit("later");
+  await system.advance("1 h");
+  assert.deepEqual(published(), ["abc", "later"]);
+});
+
+test("two runs are under way at once, urgent ones go first, and each is deleted 30 days after its end", async () => {
+  await using system = await startQueuePatterns();
+  const ids = ["1", "2", "3", "4", "urgent"];
+  const existing = (): string[] => ids.filter((id) => system.read("a/runs")(id) !== undefined);
+  for (const id of ids) await system.client("a/queue").add(id, id === "urgent");
+  for (const [time, expected] of [
+    ["59 min", ["1", "2"]],
+    ["1 h", ["1", "2", "3", "urgent"]],
+    ["22 h", ids],
+    ["29 d", ids],
+    ["1 h", ids],
+    ["1 h", ["3", "4", "urgent"]],
+    ["2 h", []],
+  ]) {
+    system.crash("a");
+    await system.advance(time);
+    assert.deepEqual(existing(), expected);
+  }
+  assert.equal(system.read("a/queue").running, 0);
+});
+
+test("a paused schedule stays paused through a crash, can be run by hand, and resumes once", async () => {
+  await using system = await startQueuePatterns();
+  for (const [message, runs] of [
+    ["resume", 2],
+    ["pause", 2],
+    ["runNow", 3],
+    ["resume", 5],
+    ["resume", 7],
+    ["pause", 7],
+  ] as const) {
+    await system.client("a/report")[message]();
+    system.crash("a");
+    await system.advance("2 d");
+    assert.equal(system.read("a/report").runs, runs, message);
+  }
+});
+
 test("the order that is compared with other systems is shipped when it is paid, and else the goods go back", async () => {
   const asked: string[] = [];
   const fake = (action: string) => (id: string) => (asked.push(`${action} ${id}`), action);
