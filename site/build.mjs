@@ -65,9 +65,10 @@ function sourcePage(path) {
 
 function withLinksToDocstrings(listOfNames) {
   let entry;
-  return listOfNames.replace(/^## (.+)$|(?<=^\| )`(\w+)`(?= \| \w+ \|)/gm, (text, heading, name) => {
+  const places = /^## (.+)$|(?<=^\| )`(\w+)`(?= \| \w+ \|)|`(\w+)`(?<=^Supporting types.*)/gm;
+  return listOfNames.replace(places, (text, heading, name, supportingType) => {
     entry = heading ?? entry;
-    const page = docstrings.get(`${entry} ${name}`);
+    const page = docstrings.get(`${entry} ${name ?? supportingType}`);
     return page === undefined ? text : `[${text}](/api/${page})`;
   });
 }

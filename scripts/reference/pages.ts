@@ -55,30 +55,49 @@ function inLines(command: string): string {
   return lines.join(" \\\n  ");
 }
 
+type Row = readonly [name: string, help: string];
+
+function parametersOf(spec: CommandSpec): Row[] {
+  const options = Object.entries(spec.options);
+  return [
+    ...spec.arguments.map(({ name, help }): Row => [code(name), plain(help)]),
+    ...options.map(([name, option]): Row => [code(optionUsage(name, option)), plain(optionHelp(option))]),
+  ];
+}
+
+/** The help of the arguments and options that at least three commands describe alike, by their names. */
+function commonParameters(specs: readonly CommandSpec[]): Map<string, string> {
+  const rows = specs.flatMap(parametersOf);
+  const countOf = ([name, help]: Row): number => rows.filter((row) => row[0] === name && row[1] === help).length;
+  // If a name has several such texts, the most frequent comes last, and wins.
+  return new Map(rows.filter((row) => countOf(row) >= 3).sort((a, b) => countOf(a) - countOf(b)));
+}
+
+function commandSection(spec: CommandSpec, common: ReadonlyMap<string, string>): string[] {
+  const isCommon = ([name, help]: Row): boolean => common.get(name) === help;
+  const rows = parametersOf(spec);
+  const commonOptions = rows.filter((row) => isCommon(row) && row[0].startsWith("`--")).map(([name]) => name);
+  const own = rows.filter((row) => !isCommon(row));
+  return [
+    `## maceken ${spec.name}`,
+    sentence(plain(spec.summary)),
+    plain(spec.description ?? ""),
+    `Usage: \`maceken ${usageOf(spec, "[options]")}\``,
+    table(["parameter", ""], own),
+    commonOptions.length > 0 ? `[Common options](#common-parameters): ${commonOptions.join(", ")}.` : "",
+    `Example:\n\n\`\`\`\n${inLines(spec.example)}\n\`\`\``,
+  ];
+}
+
 function commandsPage(specs: readonly CommandSpec[]): string {
-  const list = specs.map(({ name, summary }) => [`[\`maceken ${name}\`](#maceken-${name})`, plain(summary)]);
+  const common = commonParameters(specs);
   return page(
     "Commands",
     "`maceken COMMAND --help` shows the same in a terminal. `maceken --version` prints the version. The [exit codes](#exit-codes) are the same for all commands.",
-    table(["command", ""], list),
-    ...specs.flatMap((spec) => [
-      `## maceken ${spec.name}`,
-      sentence(plain(spec.summary)),
-      plain(spec.description ?? ""),
-      `Usage: ${code(`maceken ${usageOf(spec, "[options]")}`)}`,
-      table(
-        ["argument", ""],
-        spec.arguments.map(({ name, help }) => [code(name), plain(help)]),
-      ),
-      table(
-        ["option", ""],
-        Object.entries(spec.options).map(([name, option]) => [
-          code(optionUsage(name, option)),
-          plain(optionHelp(option)),
-        ]),
-      ),
-      `Example:\n\n\`\`\`\n${inLines(spec.example)}\n\`\`\``,
-    ]),
+    specs.map(({ name }) => `[\`${name}\`](#maceken-${name})`).join(", "),
+    "## Common parameters",
+    table(["parameter", "unless a command says otherwise"], [...common].reverse()),
+    ...specs.flatMap((spec) => commandSection(spec, common)),
     "## Exit codes",
     table(
       ["code", "meaning", "start again?"],
@@ -120,7 +139,6 @@ function errorsPage(): string {
     const exit = exitCodeOf(error);
     return [
       `[${each}](../errors/${each}.md)`,
-      plain(error.remedy),
       [
         ...(error.retriable ? ["retriable"] : []),
         ...(error.certainlyDidNotRun ? [] : ["may have run"]),
@@ -139,7 +157,7 @@ function errorsPage(): string {
       "- **exit**: the [exit code](commands.md#exit-codes) of a command that ends with this error, if it is not 1.",
       "- **HTTP**: the status of the answer to a request that ends with this error, if it is not 500.",
     ].join("\n"),
-    table(["code", "what to do", ""], rows),
+    table(["code", "properties"], rows),
   );
 }
 
@@ -198,16 +216,18 @@ function apiPage(entries: readonly Entry[]): string {
     !seen.has(`${file} ${name}`) && seen.add(`${file} ${name}`) !== undefined;
   const parts = inOrder.flatMap((entry) => {
     const names = entry.names.filter(isNew);
+    const supporting = names.filter(({ group }) => group !== undefined).map(({ name }) => code(name));
     const others = entry.names.length - names.length;
     return [
       `## ${entry.name}`,
       entry.text,
       table(
         ["name", "kind", ""],
-        [...names]
-          .sort((a, b) => Number(a.group !== undefined) - Number(b.group !== undefined))
+        names
+          .filter(({ group }) => group === undefined)
           .map(({ name, kind, text }) => [code(name), kind, firstSentence(text)]),
       ),
+      supporting.length > 0 ? `Supporting types, which programs need not name: ${supporting.join(", ")}.` : "",
       others > 0 ? `It also exports ${others} names from above.` : "",
       ...names.filter(hasListedMembers).flatMap(membersOf),
     ];
