@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { controlLine, controlPaths } from "#maceken/node/operators/control-socket.js";
+import { type Messages, Service } from "#maceken/index.js";
 import { HandOver, reserve } from "#maceken/node/handover/old-process.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import type { RunningNode } from "#maceken/node/running/running-node.js";
@@ -25,6 +26,15 @@ async function start(data: string, options: StartOptions<{ notes: Recorder }> = 
   return (await started(appOf({ notes: Recorder }), { ...usual, ...options })).node;
 }
 
+/** Each turn takes longer than a step may, as on an overloaded machine. */
+class Slow extends Service {
+  static readonly messages: Messages<Slow> = { read: { readOnly: true } };
+  read(): string {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 15);
+    return "answered";
+  }
+}
+
 describe("The old process of a hand-over", { skip: process.platform === "win32" }, () => {
   it("goes on if the new one is gone as soon as it has asked", async () => {
     const old = await start("gone");
@@ -36,6 +46,20 @@ describe("The old process of a hand-over", { skip: process.platform === "win32" 
     assert.equal(await old.client("notes").count(), 0);
     const next = await start("gone", { takeOver: true });
     assert.equal(await next.client("notes").count(), 0);
+  });
+
+  it("answers the calls of its last round, also if they do not fit into one step", async () => {
+    const data = join(root, "last-round");
+    const options = { name: "slow", data, takeOver: true, takeOverGraceMs: 1_000, onMoved() {}, onTakenOver() {} };
+    const { node: old } = await started(appOf({ slow: Slow }), options);
+    let isOver = false;
+    const next = started(appOf({ slow: Slow }), options).finally(() => (isOver = true));
+    // Whenever no call waits in the kernel, the next three wait in the driver for the end of the round.
+    const read = (): Promise<string> => old.client("slow").read().catch(String);
+    const answers = new Set<string>();
+    while (!isOver) for (const answer of await Promise.all([read(), read(), read()])) answers.add(answer);
+    await next;
+    assert.deepEqual([...answers], ["answered"]);
   });
 
   it("gives up a snapshot, which would free what the new one reads, and takes the next one when it goes on", async () => {

@@ -215,10 +215,15 @@ export class HandOver {
       if (performance.now() > untilMs) break;
       await this.#nextRound(http);
     }
+    // The driver may still hold the calls of this round. They need their turns too, which can take several steps.
+    this.#postponeCalls();
+    driver.leave();
+    while (kernel.view.waitingRequests > 0 && performance.now() < untilMs) await this.#nextRound(http);
     if (kernel.view.waitingRequests > 0) await this.#refusePostponed(http);
     if (kernel.view.waitingRequests > 0) {
       this.#phase = "serving";
       driver.stay();
+      this.#decided();
       http?.resume();
       if (!this.#channel.isOpen) return this.#onOtherGone();
       return this.#channel.send({
@@ -226,7 +231,6 @@ export class HandOver {
         why: `${kernel.view.waitingRequests} requests still wait for their turns`,
       });
     }
-    this.#postponeCalls();
     driver.end();
     while (kernel.view.durable < kernel.view.executed && driver.failure === undefined) await this.#nextRound(http);
     if (driver.failure === undefined) await this.#stopSnapshot();
