@@ -227,7 +227,7 @@ function apiPage(entries: readonly Entry[]): string {
           .filter(({ group }) => group === undefined)
           .map(({ name, kind, text }) => [code(name), kind, firstSentence(text)]),
       ),
-      supporting.length > 0 ? `Supporting types, which programs need not name: ${supporting.join(", ")}.` : "",
+      supporting.length > 0 ? `Supporting types: ${supporting.join(", ")}.` : "",
       others > 0 ? `It also exports ${others} names from above.` : "",
       ...names.filter(hasListedMembers).flatMap(membersOf),
     ];
