@@ -1,15 +1,13 @@
 /** `npm run bench -- --against COMMIT`: whether this tree is slower than that commit. The measuring programs are this tree's for both. */
-import { buildCommit } from "./lib/build-commit.ts";
 import type { Case } from "./lib/case.ts";
 import { temporaryFolder } from "./lib/harness.ts";
+import { installPair } from "./lib/installation.ts";
 import { describeMachine, type Machine } from "./lib/machine.ts";
 import type { Progress } from "./lib/progress.ts";
 import { aligned, inWords, round } from "./lib/report.ts";
 import { versus, type VersusFigure } from "./lib/versus.ts";
 
 export const usualCases = ["bounce-1000", "counter-client", "counter-http", "effects"];
-
-const root = new URL("../", import.meta.url);
 
 export interface AgainstResults {
   readonly against: string;
@@ -33,15 +31,14 @@ export async function against({ commit, cases, rounds, directory, progress }: Ag
   const [data, clean] = temporaryFolder(directory);
   try {
     progress.begin(`building ${commit}`, 0, cases.length);
-    const { hash, tree } = await buildCommit(commit, (what) => progress.step(what));
+    const { hash, ...installations } = await installPair(commit);
     const startedAt = performance.now();
     const machine = describeMachine(data);
     const figures: VersusFigure[] = [];
     for (const [i, each] of cases.entries()) {
       progress.begin(each.name, i + 1, cases.length);
-      const trees = { old: tree, new: root };
       figures.push(
-        ...(await versus(each, { trees, rounds, directory: data, progress: (what) => progress.step(what) })),
+        ...(await versus(each, { installations, rounds, directory: data, progress: (what) => progress.step(what) })),
       );
     }
     const verdicts = new Set(figures.map(({ verdict }) => verdict));

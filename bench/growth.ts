@@ -4,8 +4,9 @@
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { startNode } from "#maceken/index.js";
+import { startNode } from "maceken";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
+import { continueInInstallation } from "./lib/installation.ts";
 import { growingApp, metricOf, type Thing, things } from "./programs/growing.ts";
 
 const factor = 100;
@@ -19,6 +20,7 @@ const { words, size } = campaignOptions({
   options: { size: { default: 500, help: "the smaller size" } },
   again: "To repeat a failure, name it: npm run bench -- growth timers.",
 });
+await continueInInstallation(import.meta.url);
 
 interface Cost {
   readonly microseconds: number;

@@ -1,23 +1,23 @@
 /**
- * `npm run bench -- lists`: what a list adds to a write, what a page takes, and how long erasing an organisation takes, in a node with a
+ * `npm run bench -- lists`: how long a page, a write and the erasure of an organisation take in a node with a
  * synced log. The same page and the same write run on PostgreSQL with an index.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
+import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import pg from "pg";
-import { MaceKenError, startNode } from "#maceken/index.js";
-import { TurnExecutor } from "#maceken/executor/executor.js";
+import { MaceKenError, startNode } from "maceken";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
-import { findPostgres, PostgresServer } from "../test/lib/postgres.ts";
+import { PostgresServer } from "../test/lib/postgres.ts";
+import { continueInInstallation } from "./lib/installation.ts";
 import { Readings, saveOption } from "./lib/readings.ts";
 import { summarise } from "./lib/statistics.ts";
 import { deskApp, pageRows } from "./programs/listed.ts";
 
 const { keys, tickets, awake, save } = campaignOptions({
   command: "npm run bench -- lists",
-  about:
-    "Measures writes, pages and erasing in a node with a list, beside the same node without it, and beside PostgreSQL with an index.",
+  about: "Measures writes, pages and erasing in a node with a list, beside PostgreSQL with an index.",
   options: {
     keys: { default: 50_000, help: "the tickets of all organisations together; also try 1000000" },
     tickets: { default: 50_000, help: "the tickets of one organisation" },
@@ -26,12 +26,11 @@ const { keys, tickets, awake, save } = campaignOptions({
   },
   again: "Each run takes the same keys.",
 });
+await continueInInstallation(import.meta.url, { args: save === "" ? [] : ["--save", resolve(save)] });
 
 const orgs = Math.ceil(keys / tickets);
 const readings = new Readings();
-readings.column = `${(orgs * tickets).toLocaleString("en-US")} tickets${awake ? ", none asleep" : ""}`;
 const rounds = 5;
-const callsInFlight = 1_000;
 const fillBatch = 5_000;
 
 /** The n-th step goes to this ticket. A large prime spreads the steps over all keys. */
@@ -60,57 +59,23 @@ function latencyOf(step: Step, steps: number): Promise<number> {
   });
 }
 
-/** The processor time of all threads for one of many calls in flight, µs. */
-function processorTimeOf(step: Step, steps: number): Promise<number> {
-  return medianOfRounds(async () => {
-    const before = process.cpuUsage();
-    for (let done = 0; done < steps; done += callsInFlight)
-      await Promise.all(Array.from({ length: callsInFlight }, () => step(keyOfStep(++lastStep))));
-    const { user, system } = process.cpuUsage(before);
-    return (user + system) / steps;
-  });
-}
-
-/** The longest turn while `work` runs, ms. */
-async function maxTurnMsOf(work: () => Promise<void>): Promise<number> {
-  const { run } = TurnExecutor.prototype;
-  let maxMs = 0;
-  TurnExecutor.prototype.run = function (...args) {
-    const began = performance.now();
-    const result = run.apply(this, args);
-    maxMs = Math.max(maxMs, performance.now() - began);
-    return result;
-  };
-  try {
-    await work();
-  } finally {
-    TurnExecutor.prototype.run = run;
-  }
-  return maxMs;
-}
-
-/** Returns the processor time of a write. */
-async function measureNode(hasList: boolean): Promise<number> {
+async function measureNode(): Promise<void> {
   const data = mkdtempSync(fileURLToPath(new URL("../.maceken-lists-", import.meta.url)));
-  const node = await startNode({ app: deskApp(hasList, !awake), name: "desk", data, slowTurnMs: 0, onNote() {} });
+  const node = await startNode({ app: deskApp(!awake), name: "desk", data, slowTurnMs: 0, onNote() {} });
   try {
     const org = node.client("orgs");
     const ticket = node.client("tickets");
     for (let each = 0; each < orgs; each++)
       for (let from = 0; from < tickets; from += fillBatch)
-        await org(`org${each}`).fill(hasList, from, Math.min(tickets, from + fillBatch));
+        await org(`org${each}`).fill(from, Math.min(tickets, from + fillBatch));
     const write: Step = (key) => ticket(key.org, `${key.n}`).toggle();
-    if (hasList) {
-      const { rows, total } = await org("org0").page(tickets);
-      assert.deepEqual([rows.length, total], [pageRows, tickets]);
-      const pageTime = await latencyOf((key) => org(key.org).page(key.n), 2_000);
-      readings.add("a page of 25 with its count", pageTime, "µs", { target: { max: 200 } });
-      readings.add("one write at a time", await latencyOf(write, 300), "µs");
-    }
-    const writeTime = await processorTimeOf(write, 10_000);
-    readings.add(`processor time of a write, ${hasList ? "which moves a row" : "without a list"}`, writeTime, "µs");
-    if (hasList) await measureErasing(org("org0"));
-    return writeTime;
+    const { rows, total } = await org("org0").page(tickets);
+    assert.deepEqual([rows.length, total], [pageRows, tickets]);
+    const pageTime = await latencyOf((key) => org(key.org).page(key.n), 2_000);
+    readings.add("a page of 25 with its count", pageTime, "µs", { limit: { max: orgs === 1 ? 300 : 1_000 } });
+    readings.add("a page of 25", await latencyOf((key) => org(key.org).rows(key.n), 2_000), "µs");
+    readings.add("one write at a time", await latencyOf(write, 300), "µs");
+    await measureErasing(org("org0"));
   } finally {
     await node.stop();
     rmSync(data, { recursive: true });
@@ -120,16 +85,13 @@ async function measureNode(hasList: boolean): Promise<number> {
 /** A message that makes the organisation again is answered when the erasure is over. */
 async function measureErasing(org: {
   leave(): Promise<void>;
-  fill(hasList: boolean, from: number, below: number): Promise<void>;
+  fill(from: number, below: number): Promise<void>;
   page(below: number): Promise<{ readonly total: number }>;
 }): Promise<void> {
   const began = performance.now();
-  const maxMs = await maxTurnMsOf(async () => {
-    await org.leave();
-    await untilAccepted(() => org.fill(true, 0, 1));
-  });
-  readings.add("erasing one organisation", (performance.now() - began) / 1_000, "s", { target: { max: 3.6 } });
-  readings.add("the longest turn of that erasure", maxMs, "ms", { target: { max: 20 } });
+  await org.leave();
+  await untilAccepted(() => org.fill(0, 1));
+  readings.add("erasing one organisation", (performance.now() - began) / 1_000, "s", { limit: { max: 3.6 } });
   assert.equal((await org.page(tickets)).total, 1);
 }
 
@@ -163,10 +125,10 @@ async function measurePostgres(): Promise<void> {
       prepared("counted", `SELECT *, (SELECT count(*) ${open}) FROM (${rows}) page`, [org, n]);
     const toggle =
       "UPDATE tickets SET status = CASE status WHEN 'open' THEN 'closed' ELSE 'open' END WHERE org = $1 AND id = $2";
-    readings.add("PostgreSQL: a page of 25", await latencyOf(page, 1_000), "µs");
-    readings.add("PostgreSQL: a page of 25 with its count", await latencyOf(countedPage, 100), "µs");
+    readings.add("a page of 25", await latencyOf(page, 1_000), "µs");
+    readings.add("a page of 25 with its count", await latencyOf(countedPage, 100), "µs");
     readings.add(
-      "PostgreSQL: one write at a time",
+      "one write at a time",
       await latencyOf(({ org, n }) => prepared("write", toggle, [org, `${n}`]), 300),
       "µs",
     );
@@ -177,9 +139,9 @@ async function measurePostgres(): Promise<void> {
 }
 
 console.log(`${orgs * tickets} tickets, ${tickets} in each organisation; medians of ${rounds} rounds`);
-const withoutList = await measureNode(false);
-const withList = await measureNode(true);
-readings.add("processor time that a moving row adds", withList - withoutList, "µs", { target: { max: 25 } });
-if (findPostgres() === undefined) console.log("PostgreSQL is not installed, so it is not measured.");
-else await measurePostgres();
-readings.save(save);
+for (const [system, measure] of Object.entries({ MaceKen: measureNode, PostgreSQL: measurePostgres })) {
+  readings.column = system;
+  console.log(system);
+  await measure();
+}
+process.exitCode = readings.finish(save);

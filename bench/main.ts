@@ -1,11 +1,11 @@
 /** `npm run bench`: the suite. What the figures mean, and what is not measured, is in README.md. */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { against, reportOf, usualCases, type AgainstResults } from "./against.ts";
 import { allCases } from "./cases/all.ts";
-import { compare } from "./lib/compare.ts";
+import { isKept } from "./lib/figure.ts";
 import { runSuite } from "./lib/harness.ts";
 import { syncsMean } from "./lib/machine.ts";
 import { Progress } from "./lib/progress.ts";
@@ -16,17 +16,15 @@ for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.once(sign
 
 const options = campaignOptions({
   command: "npm run bench",
-  about: "Measures nodes on this machine: throughput, latency, memory, start-up. bench/README.md explains each figure.",
+  about: "Guards against regressions, and fails if a figure misses its limit. bench/README.md explains each case.",
   options: {
-    quick: { default: false, help: "about ten minutes; this is the default" },
-    full: { default: false, help: "longer and more often: half an hour" },
+    full: { default: false, help: "longer and more often" },
     runs: { default: 0, help: "figures are the medians of so many; usually 3, with --full 5", value: "N" },
     only: { default: [], help: "only cases whose names contain this; may be repeated", value: "NAME" },
     list: { default: false, help: "print the names of all cases" },
     data: { default: ".maceken-bench", help: "a directory on the disk to measure", value: "DIR" },
     json: { default: false, help: "print the results as JSON" },
     save: { default: "", help: "write the results as JSON", value: "FILE" },
-    compare: { default: "", help: "fail if a ratio to its floor is 20 % worse than in these results", value: "FILE" },
     against: {
       default: "",
       help: "build that commit too, measure both, and fail if this tree is 5 % slower",
@@ -57,8 +55,7 @@ save(fileURLToPath(new URL("results/last.json", import.meta.url)), results);
 if (options.save !== "") save(resolve(options.save), results);
 if (options.json) console.log(JSON.stringify(results, null, 2));
 else show(results);
-if (results.failed.length > 0) process.exitCode = 1;
-if (options.compare !== "") judge(results, options.compare);
+if (results.failed.length > 0 || results.figures.some((each) => isKept(each) === false)) process.exitCode = 1;
 
 async function measureAgainst(commit: string): Promise<number> {
   const comparable = cases.filter(({ workload }) => workload !== undefined);
@@ -91,11 +88,4 @@ function show(what: Results): void {
     );
   console.log(`\n${tableOf(what.figures)}\n\n${notesOf(what.figures)}`);
   for (const { name, error } of what.failed) console.log(`\n${name} could not be measured: ${error}`);
-}
-
-function judge(now: Results, file: string): void {
-  const { lines, regressions } = compare(now, JSON.parse(readFileSync(resolve(file), "utf8")) as Results);
-  console.log(`\nagainst ${file}:\n${lines.join("\n")}`);
-  for (const regression of regressions) console.log(`REGRESSION: ${regression}`);
-  if (regressions.length > 0) process.exitCode = 1;
 }

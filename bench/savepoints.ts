@@ -4,8 +4,9 @@
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { startNode } from "#maceken/index.js";
+import { startNode } from "maceken";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
+import { continueInInstallation } from "./lib/installation.ts";
 import { batchesApp, workloads } from "./programs/batches.ts";
 
 const factor = 10;
@@ -23,6 +24,7 @@ synced log. The time of the same changes on a collection outside of the node is 
   },
   again: "To repeat a failure, name it: npm run bench -- savepoints record.",
 });
+await continueInInstallation(import.meta.url);
 
 const data = mkdtempSync(fileURLToPath(new URL("../.maceken-savepoints-", import.meta.url)));
 const node = await startNode({ app: batchesApp, name: "n", data, slowTurnMs: 0, maxTurnMs: 0, onNote() {} });

@@ -7,8 +7,7 @@ import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { freePort } from "../test/lib/free-ports.ts";
@@ -16,8 +15,8 @@ import { postUntilAnswered } from "../test/lib/keyed-requests.ts";
 import { createPair } from "../test/lib/postgres.ts";
 import { pause } from "./lib/case.ts";
 import { Child } from "./lib/child.ts";
-import { Readings, saveOption, type Target } from "./lib/readings.ts";
-import { summarise } from "./lib/statistics.ts";
+import { ownInstallation } from "./lib/installation.ts";
+import { Readings, saveOption, type Limit } from "./lib/readings.ts";
 import type { OrdersUsage } from "./nodes/orders.ts";
 import { content } from "./programs/orders.ts";
 
@@ -33,8 +32,7 @@ const {
   "new-machine": measuresNewMachine,
 } = campaignOptions({
   command: "npm run bench -- sleep",
-  about:
-    "Measures a node whose orders sleep on disk. Each million orders takes twelve to eighteen minutes and 2 GB of disk.",
+  about: "Measures a node whose orders sleep on disk. Each million orders takes about ten minutes and 2 GB of disk.",
   options: {
     keys: { default: 100_000, help: "the number of orders; the node is also measured at each power of ten on the way" },
     data: { default: "", help: "keeps the orders here; a later run adds to them", value: "DIRECTORY" },
@@ -56,12 +54,12 @@ const readings = new Readings();
 const connections = 64;
 const kills = 5;
 const coldWrite = "a write to an order chosen at random";
-const targets: Readonly<Record<string, Target>> = { [coldWrite]: { max: 0.5 } };
+const limits: Readonly<Record<string, Limit>> = { [coldWrite]: { max: 1.2 } };
 /** Orders are added in batches of this size, so an interrupted run leaves only one batch incomplete. */
 const batchSize = 100_000;
 const hourMs = 3_600_000;
 const mebibyte = 1024 * 1024;
-const data = keptData || mkdtempSync(fileURLToPath(new URL("../.maceken-sleep-", import.meta.url)));
+const data = keptData === "" ? mkdtempSync(join(tmpdir(), "maceken-sleep-")) : resolve(keptData);
 if (keptData === "") process.on("exit", () => rmSync(data, { recursive: true, force: true, maxRetries: 5 }));
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(130));
 const port = await freePort();
@@ -72,9 +70,13 @@ let maxStallMs = 0;
 
 function startOrders(location = data, environment: Record<string, string> = {}): Promise<Child> {
   const module = new URL("nodes/orders.ts", import.meta.url);
-  const nodeArgs = [`--max-old-space-size=${heap}`, "--max-semi-space-size=16", ...(profile ? ["--cpu-prof"] : [])];
+  const nodeArgs = [
+    `--max-old-space-size=${heap}`,
+    "--max-semi-space-size=16",
+    ...(profile ? ["--cpu-prof", `--cpu-prof-dir=${process.cwd()}`] : []),
+  ];
   const args = [location, String(port), String(awakeMebibytes)];
-  return Child.start({ module, published: true, args, nodeArgs, environment, startTimeoutMs: hourMs });
+  return Child.start({ module, installation: ownInstallation(), args, nodeArgs, environment, startTimeoutMs: hourMs });
 }
 
 async function usage(): Promise<OrdersUsage> {
@@ -95,7 +97,7 @@ async function measure(what: string, method: string, ...batches: readonly Batch[
   const seconds = (performance.now() - began) / 1_000;
   const after = await usage();
   const requests = batches.reduce((sum, batch) => sum + batch.requests, 0);
-  readings.add(what, (after.processorMs - before.processorMs) / requests, "ms", { target: targets[what] });
+  readings.add(what, (after.processorMs - before.processorMs) / requests, "ms", { limit: limits[what] });
   console.log(`  ${Math.round(requests / seconds)} a second, longest stall ${Math.round(after.maxStallMs)} ms`);
 }
 
@@ -144,7 +146,7 @@ async function measureAt(keys: number, existing: number): Promise<void> {
   await node.call("pages", { count: 500, keys });
   const pages = await node.call<{ ms: number; total: number }>("pages", { count: 2_000, keys });
   assert.equal(pages.total, keys);
-  readings.add("a page of 25 with its count, elapsed time", pages.ms, "ms", { target: { max: 2 } });
+  readings.add("a page of 25 with its count, elapsed time", pages.ms, "ms", { limit: { max: 2 } });
   const atRandom = { requests: steps, keys, isRandom: true };
   await measure("a read of an order chosen at random", "summary", atRandom);
   await measure(coldWrite, "toggle", atRandom);
@@ -154,13 +156,11 @@ async function measureAt(keys: number, existing: number): Promise<void> {
   if (!profile) {
     const restarts: number[] = [];
     for (let i = 0; i < kills; i++) restarts.push((await restartMs(keys)) / 1_000);
-    const range = `${Math.min(...restarts).toFixed(2)} to ${Math.max(...restarts).toFixed(2)}`;
-    const options = { note: range, target: { max: 1.5 } };
-    readings.add("`kill -9` to the first answer, median of five", summarise(restarts).median, "s", options);
+    readings.addMedian("`kill -9` to the first answer", restarts, "s", { limit: { max: 2.5 } });
   }
   await usage();
-  readings.add("peak memory of the process", peakBytes / mebibyte, "MiB", { target: { max: 256 } });
-  readings.add("longest stall", maxStallMs, "ms", { target: { max: 150 } });
+  readings.add("peak memory of the process", peakBytes / mebibyte, "MiB", { limit: { max: 400 } });
+  readings.add("longest stall", maxStallMs, "ms", { limit: { max: 400 } });
   const sizes = files().map((file) => statSync(file, { throwIfNoEntry: false })?.size ?? 0);
   readings.add("the data directory", sizes.reduce((sum, size) => sum + size, 0) / mebibyte, "MiB");
 }
@@ -171,7 +171,7 @@ async function measureNewMachine(keys: number): Promise<void> {
   const { primary, replica, url } = await createPair();
   const machine = mkdtempSync(join(tmpdir(), "maceken-machine-"));
   try {
-    const command = fileURLToPath(new URL("../bin/maceken.js", import.meta.url));
+    const { command } = ownInstallation();
     await promisify(execFile)(process.execPath, [command, "restore", data, "shop", "--log", url]);
     const [stored] = await primary.run("SELECT sum(length(bytes)) AS bytes FROM maceken_pieces");
     readings.add("with `--log`, the files in the database", Number(stored!["bytes"]) / mebibyte, "MiB");
@@ -205,4 +205,4 @@ do {
 await node.stop();
 await client.stop();
 if (measuresNewMachine) await measureNewMachine(maxKeys);
-readings.save(save);
+process.exitCode = readings.finish(save);

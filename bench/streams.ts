@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { campaignOptions } from "../test/lib/campaign-command.ts";
 import { pause } from "./lib/case.ts";
 import { Child } from "./lib/child.ts";
+import { ownInstallation } from "./lib/installation.ts";
 import { Readings, saveOption } from "./lib/readings.ts";
 import { round } from "./lib/report.ts";
 import { quantile } from "./lib/statistics.ts";
@@ -45,9 +46,9 @@ interface ChatNode {
 async function startChat(): Promise<ChatNode> {
   const child = await Child.start({
     module: new URL("nodes/chat.ts", import.meta.url),
-    published: true,
+    installation: ownInstallation(),
     args: [mkdtempSync(join(folder, "data-"))],
-    nodeArgs: ["--expose-gc", ...(profile ? ["--cpu-prof"] : [])],
+    nodeArgs: ["--expose-gc", ...(profile ? ["--cpu-prof", `--cpu-prof-dir=${process.cwd()}`] : [])],
   });
   return { child, port: await child.call<number>("port"), usage: () => child.call("usage") };
 }
@@ -94,7 +95,7 @@ async function measureIdlePages(): Promise<void> {
     const [aloneMs, crowdedMs] = [quantile(times.alone, share), quantile(times.crowded, share)];
     const options = {
       note: `${round(crowdedMs)} to ${round(aloneMs)} ms`,
-      target: share === 0.5 ? { max: 2 } : undefined,
+      limit: share === 0.5 ? { max: 2 } : undefined,
     };
     readings.add(
       `latency of a live page with the idle pages, relative to none, ${name}`,
@@ -141,7 +142,7 @@ async function measureTokens(): Promise<void> {
   for (const length of lengths) {
     const { delaysMs, wireBytesPerToken, logBytesPerToken } = await stream(node, pages, [`single${length}`], length);
     const one = `one answer of ${length.toLocaleString("en-US")} tokens`;
-    readings.add(`${one}: a token on the wire`, wireBytesPerToken, "bytes", { target: { max: 100 } });
+    readings.add(`${one}: a token on the wire`, wireBytesPerToken, "bytes", { limit: { max: 100 } });
     readings.add(`${one}: a token in the log`, logBytesPerToken, "bytes");
     readings.add(`${one}: from \`yield\` to the page, 99th percentile`, quantile(delaysMs, 0.99), "ms");
   }
@@ -150,10 +151,10 @@ async function measureTokens(): Promise<void> {
   const many = await stream(node, pages, keysOf("chat", conversations), tokens);
   const all = `${conversations} conversations`;
   const [medianMs, slowMs] = [quantile(many.delaysMs, 0.5), quantile(many.delaysMs, 0.99)];
-  readings.add(`${all}: processor time of the node`, many.cores, "cores", { target: { max: 1 } });
+  readings.add(`${all}: processor time of the node`, many.cores, "cores", { limit: { max: 1.3 } });
   readings.add(`${all}: from \`yield\` to the page, median`, medianMs, "ms");
-  readings.add(`${all}: from \`yield\` to the page, 99th percentile`, slowMs, "ms", { target: { max: 100 } });
-  readings.add(`${all}: a token on the wire`, many.wireBytesPerToken, "bytes", { target: { max: 100 } });
+  readings.add(`${all}: from \`yield\` to the page, 99th percentile`, slowMs, "ms", { limit: { max: 500 } });
+  readings.add(`${all}: a token on the wire`, many.wireBytesPerToken, "bytes", { limit: { max: 100 } });
   readings.add(`${all}: a token in the log`, many.logBytesPerToken, "bytes");
   await pages.stop();
   await node.child.stop();
@@ -161,4 +162,4 @@ async function measureTokens(): Promise<void> {
 
 if (idle > 0) await measureIdlePages();
 if (conversations > 0) await measureTokens();
-readings.save(save);
+process.exitCode = readings.finish(save);

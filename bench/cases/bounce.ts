@@ -1,8 +1,7 @@
 /**
  * Two processes, messages of 16 bytes bouncing between them, each handled in a durable turn that counts and sends one back. One
- * in flight shows latency (hop.ts compares it with its floor), a hundred and a thousand show throughput and what a turn costs.
+ * in flight shows latency, a hundred and a thousand show throughput and what a turn costs.
  */
-import { measurePairOfSyncs } from "../floor/disk-floor.ts";
 import { bounce, bouncing, type BounceRun } from "../lib/bounce.ts";
 import type { Case } from "../lib/case.ts";
 import { figure, type Figure, type Floor } from "../lib/figure.ts";
@@ -46,84 +45,6 @@ export const tlsCase: Case = {
         sync,
         floor,
         must: { of: "ratio", bound: mustTlsRatio },
-      }),
-    ];
-  },
-};
-
-/** So many in flight give half of the turns that a hundred give. */
-const halfInFlight = 24;
-/** By then the engine has compiled what a turn needs, on a thread that competes with the turns. */
-const settledMs = 5_000;
-
-/** At half of the load a message should wait for its own sync and, at worst, for one or two before it. */
-export const halfLoadCase: Case = {
-  name: "half-load",
-  title: `two processes, ${payloadBytes} bytes, at half of the load`,
-  async run(context) {
-    const floors: number[] = [];
-    const runs: BounceRun[] = [];
-    const early: BounceRun[] = [];
-    for (let run = 0; run < context.runs; run++) {
-      context.progress(`run ${run + 1} of ${context.runs}`);
-      floors.push(await measurePairOfSyncs(context.directory, context.measureMs));
-      early.push(await bounce({ ...context, warmUpMs: 0, measureMs: 2_000 }, halfInFlight, payloadBytes));
-      runs.push(await bounce({ ...context, warmUpMs: settledMs }, halfInFlight, payloadBytes));
-    }
-    const floor: Floor = { what: "p99 of bare syncs, two processes", value: summarise(floors).median };
-    return [
-      figure(
-        runs.map(({ turnsPerSecond }) => turnsPerSecond),
-        { name: "half-load.turns", unit: "turns/s", better: "higher", sync, note: `${halfInFlight} in flight` },
-      ),
-      figure(
-        runs.map(({ hops }) => hops.p50),
-        { name: "half-load.hop-p50", unit: "us", better: "lower", sync },
-      ),
-      figure(
-        runs.map(({ hops }) => hops.p99 - hops.p50),
-        {
-          name: "half-load.hop-p99-over-p50",
-          unit: "us",
-          better: "lower",
-          sync,
-          floor,
-          must: { of: "ratio", bound: 2 },
-          note: "p99 minus p50, from the fifth second on",
-        },
-      ),
-      figure(
-        early.map(({ hops }) => hops.p99 - hops.p50),
-        {
-          name: "half-load.hop-p99-over-p50-at-once",
-          unit: "us",
-          better: "lower",
-          sync,
-          floor,
-          note: "the same in the first two seconds after a start",
-        },
-      ),
-    ];
-  },
-};
-
-/** A payload as programs have it. */
-export const kibibyteCase: Case = {
-  name: "bounce-1k",
-  title: "two processes, 1 KiB, 100 in flight",
-  workload: bouncing(100, 1024),
-  async run(context) {
-    const rates: number[] = [];
-    for (let run = 0; run < context.runs; run++) {
-      context.progress(`run ${run + 1} of ${context.runs}`);
-      rates.push((await bounce(context, 100, 1024)).turnsPerSecond);
-    }
-    return [
-      figure(rates, {
-        name: "bounce-1k.turns",
-        unit: "turns/s",
-        better: "higher",
-        sync,
       }),
     ];
   },

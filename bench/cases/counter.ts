@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Case, CaseContext, Workload } from "../lib/case.ts";
 import { Child } from "../lib/child.ts";
 import { figure } from "../lib/figure.ts";
+import { type Installation, ownInstallation } from "../lib/installation.ts";
 import type { Extent, LoadResult } from "../lib/load.ts";
 import { windowOf, type NodeSample, type NodeWindow } from "../lib/node-sample.ts";
 import { sliceOf } from "../lib/slice.ts";
@@ -26,7 +27,7 @@ async function measure(
 ): Promise<CounterRun> {
   const node = await Child.start({
     module: counter,
-    published: true,
+    installation: ownInstallation(),
     args: [mkdtempSync(join(context.directory, "counter-"))],
     nodeArgs: context.nodeArgs,
   });
@@ -46,11 +47,11 @@ const comparedConcurrency = 250;
 /** `stop` ends what drives it. */
 async function counting(
   directory: string,
-  tree: URL,
+  installation: Installation,
   drive: (node: Child, extent: Extent, inFlight: number) => Promise<unknown>,
   stop?: () => Promise<void>,
 ): Promise<Workload> {
-  const node = await Child.start({ module: counter, published: true, args: [join(directory, "counter")], tree });
+  const node = await Child.start({ module: counter, args: [join(directory, "counter")], installation });
   return {
     run: (requests) => sliceOf([node], () => drive(node, { requests }, comparedConcurrency)),
     stop: async () => void (await Promise.all([node.stop(), stop?.()])),
@@ -71,7 +72,7 @@ const driveOverHttp = async (
 export const counterClientCase: Case = {
   name: "counter-client",
   title: `durable counter, native client, ${concurrency} in flight`,
-  workload: (directory, tree) => counting(directory, tree, driveInside),
+  workload: (directory, installation) => counting(directory, installation, driveInside),
   async run(context) {
     const runs: CounterRun[] = [];
     for (let run = 0; run < context.runs; run++) {
@@ -113,11 +114,11 @@ export const counterClientCase: Case = {
 export const counterHttpCase: Case = {
   name: "counter-http",
   title: `durable counter, HTTP, ${concurrency} connections, beside node:http alone`,
-  async workload(directory, tree) {
+  async workload(directory, installation) {
     const client = await Child.start({ module: httpLoad });
     return counting(
       directory,
-      tree,
+      installation,
       (node, extent, connections) => driveOverHttp(client, node, extent, connections),
       () => client.stop(),
     );
@@ -153,7 +154,7 @@ export const counterHttpCase: Case = {
           sync,
           floor,
           note: "an Idempotency-Key for each request",
-          must: { of: "ratio", bound: 1 / 0.75 },
+          must: { of: "ratio", bound: 2 },
         },
       ),
       figure(

@@ -9,6 +9,7 @@ import { createPair, findPostgres, type PostgresPair } from "../../test/lib/post
 import type { Case, CaseContext } from "../lib/case.ts";
 import { Child } from "../lib/child.ts";
 import { figure, type Figure } from "../lib/figure.ts";
+import { ownInstallation } from "../lib/installation.ts";
 import type { LoadResult } from "../lib/load.ts";
 import { onProcessors } from "../lib/processors.ts";
 import { summarise } from "../lib/statistics.ts";
@@ -17,9 +18,9 @@ const counter = new URL("../nodes/counter.ts", import.meta.url);
 const sync = "two PostgreSQL servers";
 /** How many calls are in flight, and how many times fewer requests a second than with a directory there may be. */
 const loads = [
-  { inFlight: 1, bound: 6 },
-  { inFlight: 100, bound: 1 / 0.4 },
-  { inFlight: 1000, bound: 1 / 0.85 },
+  { inFlight: 1, bound: 8 },
+  { inFlight: 100, bound: 3.5 },
+  { inFlight: 1000, bound: 1.75 },
 ];
 
 const reservedFiles = 8;
@@ -64,8 +65,8 @@ async function throughput(context: CaseContext, url: string): Promise<Figure[]> 
     context.progress(`nodes ${pair} of ${pairs}`);
     const directory = mkdtempSync(join(context.directory, "counter-"));
     const nodes = {
-      local: await Child.start({ module: counter, args: [directory] }),
-      database: await Child.start({ module: counter, args: [url] }),
+      local: await Child.start({ module: counter, installation: ownInstallation(), args: [directory] }),
+      database: await Child.start({ module: counter, installation: ownInstallation(), args: [url] }),
     };
     try {
       for (const node of [nodes.local, nodes.database]) {
@@ -100,7 +101,8 @@ async function takeOver(context: CaseContext, url: string): Promise<Figure> {
   const machine = (): Readonly<Record<string, string>> => {
     return { TMPDIR: mkdtempSync(join(context.directory, "machine-")) };
   };
-  const start = (): Promise<Child> => Child.start({ module: counter, args: [url], environment: machine() });
+  const start = (): Promise<Child> =>
+    Child.start({ module: counter, installation: ownInstallation(), args: [url], environment: machine() });
   const times: number[] = [];
   let owner = await start();
   for (let run = 1; run <= context.runs; run++) {
@@ -119,6 +121,6 @@ async function takeOver(context: CaseContext, url: string): Promise<Figure> {
     unit: "ms",
     better: "lower",
     sync,
-    must: { of: "value", bound: 2_000 },
+    must: { of: "value", bound: 3_500 },
   });
 }

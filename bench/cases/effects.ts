@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { Case } from "../lib/case.ts";
 import { Child } from "../lib/child.ts";
 import { figure } from "../lib/figure.ts";
+import { ownInstallation } from "../lib/installation.ts";
 import type { LoadResult } from "../lib/load.ts";
 import { windowOf, type NodeSample } from "../lib/node-sample.ts";
 import { sliceOf } from "../lib/slice.ts";
@@ -16,8 +17,8 @@ const module = new URL("../nodes/effects.ts", import.meta.url);
 export const effectsCase: Case = {
   name: "effects",
   title: `calls that wait for an effect, ${concurrency} in flight`,
-  async workload(directory, tree) {
-    const node = await Child.start({ module, published: true, args: [join(directory, "shop")], tree });
+  async workload(directory, installation) {
+    const node = await Child.start({ module, args: [join(directory, "shop")], installation });
     return {
       // A call has two turns: one asks for the effect, and one gets its outcome.
       run: (turns) =>
@@ -30,7 +31,12 @@ export const effectsCase: Case = {
     const cpu: number[] = [];
     for (let run = 0; run < runs; run++) {
       progress(`run ${run + 1} of ${runs}`);
-      const node = await Child.start({ module, published: true, args: [join(directory, `shop-${run}`)], nodeArgs });
+      const node = await Child.start({
+        module,
+        installation: ownInstallation(),
+        args: [join(directory, `shop-${run}`)],
+        nodeArgs,
+      });
       try {
         await node.call("drive", { inFlight: concurrency, ms: warmUpMs });
         const before = await node.call<NodeSample>("sample");

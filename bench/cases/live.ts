@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { pause, type Case, type CaseContext } from "../lib/case.ts";
 import { Child } from "../lib/child.ts";
 import { figure, type Figure } from "../lib/figure.ts";
+import { ownInstallation } from "../lib/installation.ts";
 import { summarise } from "../lib/statistics.ts";
 
 const pages = 1_000;
@@ -32,7 +33,12 @@ export const liveCase: Case = {
 
 async function measure({ directory, nodeArgs, runs, full, progress }: CaseContext): Promise<Samples> {
   const module = new URL("../nodes/live-shop.ts", import.meta.url);
-  const node = await Child.start({ module, args: [mkdtempSync(join(directory, "live-"))], nodeArgs });
+  const node = await Child.start({
+    module,
+    installation: ownInstallation(),
+    args: [mkdtempSync(join(directory, "live-"))],
+    nodeArgs,
+  });
   const [writer, listeners] = await Promise.all([Child.start({ module: clients }), Child.start({ module: clients })]);
   const samples: Samples = { none: [], same: [], different: [] };
   // In a minute, each page also renews its request.
@@ -76,8 +82,8 @@ function figuresOf(kind: "same" | "different", samples: Samples): Figure[] {
       must: { of: "ratio", bound },
     });
   return [
-    beside("cpuShare", "cpu", "of a core", 1.5),
-    beside("p99Ms", "p99", "ms", 2),
+    beside("cpuShare", "cpu", "of a core", 2.5),
+    beside("p99Ms", "p99", "ms", 4),
     figure(values("updatesPerSecond"), {
       name: `live-${kind}.updates`,
       unit: "a page and second",

@@ -3,6 +3,7 @@ import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { pause, type CaseContext, type Workload } from "./case.ts";
 import { Child } from "./child.ts";
+import { type Installation, ownInstallation } from "./installation.ts";
 import { windowOf, type NodeSample, type NodeWindow } from "./node-sample.ts";
 import { sliceOf } from "./slice.ts";
 
@@ -23,15 +24,14 @@ interface Players {
   readonly directory: string;
   readonly wire?: "tls" | "plain";
   readonly nodeArgs?: readonly string[];
-  readonly tree?: URL;
+  readonly installation: Installation;
 }
 
-export async function startBoth({ directory, wire = "tls", ...options }: Players): Promise<[Child, Child]> {
+async function startBoth({ directory, wire = "tls", ...options }: Players): Promise<[Child, Child]> {
   const start = (name: string, other: string, port: string): Promise<Child> =>
     Child.start({
       ...options,
       module: pong,
-      published: true,
       args: [name, join(directory, name), other, port, wire],
     });
   const left = await start("left", "right", "-");
@@ -50,7 +50,7 @@ export async function bounce(
   wire: "tls" | "plain" = "tls",
 ): Promise<BounceRun> {
   const directory = mkdtempSync(join(context.directory, "bounce-"));
-  const both = await startBoth({ directory, wire, nodeArgs: context.nodeArgs });
+  const both = await startBoth({ directory, wire, installation: ownInstallation(), nodeArgs: context.nodeArgs });
   const [left] = both;
   try {
     await left.call("begin", { inFlight, bytes });
@@ -80,9 +80,12 @@ export async function bounce(
 }
 
 /** The same messages, in flight only while they are asked for. */
-export function bouncing(inFlight: number, bytes: number): (directory: string, tree: URL) => Promise<Workload> {
-  return async (directory, tree) => {
-    const both = await startBoth({ directory, tree });
+export function bouncing(
+  inFlight: number,
+  bytes: number,
+): (directory: string, installation: Installation) => Promise<Workload> {
+  return async (directory, installation) => {
+    const both = await startBoth({ directory, installation });
     const [left] = both;
     return {
       run: (turns) => sliceOf(both, () => left.call("rally", { inFlight, bytes, hits: turns / 2 })),

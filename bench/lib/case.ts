@@ -1,5 +1,6 @@
 /** What a case of the suite is given, and what it is. */
 import type { Figure } from "./figure.ts";
+import type { Installation } from "./installation.ts";
 
 export interface CaseContext {
   /** A directory of this case alone, on the disk that is measured; removed afterwards. */
@@ -19,8 +20,8 @@ export interface Case {
   readonly name: string;
   readonly title: string;
   run(context: CaseContext): Promise<readonly Figure[]>;
-  /** For `--against`: nodes of the product in `tree` that do this work when asked. `directory` is theirs alone. */
-  readonly workload?: (directory: string, tree: URL) => Promise<Workload>;
+  /** For `--against`: nodes in this installation that do this work when asked. `directory` is theirs alone. */
+  readonly workload?: (directory: string, installation: Installation) => Promise<Workload>;
 }
 
 export interface Workload {

@@ -4,6 +4,7 @@
  */
 import { fork, type ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import type { Installation } from "./installation.ts";
 
 export interface ChildOptions {
   /** A module that calls `obey`; below bench/ or anywhere. */
@@ -12,12 +13,10 @@ export interface ChildOptions {
   /** Options of Node, such as --cpu-prof. */
   readonly nodeArgs?: readonly string[];
   readonly environment?: Readonly<Record<string, string>>;
-  /** Another tree, whose product and whose copy of the module run. */
-  readonly tree?: URL | undefined;
+  /** The module's copy runs there, with the command that users have. Every node that is measured needs this. */
+  readonly installation?: Installation;
   /** The module is an ordinary one that needs no compiler: it starts sooner. */
   readonly plain?: boolean;
-  /** `#maceken/index.js` is the bundle that users install. The module must import no other file of the product. */
-  readonly published?: boolean;
   /** How long the module may take until it is ready. The default is 30 s. */
   readonly startTimeoutMs?: number;
 }
@@ -28,15 +27,10 @@ interface Waiting {
   readonly timer: NodeJS.Timeout;
 }
 
-const root = new URL("../../", import.meta.url);
 const living = new Set<ChildProcess>();
 process.on("exit", () => {
   for (const child of living) child.kill("SIGKILL");
 });
-
-const buildByFiles = ["--import", "#maceken/node/register.js"];
-/** package.json has the condition. */
-const publishedBuild = ["--conditions=maceken-bundle", "--import", "maceken/register"];
 
 const startMs = 30_000;
 const callMs = 120_000;
@@ -53,14 +47,11 @@ export class Child {
   #stopped = false;
 
   private constructor(options: ChildOptions) {
-    const compile = options.plain === true ? [] : options.published === true ? publishedBuild : buildByFiles;
-    const { tree } = options;
-    const module = tree === undefined ? options.module : new URL(options.module.href.slice(root.href.length), tree);
-    this.#process = fork(fileURLToPath(module), options.args ?? [], {
-      // Where Node looks for the loader above.
-      ...(tree === undefined ? {} : { cwd: fileURLToPath(tree) }),
-      execArgv: [...(options.nodeArgs ?? []), ...compile],
-      env: { ...process.env, ...options.environment },
+    const { installation, module, environment } = options;
+    const loader = installation === undefined ? "#maceken/node/register.js" : "maceken/register";
+    this.#process = fork(installation?.copyOf(module) ?? fileURLToPath(module), options.args ?? [], {
+      ...(installation?.spawnOptions(environment) ?? { env: { ...process.env, ...environment } }),
+      execArgv: [...(options.nodeArgs ?? []), ...(options.plain === true ? [] : ["--import", loader])],
       stdio: ["ignore", "pipe", "pipe", "ipc"],
     });
     living.add(this.#process);

@@ -25,10 +25,6 @@ export class HttpConnection {
     return !this.#socket.destroyed;
   }
 
-  get localPort(): number {
-    return this.#socket.localPort!;
-  }
-
   constructor(socket: Socket) {
     this.#socket = socket;
     socket.on("data", (data: Buffer) => this.#received(data));

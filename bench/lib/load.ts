@@ -41,11 +41,6 @@ export class Load {
     };
   }
 
-  /** Begins no more requests. */
-  halt(): void {
-    this.#left = 0;
-  }
-
   async #lane(lane: number, until: number): Promise<void> {
     let at = performance.now();
     while (at < until && this.#left-- > 0) {

@@ -2,25 +2,10 @@
  * What a node says of itself at an instant, and the difference of two such samples: turns, processor time, syncs and bytes of
  * the log. A difference without real syncs is an error: nobody shall publish figures of a node that did not sync.
  */
-import { readdirSync } from "node:fs";
 import { performance } from "node:perf_hooks";
-import type { MaceNode } from "#maceken/index.js";
+import type { MaceNode } from "maceken";
 import { syncs } from "./count-syncs.ts";
-
-type Internals = typeof import("#maceken/node/node.js").nodeInternals;
-
-/** The log's own counters are no public interface: another version of the product may not have them here, and then they are 0. */
-const nodeInternals =
-  (await import("#maceken/node/node.js").catch(() => undefined))?.nodeInternals ?? (await inBundle());
-
-/** The bundle exports it under a name that changes, from a file whose name changes. */
-async function inBundle(): Promise<Internals | undefined> {
-  const folder = new URL(".", import.meta.resolve("#maceken/index.js"));
-  const exported: unknown[] = [];
-  for (const file of readdirSync(folder).filter((name) => /^start-.*\.js$/.test(name)))
-    exported.push(...Object.values(await import(new URL(file, folder).href)));
-  return exported.find((each): each is Internals => typeof each === "function" && each.name === "nodeInternals");
-}
+import { metricsIn } from "./metrics.ts";
 
 export interface NodeSample {
   readonly atMs: number;
@@ -29,22 +14,20 @@ export interface NodeSample {
   /** Seen at node:fs, not claimed by the log. */
   readonly syncs: number;
   readonly groups: number;
-  readonly blockingSyncs: number;
   readonly logBytes: number;
 }
 
 /** Runs in the node's process. */
-export function sampleNode(node: MaceNode<unknown>): NodeSample {
+export async function sampleNode(node: MaceNode<unknown>): Promise<NodeSample> {
+  const metrics = await metricsIn(await node.admin(new Request("http://localhost/metrics")));
   const { user, system } = process.cpuUsage();
-  const { groups = 0, blockingSyncs = 0, bytesWritten = 0 } = nodeInternals?.(node)?.log?.counters ?? {};
   return {
     atMs: performance.now(),
     turns: node.turn,
     cpuMs: (user + system) / 1000,
     syncs: syncs.count,
-    groups,
-    blockingSyncs,
-    logBytes: bytesWritten,
+    groups: metrics.get("log_syncs_total")!,
+    logBytes: metrics.get("log_bytes_total")!,
   };
 }
 
@@ -54,7 +37,6 @@ export interface NodeWindow {
   readonly cpuUsPerTurn: number;
   readonly syncsPerTurn: number;
   readonly logBytesPerTurn: number;
-  readonly blockingShare: number;
 }
 
 export function windowOf(before: NodeSample, after: NodeSample): NodeWindow {
@@ -71,6 +53,5 @@ export function windowOf(before: NodeSample, after: NodeSample): NodeWindow {
     cpuUsPerTurn: ((after.cpuMs - before.cpuMs) * 1000) / turns,
     syncsPerTurn: synced / turns,
     logBytesPerTurn: (after.logBytes - before.logBytes) / turns,
-    blockingShare: (after.blockingSyncs - before.blockingSyncs) / Math.max(1, groups),
   };
 }

@@ -1,6 +1,6 @@
 /** A service that sends every message back, each in a durable turn that counts; and how long the marked one takes, there and back being two hops. */
 import { performance } from "node:perf_hooks";
-import { Service, type Messages, type Ref } from "#maceken/index.js";
+import { Service, type Messages, type Ref } from "maceken";
 import { quantile } from "./statistics.ts";
 
 const hopsKept = 200_000;

@@ -1,30 +1,35 @@
-/** The figures of a benchmark outside the suite. They are printed as they come, and `--save` keeps them for the published tables. */
+/** The figures of a benchmark outside the suite. They are printed as they come, and `--save` keeps them. */
 import { writeFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import { tmpdir } from "node:os";
+import { ownVersion } from "./installation.ts";
 import { describeMachine, type Machine } from "./machine.ts";
 import { round } from "./report.ts";
+import { summarise } from "./statistics.ts";
 
-/** What the project has set itself for a figure. */
-export type Target = { readonly max: number } | { readonly min: number };
+/** A guard against regressions. Today's code meets it on a quiet machine, with room for noise. */
+export type Limit = { readonly max: number } | { readonly min: number };
 
-export interface ReadingOptions {
-  /** The heading of its column, in a table that has several figures in a row. */
-  readonly column?: string;
-  readonly target?: Target | undefined;
-  /** Stands in brackets behind the figure. */
-  readonly note?: string;
-}
-
-export interface Reading extends ReadingOptions {
+export interface Reading {
   readonly what: string;
+  /** The system or the size, where several have this figure. */
+  readonly column: string;
   readonly value: number;
   /** Empty for a count or a ratio. */
   readonly unit: string;
+  /** The least and the greatest value, if the figure is a median. */
+  readonly range?: readonly [number, number];
+  readonly note?: string;
+}
+
+export interface ReadingOptions extends Partial<Pick<Reading, "column" | "range" | "note">> {
+  readonly limit?: Limit | undefined;
 }
 
 export interface SavedReadings {
   readonly at: string;
   readonly machine: Machine;
+  /** The names and versions of what was measured. */
+  readonly software: readonly string[];
   readonly readings: readonly Reading[];
 }
 
@@ -33,58 +38,43 @@ export const saveOption = { default: "", help: "writes the figures as JSON", val
 export class Readings {
   /** The column of the readings that name none. */
   column = "measured";
-  readonly #machine = describeMachine(fileURLToPath(new URL(".", import.meta.url)));
+  readonly software = new Set([`MaceKen ${ownVersion()}`]);
+  readonly #machine = describeMachine(tmpdir());
   readonly #readings: Reading[] = [];
+  readonly #misses: string[] = [];
 
-  add(what: string, value: number, unit: string, options: ReadingOptions = {}): void {
-    const reading = { what, value, unit, column: this.column, ...options };
-    this.#readings.push(reading);
+  add(what: string, value: number, unit: string, { limit, ...options }: ReadingOptions = {}): void {
+    this.#readings.push({ what, column: this.column, value, unit, ...options });
     const name = options.column === undefined ? what : `${what}: ${options.column}`;
-    const target = reading.target === undefined ? "" : `; target: ${formatTarget(reading)}`;
-    console.log(`${name.padEnd(72)} ${formatReading(reading)}${target}`);
+    const remarks = [options.range?.map(round).join(" to "), options.note, limit && formatLimit(limit)].filter(Boolean);
+    const figure = `${round(value)} ${unit}`.trim() + (remarks.length > 0 ? ` (${remarks.join("; ")})` : "");
+    console.log(`${name.padEnd(72)} ${figure}`);
+    if (limit !== undefined && !isWithin(value, limit)) this.#misses.push(`${name}: ${figure}`);
   }
 
-  get hasMissedTarget(): boolean {
-    return this.#readings.some(isMissed);
+  addMedian(what: string, values: readonly number[], unit: string, options: ReadingOptions = {}): void {
+    const { median, min, max } = summarise(values);
+    this.add(what, median, unit, { ...options, range: [min, max] });
   }
 
-  /** Does nothing if `file` is empty. */
-  save(file: string): void {
-    const saved: SavedReadings = { at: new Date().toISOString(), machine: this.#machine, readings: this.#readings };
+  /** Saves the figures unless `file` is empty, and returns the exit code, which is 1 if a limit was missed. */
+  finish(file: string): number {
+    const saved: SavedReadings = {
+      at: new Date().toISOString(),
+      machine: this.#machine,
+      software: [...this.software],
+      readings: this.#readings,
+    };
     if (file !== "") writeFileSync(file, `${JSON.stringify(saved, null, 2)}\n`);
+    for (const miss of this.#misses) console.error(`MISSED ${miss}`);
+    return this.#misses.length > 0 ? 1 : 0;
   }
 }
 
-function isMissed({ value, target }: Reading): boolean {
-  if (target === undefined) return false;
-  return "max" in target ? value > target.max : value < target.min;
+function isWithin(value: number, limit: Limit): boolean {
+  return "max" in limit ? value <= limit.max : value >= limit.min;
 }
 
-function withUnit(number: string, unit: string): string {
-  return unit === "" ? number : `${number} ${unit}`;
-}
-
-function formatReading(reading: Reading): string {
-  const { value, unit, note } = reading;
-  const number = Number.isInteger(value) && value < 1_000 ? String(value) : round(value);
-  const remarks = [note, isMissed(reading) ? "missed" : undefined].filter((remark) => remark !== undefined);
-  return remarks.length === 0 ? withUnit(number, unit) : `${withUnit(number, unit)} (${remarks.join("; ")})`;
-}
-
-function formatTarget({ target, unit }: Reading): string {
-  if (target === undefined) return "";
-  return withUnit("max" in target ? `at most ${target.max}` : `at least ${target.min}`, unit);
-}
-
-/** The cells of a table, with its headings first. Rows and columns stand in the order in which they were measured. */
-export function cellsOf(readings: readonly Reading[]): string[][] {
-  const columns = [...new Set(readings.map(({ column }) => column!))];
-  const hasTargets = readings.some(({ target }) => target !== undefined);
-  const rows = [...new Set(readings.map(({ what }) => what))].map((what) => {
-    const inRow = readings.filter((reading) => reading.what === what);
-    const cells = columns.map((column) => inRow.filter((reading) => reading.column === column).map(formatReading));
-    const targets = new Set(inRow.filter(({ target }) => target !== undefined).map(formatTarget));
-    return [what, ...cells.map((cell) => cell.join()), ...(hasTargets ? [[...targets].join(" and ")] : [])];
-  });
-  return [["", ...columns, ...(hasTargets ? ["target"] : [])], ...rows];
+function formatLimit(limit: Limit): string {
+  return "max" in limit ? `limit: at most ${limit.max}` : `limit: at least ${limit.min}`;
 }

@@ -1,7 +1,6 @@
 /** The results as a table for people: aligned, every number with its unit, spread, floor, bound and sync policy beside it. */
 import { isKept, type Figure } from "./figure.ts";
 import type { Machine } from "./machine.ts";
-import type { Summary } from "./statistics.ts";
 
 export interface Results {
   readonly suite: "quick" | "full";
@@ -52,7 +51,7 @@ export function notesOf(figures: readonly Figure[]): string {
   return figures.flatMap(({ name, note }) => (note === undefined ? [] : [`${name}: ${note}`])).join("\n");
 }
 
-export function mustOf({ must, better }: Figure): string {
+function mustOf({ must, better }: Figure): string {
   if (must === undefined) return "";
   if (must.of === "ratio") return `<= ${Number(must.bound.toFixed(2))}x`;
   return `${better === "lower" ? "<=" : ">="} ${round(must.bound)}`;
@@ -72,13 +71,6 @@ export function round(value: number): string {
 export function roughly(value: number): string {
   if (!Number.isFinite(value)) return "-";
   return value.toLocaleString("en-US", { minimumSignificantDigits: 2, maximumSignificantDigits: 2 });
-}
-
-/** The median, and in brackets the least and the greatest value. */
-export function withSpread({ median, min, max, runs }: Summary): string {
-  return runs > 1 && Number.isFinite(median)
-    ? `${roughly(median)} (${roughly(min)} to ${roughly(max)})`
-    : roughly(median);
 }
 
 export function describeRun({ suite, machine, seconds }: Results): string {

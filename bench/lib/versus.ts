@@ -6,6 +6,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Case, Slice, Workload } from "./case.ts";
+import type { Installation } from "./installation.ts";
 import { quantile } from "./statistics.ts";
 
 /** What a figure may be worse by before it counts. */
@@ -46,7 +47,7 @@ export interface VersusFigure {
 }
 
 export interface VersusOptions {
-  readonly trees: Readonly<Record<Side, URL>>;
+  readonly installations: Readonly<Record<Side, Installation>>;
   readonly directory: string;
   /** At least so many, and three times as many before something counts as slower. */
   readonly rounds: number;
@@ -70,7 +71,7 @@ export async function versus({ name, workload }: Case, options: VersusOptions): 
 
 async function measure(
   workload: NonNullable<Case["workload"]>,
-  { trees, directory, lengths: { slices, warmUpCpuMs } = usual }: VersusOptions,
+  { installations, directory, lengths: { slices, warmUpCpuMs } = usual }: VersusOptions,
   round: number,
 ): Promise<Round> {
   const data = mkdtempSync(join(directory, "round-"));
@@ -79,7 +80,7 @@ async function measure(
   const running = new Map<Side, Workload>();
   const start = async (side: Side): Promise<unknown> => {
     mkdirSync(join(data, side));
-    return running.set(side, await workload(join(data, side), trees[side]));
+    return running.set(side, await workload(join(data, side), installations[side]));
   };
   try {
     const failed = (await Promise.allSettled(order.map(start))).find(({ status }) => status === "rejected");

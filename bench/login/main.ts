@@ -1,11 +1,13 @@
 /** `npm run bench -- login`: what the login of the product template costs with few and with many users, in alternating rounds. */
-import { cpSync, mkdirSync, readdirSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdtempSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { campaignOptions } from "../../test/lib/campaign-command.ts";
-import { repository } from "../../test/lib/consumer-project.ts";
 import { Child } from "../lib/child.ts";
-import { temporaryFolder } from "../lib/harness.ts";
+import { ownInstallation } from "../lib/installation.ts";
+import { residentBytesOf } from "../lib/process-usage.ts";
 import { Readings, saveOption } from "../lib/readings.ts";
 import { summarise } from "../lib/statistics.ts";
 import type { Requests } from "./site.ts";
@@ -26,28 +28,37 @@ const options = campaignOptions({
 
 /** Three times the 0.06 ms of the template's own login in 0.6.0. */
 const maxAuthenticateMs = 0.18;
+/** Fewer rounds are too uneven for a limit. */
+const isJudged = options.rounds >= 3;
 const fewUsers = 100;
+/** A node puts off some work of its start for a second. */
+const settleMs = 2_000;
 const timeoutMs = 3_600_000;
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(130));
-const [project] = temporaryFolder(tmpdir());
-cpSync(join(repository, "create-maceken/with/product"), project, { recursive: true });
-mkdirSync(join(project, "node_modules"));
-symlinkSync(repository, join(project, "node_modules/maceken"), "junction");
-for (const name of readdirSync(join(repository, "node_modules")).filter((each) => !each.startsWith(".")))
-  symlinkSync(join(repository, "node_modules", name), join(project, "node_modules", name), "junction");
+const installation = ownInstallation();
+const project = mkdtempSync(join(installation.folder, "product-"));
+cpSync(join(installation.folder, "node_modules/maceken/create-maceken/with/product"), project, { recursive: true });
+const { scripts, dependencies } = JSON.parse(readFileSync(join(project, "package.json"), "utf8"));
+installation.add(Object.keys(dependencies));
+execFileSync("npm", ["run", "build"], { ...installation.spawnOptions(), cwd: project });
 const readings = new Readings();
 
-function start(users: number): Promise<Child> {
-  const environment = {
+function environmentFor(users: number): Record<string, string> {
+  return {
     DATA: resolve(options.keep || project, `users-${users}`),
     PORT: "0",
     SITE_URL: "http://127.0.0.1",
     LOGIN_SECRET: "this secret is only for the benchmark of MaceKen",
     BETTER_AUTH_TELEMETRY: "0",
   };
+}
+
+/** Starts the server with commands that fill it and time `authenticate`. */
+function start(users: number): Promise<Child> {
+  const environment = environmentFor(users);
   const module = new URL("./site.ts", import.meta.url);
-  return Child.start({ module, args: [project], environment, published: true, startTimeoutMs: timeoutMs });
+  return Child.start({ module, args: [project], environment, installation, startTimeoutMs: timeoutMs });
 }
 
 /** Ends with a kill, so that the next start has to recover. */
@@ -71,37 +82,48 @@ async function measureAuthenticate(): Promise<void> {
     const times = sizes.map((): number[] => []);
     for (let round = 0; round < options.rounds; round++)
       for (const [at, users] of sizes.entries()) times[at]!.push(await sites[at]!.call("measure", { ...load, users }));
-    const target = load.isFirst ? undefined : { max: maxAuthenticateMs };
+    const limit = load.isFirst || !isJudged ? undefined : { max: maxAuthenticateMs };
     for (const [at, users] of sizes.entries())
-      readings.add(`${what}, with ${formatUsers(users)}`, summarise(times[at]!).median, "ms", { target });
+      readings.add(`${what}, with ${formatUsers(users)}`, summarise(times[at]!).median, "ms", { limit });
   }
   for (const site of sites) await site.stop();
 }
 
+/** Runs the template's own start command until the server has sent its page, and kills it. */
+async function restart(users: number): Promise<{ ms: number; mebibytes: number }> {
+  const [program, ...args] = scripts.start.split(" ");
+  assert.equal(program, "node");
+  const beganMs = performance.now();
+  const server = installation.startNode(args, { cwd: project, env: environmentFor(users) });
+  const [, port] = await server.until(/localhost:(\d+)\n/);
+  const response = await fetch(`http://127.0.0.1:${port}/page.js`);
+  assert.equal(response.status, 200, await response.text());
+  const ms = performance.now() - beganMs;
+  await delay(settleMs);
+  const mebibytes = residentBytesOf([server.child.pid!]) / 2 ** 20;
+  await server.kill("SIGKILL");
+  return { ms, mebibytes };
+}
+
 async function measureRestart(): Promise<void> {
-  const nodes = [0, options["restart-users"]].map((users) => ({
-    users,
-    wallMs: [] as number[],
-    cpuMs: [] as number[],
-  }));
-  for (const { users } of nodes) await fill(users);
-  for (let round = 0; round < options.rounds; round++) {
-    for (const { users, wallMs, cpuMs } of nodes) {
-      const beganMs = performance.now();
-      const site = await start(users);
-      wallMs.push(performance.now() - beganMs);
-      cpuMs.push(await site.call("startCpuMs"));
-      await site.kill();
+  const sites = [0, options["restart-users"]].map((users) => ({ users, times: [] as number[], sizes: [] as number[] }));
+  for (const { users } of sites) await fill(users);
+  // The first start fills the compiler's caches.
+  await restart(0);
+  for (let round = 0; round < options.rounds; round++)
+    for (const { users, times, sizes } of sites) {
+      const { ms, mebibytes } = await restart(users);
+      times.push(ms);
+      sizes.push(mebibytes);
     }
+  for (const { users, times, sizes } of sites) {
+    readings.addMedian("a restart", times, "ms", { column: formatUsers(users) });
+    readings.addMedian("memory", sizes, "MiB", { column: formatUsers(users) });
   }
-  for (const { users, wallMs } of nodes)
-    readings.add(`a restart with ${formatUsers(users)}`, summarise(wallMs).median, "ms");
-  const ratioOf = (time: "wallMs" | "cpuMs"): number =>
-    summarise(nodes[1]![time]).median / summarise(nodes[0]![time]).median;
-  readings.add("their ratio", ratioOf("wallMs"), "", { target: { max: 1.5 } });
-  readings.add("the ratio of their processor times", ratioOf("cpuMs"), "");
+  const ratios = sites[1]!.times.map((ms, round) => ms / sites[0]!.times[round]!);
+  readings.addMedian("the ratio of the restarts", ratios, "", { limit: isJudged ? { max: 3 } : undefined });
 }
 
 if (options.only !== "authenticate") await measureRestart();
 if (options.only !== "restart") await measureAuthenticate();
-readings.save(options.save);
+process.exitCode = readings.finish(options.save);

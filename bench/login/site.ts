@@ -21,7 +21,6 @@ export interface Requests {
 const project = process.argv.pop()!;
 process.chdir(project);
 const { node } = await import(pathToFileURL("server.ts").href);
-const startCpuMs = cpuMs();
 const { createLogin } = await import(pathToFileURL("login.ts").href);
 const secret = process.env["LOGIN_SECRET"]!;
 const siteUrl = process.env["SITE_URL"]!;
@@ -113,4 +112,4 @@ async function measure({ users, active, count, isFirst }: Requests): Promise<num
   return spentMs / count;
 }
 
-obey({ fill, measure, startCpuMs: () => startCpuMs, exit: () => node.stop() });
+obey({ fill, measure, exit: () => node.stop() });

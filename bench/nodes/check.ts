@@ -5,7 +5,6 @@ import twoTerms from "../../examples/raft/two-terms.ts";
 import { commitWorld } from "../../examples/two-phase-commit/world.ts";
 import { readersWriters } from "../../test/check/protocols/readers-writers.ts";
 import { obey } from "../lib/obey.ts";
-import { profilerCommands } from "../lib/profiler.ts";
 import { explorePacked, mostParticipants } from "./packed-two-phase-commit.ts";
 
 export interface Searched {
@@ -23,7 +22,6 @@ async function search(definition: WorldDefinition, options: CheckOptions = {}): 
 const walkTurns = 200;
 
 obey({
-  ...profilerCommands,
   raft: (maxStates: number) => search(twoTerms, { maxStates }),
   chord: (maxStates: number) => search(chordWorld({ version: "corrected", ...fiveNodes }), { maxStates }),
   /** States for each second of processor time, also that of other threads, in a process that has searched nothing yet. */

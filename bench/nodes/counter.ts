@@ -1,10 +1,9 @@
 /** A node with a durable counter, driven from inside through its native client, or from outside over HTTP. Argument: the data directory, or the URL of a log in a database. */
-import { app, Service, startNode, type Messages } from "#maceken/index.js";
+import { app, Service, startNode, type Messages } from "maceken";
 import "../lib/count-syncs.ts";
 import { Load, type Extent, type LoadResult } from "../lib/load.ts";
 import { sampleNode } from "../lib/node-sample.ts";
 import { obey } from "../lib/obey.ts";
-import { profilerCommands } from "../lib/profiler.ts";
 
 class Counter extends Service {
   static readonly messages: Messages<Counter> = { add: true };
@@ -16,7 +15,7 @@ class Counter extends Service {
 
 const place = process.argv[2]!;
 const node = await startNode({
-  app: app({ version: 1 }).service("counter", () => new Counter()),
+  app: app({ version: 1, defaults: "0.8" }).service("counter", () => new Counter()),
   name: "counter",
   ...(place.startsWith("postgres:") ? { log: place } : { data: place }),
   http: "127.0.0.1:0",
@@ -24,7 +23,6 @@ const node = await startNode({
 const client = node.client("counter");
 
 obey({
-  ...profilerCommands,
   port: () => node.address.http!.port,
   sample: () => sampleNode(node),
   drive: ({ inFlight, ...extent }: { inFlight: number } & Extent): Promise<LoadResult> =>

@@ -1,10 +1,9 @@
 /** A node whose calls each wait for an outside effect that ends at once: what remains is what effects themselves cost. Argument: the data directory. */
-import { app, effect, Service, startNode, type EffectContext, type Messages } from "#maceken/index.js";
+import { app, effect, Service, startNode, type EffectContext, type Messages } from "maceken";
 import "../lib/count-syncs.ts";
 import { Load, type Extent, type LoadResult } from "../lib/load.ts";
 import { sampleNode } from "../lib/node-sample.ts";
 import { obey } from "../lib/obey.ts";
-import { profilerCommands } from "../lib/profiler.ts";
 
 interface Order {
   readonly id: string;
@@ -29,7 +28,7 @@ class Shop extends Service<typeof effects> {
 }
 
 const node = await startNode({
-  app: app({ version: 1 })
+  app: app({ version: 1, defaults: "0.8" })
     .service("shop", () => new Shop())
     .outside(effects),
   name: "shop",
@@ -46,7 +45,6 @@ const order: Order = {
 };
 
 obey({
-  ...profilerCommands,
   sample: () => sampleNode(node),
   drive: ({ inFlight, ...extent }: { inFlight: number } & Extent): Promise<LoadResult> =>
     new Load(() => shop.pay(order)).run(inFlight, extent),

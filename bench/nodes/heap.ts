@@ -5,7 +5,6 @@
 import { Writer } from "#maceken/codec/writer.js";
 import { Heap } from "#maceken/heap/heap.js";
 import { obey } from "../lib/obey.ts";
-import { profilerCommands } from "../lib/profiler.ts";
 import type * as ReadLoops from "../lib/read-loops.ts";
 import { quantile } from "../lib/statistics.ts";
 import { writeRaw } from "../lib/write-raw.ts";
@@ -183,7 +182,6 @@ function encode(rounds: number): { ns: number; bytes: number } {
 }
 
 obey({
-  ...profilerCommands,
   read: (rounds: number) => reading("read", rounds),
   scan: (rounds: number) => reading("scan", rounds),
   firstWrite,

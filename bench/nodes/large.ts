@@ -10,7 +10,6 @@ import { HeapLoader } from "#maceken/heap/heap-loader.js";
 import { HeapSnapshot } from "#maceken/heap/images/heap-snapshot.js";
 import { Account } from "../lib/account.ts";
 import { obey } from "../lib/obey.ts";
-import { profilerCommands } from "../lib/profiler.ts";
 import { quantile } from "../lib/statistics.ts";
 
 interface Root {
@@ -164,4 +163,4 @@ function chunksOf(file: Buffer): Uint8Array[] {
   return chunks;
 }
 
-obey({ ...profilerCommands, make, turns, plainWrites, snapshot, recover, touch });
+obey({ make, turns, plainWrites, snapshot, recover, touch });

@@ -1,5 +1,5 @@
 /** A node whose latest orders, 1 KB of them, change with each write. Argument: the data directory. */
-import { app, Service, startNode, type Messages } from "#maceken/index.js";
+import { app, Service, startNode, type Messages } from "maceken";
 import { obey } from "../lib/obey.ts";
 
 class Orders extends Service {
@@ -17,7 +17,7 @@ class Orders extends Service {
   }
 }
 
-const shop = app({ version: 1 }).service("orders", () => new Orders());
+const shop = app({ version: 1, defaults: "0.8" }).service("orders", () => new Orders());
 export type LiveShop = typeof shop;
 const node = await startNode({ app: shop, name: "shop", data: process.argv[2]!, http: "127.0.0.1:0" });
 

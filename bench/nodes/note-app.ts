@@ -13,8 +13,9 @@ class Notes extends Service {
   static readonly messages: Messages<Notes> = { fill: true, size: true };
   readonly notes = new Map<string, Note>();
 
-  fill(count: number): void {
+  fill(count: number): number {
     for (let i = 0; i < count; i++) this.notes.set(`note ${i}`, new Note(`text ${i}`));
+    return this.size();
   }
 
   size(): number {
@@ -22,4 +23,4 @@ class Notes extends Service {
   }
 }
 
-export default app({ version: 1 }).service("notes", () => new Notes());
+export default app({ version: 1, defaults: "0.8" }).service("notes", () => new Notes());

@@ -25,15 +25,7 @@ class Order extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: "0.7" }).keyed("orders/:id", Order);
+const shop = app({ version: 1, defaults: "0.8" }).keyed("orders/:id", Order);
 const node = await startNode({ app: shop, name: "shop", data: process.argv[2]!, http: "127.0.0.1:0" });
-const { port } = node.address.http!;
 
-obey({
-  port: () => port,
-  async asleep(): Promise<number> {
-    const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
-    return Number(/^maceken_keys_asleep (\d+)/m.exec(metrics)?.[1]);
-  },
-  exit: () => node.stop(),
-});
+obey({ port: () => node.address.http!.port });

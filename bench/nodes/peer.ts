@@ -1,6 +1,8 @@
-/** MaceKen among its peers (bench/peers), one of two nodes: a counter for each name, and players, each with its namesake on the other node. Arguments: name, data, the other's name, its port or "-", how many players. */
-import { app, ref, Service, startNode, type App, type Messages, type Ref } from "#maceken/index.js";
-import { sampleNode } from "../lib/node-sample.ts";
+/**
+ * MaceKen among its peers, as one of two nodes: counters, and a player whose partner is on the other node.
+ * Arguments: name, data, the other's name, and its port or "-".
+ */
+import { app, ref, Service, startNode, type Messages, type Ref } from "maceken";
 import { obey } from "../lib/obey.ts";
 
 class Counter extends Service {
@@ -30,15 +32,10 @@ class Player extends Service {
   }
 }
 
-const [, , name, data, other, port, pairs] = process.argv;
-const players = Array.from({ length: Number(pairs) }, (_, pair) => `player${pair}`);
-let playing = app({ version: 1, defaults: "0.7" }).service("counter", () => new Counter()) as unknown as App<
-  Record<string, Player>
->;
-for (const player of players)
-  playing = playing.service(player as never, () => new Player(ref<Player>(`${other}/${player}`))) as App<
-    Record<string, Player>
-  >;
+const [, , name, data, other, port] = process.argv;
+const playing = app({ version: 1, defaults: "0.8" })
+  .service("counter", () => new Counter())
+  .service("player", () => new Player(ref<Player>(`${other}/player`)));
 const node = await startNode({
   app: playing,
   name: name!,
@@ -52,7 +49,7 @@ const node = await startNode({
 obey({
   listening: () => node.address.listen!.port,
   port: () => node.address.http!.port,
-  begin: (balls: number) => Promise.all(players.map((player) => node.client(player).begin(balls))),
-  turns: () => sampleNode(node).turns,
+  begin: (balls: number) => node.client("player").begin(balls),
+  turns: () => node.turn,
   exit: () => node.stop(),
 });

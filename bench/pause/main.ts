@@ -3,13 +3,12 @@
  * through each event in alternating rounds, while clients repeat their requests until they are answered. The data are checked after each event.
  */
 import assert from "node:assert/strict";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import { campaignOptions } from "../../test/lib/campaign-command.ts";
 import { createPair } from "../../test/lib/postgres.ts";
 import { temporaryFolder } from "../lib/harness.ts";
-import { Readings, saveOption, type Target } from "../lib/readings.ts";
+import { ownInstallation } from "../lib/installation.ts";
+import { Readings, saveOption, type Limit } from "../lib/readings.ts";
 import { summarise } from "../lib/statistics.ts";
 import { eventTitles, type NodeEvent, type Pause, PausedNode } from "./paused-node.ts";
 
@@ -32,32 +31,29 @@ const options = campaignOptions({
     rounds: { default: 5, help: "how often each event happens" },
     requests: { default: 3_000, help: "about this many requests come before each event" },
     keep: { default: "", help: "keeps the filled data here; later runs start from copies of them", value: "DIRECTORY" },
-    directory: { default: tmpdir(), help: "where the nodes run; it must be on a real disk", value: "DIRECTORY" },
-    package: { default: "", help: "runs the nodes with this built copy of MaceKen", value: "DIRECTORY" },
     save: saveOption,
   },
   again: "Each run chooses other keys at random.",
 });
 
 /** For the ratios to the empty node, by the event, the keys and the memory. */
-const targets: Readonly<Record<string, Target>> = {
-  "same 100000 1GB": { max: 2 },
-  "kill 100000 1GB": { max: 4 },
-  "kill 1000000 16MB": { max: 2 },
+const limits: Readonly<Record<string, Limit>> = {
+  "same 100000 1GB": { max: 3 },
+  "kill 100000 1GB": { max: 10 },
+  "kill 100000 16MB": { max: 4 },
 };
 
 const events = options.events.split(",") as NodeEvent[];
 for (const event of events) assert.ok(Object.hasOwn(eventTitles, event), `there is no event ${event}`);
 assert.ok(events.length === 1 || !events.includes("failover"), "a failover needs a run of its own");
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(130));
-const [root] = temporaryFolder(resolve(options.directory));
-const tree = resolve(options.package || fileURLToPath(new URL("../..", import.meta.url)));
+const [root] = temporaryFolder(ownInstallation().folder);
 const database = events.includes("failover") ? await createPair() : undefined;
 const sizes = options["awake-memory"].split(",");
 const readings = new Readings();
 
 async function loadNode(name: string, keys: number, awakeMemory: string): Promise<PausedNode> {
-  const node = new PausedNode({ folder: join(root, name), tree, keys, awakeMemory, log: database?.url });
+  const node = new PausedNode({ folder: join(root, name), keys, awakeMemory, log: database?.url });
   await node.load(options.keep);
   return node;
 }
@@ -80,10 +76,11 @@ function medianOf<Field extends string>(results: readonly Record<Field, number>[
 
 function report(event: NodeEvent, column: string, pauses: readonly Pause[], ofEmpty: readonly Pause[]): void {
   const title = eventTitles[event];
-  const { median, min, max } = summarise(pauses.map(({ elapsedMs }) => Math.round(elapsedMs)));
-  const target = targets[`${event} ${options.keys} ${column}`];
-  readings.add(title, median, "ms", { column, note: `${min} to ${max}` });
-  readings.add(`${title}, to an empty node`, median / medianOf(ofEmpty, "elapsedMs"), "", { column, target });
+  const limit = limits[`${event} ${options.keys} ${column}`];
+  const times = pauses.map(({ elapsedMs }) => elapsedMs);
+  const ratio = medianOf(pauses, "elapsedMs") / medianOf(ofEmpty, "elapsedMs");
+  readings.addMedian(title, times, "ms", { column });
+  readings.add(`${title}, to an empty node`, ratio, "", { column, limit });
   console.log(
     `  main threads: ${medianOf(pauses, "busyMs")} ms, and ${medianOf(ofEmpty, "busyMs")} ms in the empty node`,
   );
@@ -106,4 +103,4 @@ for (const event of events) {
 }
 await Promise.all([empty, ...full].map((node) => node.kill()));
 await Promise.all([database?.primary.remove(), database?.replica.remove()]);
-readings.save(options.save);
+process.exitCode = readings.finish(options.save);

@@ -1,13 +1,14 @@
 /** A node of `npm run bench -- pause` under `maceken run`, and the events that make its requests wait. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../../test/lib/free-ports.ts";
-import { Started } from "../../test/lib/started.ts";
+import type { Started } from "../../test/lib/started.ts";
 import { until } from "../../test/lib/until.ts";
-import { mainThreadMsOf, processorMsOf } from "../peers/process-usage.ts";
+import { ownInstallation } from "../lib/installation.ts";
+import { fetchMetrics } from "../lib/metrics.ts";
+import { mainThreadMsOf, processorMsOf } from "../lib/process-usage.ts";
 import { Clients } from "./clients.ts";
 
 export const eventTitles = {
@@ -29,10 +30,8 @@ export interface Pause {
 }
 
 export interface PausedNodeOptions {
-  /** A new folder for the project and its data. Its name is also the node's. */
+  /** A new folder in the installation, for the app and its data. Its name is also the node's. */
   readonly folder: string;
-  /** The root of the built package that runs the app. */
-  readonly tree: string;
   readonly keys: number;
   readonly awakeMemory: string;
   /** The URL of the database with the log, if it is not in a directory. */
@@ -52,21 +51,17 @@ class NodeProcess {
   #busyMs = 0;
 
   constructor({ folder, awakeMemory, log }: PausedNodeOptions, port: number, more: readonly string[] = []) {
-    const command = ["node_modules/maceken/bin/maceken.js", "run", "app.ts", "--awake-memory", awakeMemory];
+    const installation = ownInstallation();
+    const command = [installation.command, "run", "app.ts", "--awake-memory", awakeMemory];
     const storage =
       log === undefined ? ["--name", "post", "--data", "data"] : ["--name", basename(folder), "--log", log];
     // A process with its own `TMPDIR` has its own working copy of the log, as on another machine.
-    const env = { ...process.env, ...(log !== undefined && { TMPDIR: mkdtempSync(join(folder, "m")) }) };
+    const env = log === undefined ? {} : { TMPDIR: mkdtempSync(join(folder, "m")) };
     const args = [...command, ...storage, "--http", `127.0.0.1:${port}`, ...more];
-    const child = spawn(process.execPath, args, { cwd: folder, env, stdio: ["ignore", "pipe", "pipe"] });
-    this.started = new Started(child, 20_000);
-    this.pid = child.pid!;
+    this.started = installation.startNode(args, { cwd: folder, env });
+    this.pid = this.started.child.pid!;
     this.port = port;
-    // The node must end before another listener removes its folder.
-    const kill = (): boolean => child.kill("SIGKILL");
-    process.prependListener("exit", kill);
-    child.once("close", () => {
-      process.removeListener("exit", kill);
+    this.started.child.once("close", () => {
       assert.ok(this.mayEnd, `the node has ended:\n${this.started.stderr}`);
     });
   }
@@ -105,13 +100,10 @@ export class PausedNode {
   #takeOversAtMs: number[] = [];
 
   constructor(options: PausedNodeOptions) {
-    const { folder, tree, keys } = options;
+    const { folder, keys } = options;
     this.#options = options;
     this.#clients = new Clients(keys);
-    mkdirSync(join(folder, "node_modules"), { recursive: true });
-    symlinkSync(tree, join(folder, "node_modules/maceken"));
-    symlinkSync(new URL("../../node_modules/pg", import.meta.url), join(folder, "node_modules/pg"));
-    writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }));
+    mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, "app.ts"), this.#source);
   }
 
@@ -139,8 +131,7 @@ export class PausedNode {
   }
 
   async countSleepers(): Promise<number> {
-    const response = await fetch(`http://127.0.0.1:${this.#clients.port}/metrics`);
-    return Number(/^maceken_keys_asleep (\d+)$/m.exec(await response.text())?.[1] ?? 0);
+    return (await fetchMetrics(this.#clients.port)).get("keys_asleep") ?? 0;
   }
 
   /** Sends requests at full speed, and returns what they have cost. */

@@ -8,7 +8,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 
 export async function front(
-  handle: (name: string, request: string, body: string) => Promise<number | string>,
+  handle: (name: string, request: string, body: string) => Promise<unknown>,
 ): Promise<number> {
   const server = createServer((request, response) => {
     let received = "";

@@ -11,14 +11,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { freePort } from "../../test/lib/free-ports.ts";
 import { findPostgres, serverUser } from "../../test/lib/postgres.ts";
+import { until } from "../../test/lib/until.ts";
 
 export interface Server {
   readonly port: number;
   readonly pid: number;
   stop(): Promise<void>;
 }
-
-export class MissingError extends Error {}
 
 /**
  * What package.json beside this file names, for the commands that need it and nobody else. Takes half a minute, unless it is here already.
@@ -40,19 +39,17 @@ function writtenMs(path: string): number {
   return statSync(new URL(path, import.meta.url), { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }
 
-/** The version in the package.json of a folder, whose path is relative to this file. */
-export function versionIn(folder: string): string {
-  const text = readFileSync(new URL(`${folder}package.json`, import.meta.url), "utf8");
-  return (JSON.parse(text) as { version: string }).version;
+export function packageVersion(name: string): string {
+  return JSON.parse(readFileSync(new URL(`node_modules/${name}/package.json`, import.meta.url), "utf8")).version;
 }
 
-export function packageVersion(name: string): string {
-  return versionIn(`node_modules/${name}/`);
+export function restateVersion(): string {
+  return `Restate ${packageVersion("@restatedev/restate-server")} with its SDK ${packageVersion("@restatedev/restate-sdk")}`;
 }
 
 export function postgresVersion(): string {
   const { stdout } = spawnSync(join(findPostgres() ?? "", "postgres"), ["--version"], { encoding: "utf8" });
-  return /\d+\.\d+/.exec(stdout)?.[0] ?? "of unknown version";
+  return `PostgreSQL ${/\d+\.\d+/.exec(stdout)?.[0] ?? "of unknown version"}`;
 }
 
 const startMs = 60_000;
@@ -83,8 +80,8 @@ export async function startServer({ program, args, port, cwd, environment, uid }
   child.once("error", (error) => (output += error.message));
   for (const stream of [child.stdout, child.stderr])
     stream.on("data", (text: Buffer) => (output = (output + text.toString()).slice(-4_000)));
-  for (const until = Date.now() + startMs; !(await answers(port)); await sleep(50)) {
-    if (child.exitCode !== null || child.pid === undefined || Date.now() > until)
+  for (const deadline = Date.now() + startMs; !(await answers(port)); await sleep(50)) {
+    if (child.exitCode !== null || child.pid === undefined || Date.now() > deadline)
       throw new Error(`${program} did not start: ${output}`);
   }
   return {
@@ -113,7 +110,7 @@ function answers(port: number): Promise<boolean> {
 /** Every commit is flushed to the disk: `fsync` and `synchronous_commit` are on by default, and named here so that nobody has to believe it. */
 export async function startPostgres(directory: string): Promise<Server> {
   const bin = findPostgres();
-  if (bin === undefined) throw new MissingError("PostgreSQL is not here: apt-get install postgresql");
+  if (bin === undefined) throw new Error("PostgreSQL is not here: apt-get install postgresql");
   const data = join(directory, "postgres");
   mkdirSync(data, { recursive: true, mode: 0o700 });
   const as = serverUser();
@@ -133,38 +130,16 @@ export async function startPostgres(directory: string): Promise<Server> {
     port: String(port),
     max_connections: "200",
   };
-  return startServer({
+  const server = await startServer({
     program: join(bin, "postgres"),
     args: ["-D", data, ...Object.entries(settings).flatMap(([name, value]) => ["-c", `${name}=${value}`])],
     port,
     ...as,
   });
-}
-
-export async function startRedis(directory: string): Promise<Server> {
-  if (spawnSync("redis-server", ["--version"]).status !== 0)
-    throw new MissingError("Redis is not here: apt-get install redis-server");
-  const port = await freePort();
-  return startServer({
-    program: "redis-server",
-    args: [
-      "--port",
-      String(port),
-      "--bind",
-      "127.0.0.1",
-      "--dir",
-      directory,
-      "--appendonly",
-      "yes",
-      "--appendfsync",
-      "always",
-      "--save",
-      "",
-      "--maxmemory-policy",
-      "noeviction",
-    ],
-    port,
-  });
+  // The port is open before the server accepts sessions.
+  const probe = ["--host=127.0.0.1", `--port=${port}`, "--username=bench", "--dbname=postgres"];
+  await until("PostgreSQL is ready", () => spawnSync(join(bin, "pg_isready"), probe).status === 0);
+  return server;
 }
 
 /** `port` is that of the admin API, and `ingress` that of requests. Restate syncs its log by default. */

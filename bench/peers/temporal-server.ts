@@ -1,5 +1,5 @@
 /**
- * Temporal's development server on a SQLite file, with its default settings or tuned as README.md explains. Temporal publishes no server on npm, so the command comes
+ * Temporal's development server on a SQLite file, tuned as README.md explains. Temporal publishes no server on npm, so the command comes
  * from conda-forge, into a folder beside this file that Git ignores.
  */
 import { spawnSync } from "node:child_process";
@@ -7,9 +7,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freePort } from "../../test/lib/free-ports.ts";
-import { MissingError, startServer, type Server } from "./servers.ts";
-
-export type Tuning = "tuned" | "default";
+import { startServer, type Server } from "./servers.ts";
 
 /** It contains version 1.31.0 of the server. */
 const condaPackage = "temporalio-cli=1.7.0";
@@ -35,7 +33,7 @@ const tunedArguments = [
 /** Go collects garbage less often, and takes more memory for that. */
 const tunedEnvironment = { GOGC: "800" };
 
-export async function startTemporal(directory: string, tuning: Tuning): Promise<Server> {
+export async function startTemporal(directory: string): Promise<Server> {
   const program = findTemporal();
   const port = await freePort();
   return startServer({
@@ -45,10 +43,11 @@ export async function startTemporal(directory: string, tuning: Tuning): Promise<
       ...["--db-filename", join(directory, "temporal.db")],
       // The server would otherwise ask Temporal's site for newer versions.
       ...["--dynamic-config-value", "frontend.enableServerVersionCheck=false"],
-      ...(tuning === "tuned" ? tunedArguments : []),
+      ...["--search-attribute", "Shop=Keyword", "--search-attribute", "OrderStatus=Keyword"],
+      ...tunedArguments,
     ],
     port,
-    environment: { TEMPORAL_VERSION_CHECK_DISABLED: "1", ...(tuning === "tuned" ? tunedEnvironment : {}) },
+    environment: { TEMPORAL_VERSION_CHECK_DISABLED: "1", ...tunedEnvironment },
   });
 }
 
@@ -70,7 +69,7 @@ function findTemporal(): string {
   );
   if (status === 0) return installed;
   if (spawnSync("temporal", ["--version"]).status === 0) return "temporal";
-  throw new MissingError(
+  throw new Error(
     `Temporal is not here: install micromamba, or put the command temporal on the PATH\n${stderr ?? ""}`.trim(),
   );
 }

@@ -84,4 +84,6 @@ export class Batch extends Service {
   }
 }
 
-export const batchesApp = app({ version: 1 }).keyed("batches/:batch", Batch).keyed("batches/:batch/stores/:id", Store);
+export const batchesApp = app({ version: 1, defaults: "0.8" })
+  .keyed("batches/:batch", Batch)
+  .keyed("batches/:batch/stores/:id", Store);

@@ -1,6 +1,6 @@
 /** The things that `npm run bench -- growth` lets grow, each with a step that should not notice the size. */
 import { setTimeout } from "node:timers/promises";
-import { app, type Exclusive, type MaceNode, type Messages, ref, Service } from "#maceken/index.js";
+import { app, type Exclusive, type MaceNode, type Messages, ref, Service } from "maceken";
 
 type Node = MaceNode<any>;
 
@@ -139,7 +139,7 @@ export class Holder extends Service {
   }
 }
 
-export const growingApp = app({ version: 1 })
+export const growingApp = app({ version: 1, defaults: "0.8" })
   .service("one", () => new Holder())
   .service("other", () => new Holder())
   .keyed(() => new Holder());

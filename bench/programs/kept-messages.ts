@@ -6,7 +6,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { app, type Messages, ref, Service, startNode } from "maceken";
+import { continueInInstallation } from "../lib/installation.ts";
 import { quantile } from "../lib/statistics.ts";
+
+await continueInInstallation(import.meta.url);
 
 const rounds = 41;
 const callers = 200;

@@ -1,11 +1,14 @@
-/** The app of `npm run bench -- lists`: organisations with tickets, whose class has one list or none. */
-import { app, list, type Messages, ref, Service } from "#maceken/index.js";
+/** The app of `npm run bench -- lists`: organisations with tickets, whose class has one list. */
+import { app, list, type Messages, ref, Service } from "maceken";
 
 export type Status = "open" | "closed";
 export const pageRows = 25;
 
 export class Ticket extends Service {
   static readonly messages: Messages<Ticket> = { create: { creates: true }, toggle: true };
+  static readonly lists = {
+    byStatus: list((t: Ticket) => ({ group: [t.status], order: t.openedAt, row: { id: t.id, title: t.title } })),
+  };
   readonly org: string;
   readonly id: string;
   status: Status = "open";
@@ -28,14 +31,13 @@ export class Ticket extends Service {
   }
 }
 
-export class ListedTicket extends Ticket {
-  static readonly lists = {
-    byStatus: list((t: Ticket) => ({ group: [t.status], order: t.openedAt, row: { id: t.id, title: t.title } })),
-  };
-}
-
 export class Org extends Service {
-  static readonly messages: Messages<Org> = { fill: { creates: true }, page: { readOnly: true }, leave: true };
+  static readonly messages: Messages<Org> = {
+    fill: { creates: true },
+    rows: { readOnly: true },
+    page: { readOnly: true },
+    leave: true,
+  };
   readonly name: string;
 
   constructor(name: string) {
@@ -43,15 +45,18 @@ export class Org extends Service {
     this.name = name;
   }
 
-  async fill(hasList: boolean, from: number, below: number): Promise<void> {
-    const create = (n: number) => ref(hasList ? ListedTicket : Ticket, this.name, `${n}`).create(titleOf(n), n);
+  async fill(from: number, below: number): Promise<void> {
+    const create = (n: number) => ref(Ticket, this.name, `${n}`).create(titleOf(n), n);
     for (let n = from; n < below - 1; n++) void create(n);
     await create(below - 1);
   }
 
+  rows(below: number): readonly object[] {
+    return Ticket.lists.byStatus("open").page({ reverse: true, below, limit: pageRows }).rows;
+  }
+
   page(below: number): { readonly rows: readonly object[]; readonly total: number } {
-    const open = ListedTicket.lists.byStatus("open");
-    return { rows: open.page({ reverse: true, below, limit: pageRows }).rows, total: open.count() };
+    return { rows: this.rows(below), total: Ticket.lists.byStatus("open").count() };
   }
 
   leave(): void {
@@ -63,8 +68,6 @@ export function titleOf(n: number): string {
   return `The printer on floor ${n} is out of paper`;
 }
 
-export function deskApp(hasList: boolean, sleep: boolean) {
-  return app({ version: 1 })
-    .keyed("orgs/:org", Org)
-    .keyed("orgs/:org/tickets/:id", hasList ? ListedTicket : Ticket, { sleep });
+export function deskApp(sleep: boolean) {
+  return app({ version: 1, defaults: "0.8" }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket, { sleep });
 }

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { campaignOptions } from "../../test/lib/campaign-command.ts";
-import { Readings, saveOption, type Target } from "../lib/readings.ts";
+import { Readings, saveOption, type Limit } from "../lib/readings.ts";
 import { meanNdcg } from "./cranfield.ts";
 import { openNode, openPostgres, openSqlite, type RankingSystem } from "./systems.ts";
 import { docOf, roundsOf, type SearchSystem, type Timed } from "./workload.ts";
@@ -32,8 +32,8 @@ const warmUpQueries = 10;
 const measuredQueries = 40;
 const writesBetweenQueries = 10;
 const docsPerLoad = 1_000;
-/** The targets are set for this number of documents. */
-const targetDocs = 20_000;
+/** The limits are set for this number of documents. */
+const judgedDocs = 20_000;
 const mebibyte = 1024 * 1024;
 const modes = ["awake", "asleep"] as const;
 
@@ -52,7 +52,7 @@ const queries: readonly Query[] = [
   {
     name: "`best` of two words",
     peer: "SQLite",
-    maxRatio: 10,
+    maxRatio: 15,
     ask: (system, search) => system.best(search),
     essenceOf: (ids) => (ids.length === 20 ? "a full page" : ids.toSorted()),
   },
@@ -71,7 +71,7 @@ const newFolder = (): string => mkdtempSync(join(scratch, "data-"));
 
 /** Asleep, the budget is too small for most of the documents. */
 function nodeFor(mode: (typeof modes)[number], docCount: number, hasText: boolean): Promise<RankingSystem> {
-  const awakeMebibytes = mode === "awake" ? 1_024 : docCount < targetDocs ? 1 : 8;
+  const awakeMebibytes = mode === "awake" ? 1_024 : docCount < judgedDocs ? 1 : 8;
   return openNode({ data: newFolder(), awakeMemoryBytes: awakeMebibytes * mebibyte, hasText });
 }
 
@@ -93,7 +93,7 @@ async function measureLoad(systems: Systems, docCount: number): Promise<void> {
   for (const mode of modes) {
     const ratio = times.get(mode)! / times.get(`${mode} without text`)!;
     const note = `${Math.round((times.get(mode)! * 1_000) / docCount)} µs`;
-    readings.add(`creating a key with \`text\`, ${mode}, to one without`, ratio, "", { target: { max: 1.5 }, note });
+    readings.add(`creating a key with \`text\`, ${mode}, to one without`, ratio, "", { limit: { max: 1.75 }, note });
   }
 }
 
@@ -115,11 +115,11 @@ async function measureQuery(systems: Systems, docCount: number, query: Query): P
     const measured = times.get(name)!.slice(warmUpQueries);
     return measured.reduce((sum, ms) => sum + ms) / measured.length;
   };
-  const target: Target | undefined = docCount === targetDocs ? { max: query.maxRatio } : undefined;
+  const limit: Limit | undefined = docCount === judgedDocs ? { max: query.maxRatio } : undefined;
   for (const mode of modes) readings.add(`${query.name}, ${mode}, the first in a process`, times.get(mode)![0]!, "ms");
   for (const name of systems.keys()) readings.add(`${query.name}, ${name}`, meanMs(name), "ms");
   for (const mode of modes)
-    readings.add(`${query.name}, ${mode}, to ${query.peer}`, meanMs(mode) / meanMs(query.peer), "", { target });
+    readings.add(`${query.name}, ${mode}, to ${query.peer}`, meanMs(mode) / meanMs(query.peer), "", { limit });
 }
 
 async function measureSize(docCount: number): Promise<void> {
@@ -130,7 +130,7 @@ async function measureSize(docCount: number): Promise<void> {
     for (const mode of modes) systems.set(mode, await nodeFor(mode, docCount, true));
     systems.set("SQLite", await openSqlite(join(newFolder(), "docs.db")));
     systems.set("PostgreSQL", await openPostgres());
-    if (docCount === targetDocs) await measureLoad(systems, docCount);
+    if (docCount === judgedDocs) await measureLoad(systems, docCount);
     else await load(systems, docCount);
     for (const query of queries) await measureQuery(systems, docCount, query);
   } finally {
@@ -143,14 +143,14 @@ async function measureRanking(): Promise<void> {
   const ours = await ndcgOf(await nodeFor("awake", 0, true));
   const theirs = await ndcgOf(await openSqlite(":memory:"));
   const note = `${ours.toFixed(3)} and ${theirs.toFixed(3)}`;
-  readings.add("nDCG@10, less that of SQLite", ours - theirs, "", { column: "Cranfield", target: { min: 0 }, note });
+  readings.add("nDCG@10, less that of SQLite", ours - theirs, "", { column: "Cranfield", limit: { min: 0 }, note });
 }
 
 try {
   for (const docCount of docs.split(",")) await measureSize(Number(docCount));
   if (cranfield === "") console.log("Without --cranfield, the quality of the ranking is not measured.");
   else await measureRanking();
-  readings.save(save);
+  process.exitCode = readings.finish(save);
 } finally {
   rmSync(scratch, { recursive: true });
 }

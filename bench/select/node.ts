@@ -1,5 +1,5 @@
 /** The process of one node with a synced log, whose only tenant has all documents. Its times include all threads, and the client. */
-import { app, list, type Messages, select, Service, startNode } from "#maceken/index.js";
+import { app, list, type Messages, select, Service, startNode } from "maceken";
 import { obey } from "../lib/obey.ts";
 import type { Doc, Timed } from "./workload.ts";
 

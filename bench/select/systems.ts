@@ -7,6 +7,7 @@ import { setTimeout } from "node:timers/promises";
 import pg from "pg";
 import { PostgresServer } from "../../test/lib/postgres.ts";
 import { Child } from "../lib/child.ts";
+import { ownInstallation } from "../lib/installation.ts";
 import type { NodeSettings } from "./node.ts";
 import type { Doc, SearchSystem, Timed } from "./workload.ts";
 
@@ -25,7 +26,7 @@ export async function openNode(settings: NodeSettings): Promise<RankingSystem> {
       module: new URL("node.ts", import.meta.url),
       args: [JSON.stringify(settings)],
       nodeArgs: ["--max-old-space-size=4096"],
-      published: true,
+      installation: ownInstallation(),
       startTimeoutMs: 120_000,
     });
   let child = await start();

@@ -1,21 +1,21 @@
-/** MaceKen as a system of the benchmark: app.ts in a project of its own, under `maceken run` of the published bundle. */
+/** MaceKen as a system of the benchmark: app.ts under `maceken run`. */
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
-import { copyFileSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { Started } from "../../test/lib/started.ts";
+import type { Started } from "../../test/lib/started.ts";
 import { type HttpConnection, onConnections, StatusError } from "../lib/http-connection.ts";
+import type { Installation } from "../lib/installation.ts";
+import { fetchMetrics, type Metrics } from "../lib/metrics.ts";
 import type { DistrictDump, OrderDump, Payment, WarehouseDump } from "./judge.ts";
 import { type Batch, batchesOf, districtCount, oneTo, type Size, type Table } from "./population.ts";
 import type { System } from "./system.ts";
 
 export interface NodeOptions {
   readonly name: string;
-  /** A new folder for the project and its data. */
+  /** A new folder for its data. */
   readonly folder: string;
-  /** The root of the built package that runs the app. The default is this repository. */
-  readonly tree?: URL | undefined;
+  readonly installation: Installation;
   readonly awakeMemory?: string | undefined;
   readonly isProfiled?: boolean;
 }
@@ -38,14 +38,9 @@ export class MaceKenSystem implements System {
   #node: Started | undefined;
 
   constructor(options: NodeOptions) {
-    const { name, folder, tree = new URL("../..", import.meta.url) } = options;
-    this.name = name;
+    this.name = options.name;
     this.#options = options;
-    mkdirSync(join(folder, "node_modules"), { recursive: true });
-    symlinkSync(tree, join(folder, "node_modules/maceken"));
-    writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }));
-    for (const file of ["tpcc/app.ts", "tpcc/profiled-app.ts", "lib/profiler.ts"])
-      cpSync(new URL(`../${file}`, import.meta.url), join(folder, file));
+    mkdirSync(options.folder, { recursive: true });
   }
 
   get pids(): number[] {
@@ -53,22 +48,14 @@ export class MaceKenSystem implements System {
   }
 
   async start(): Promise<void> {
-    const { folder, awakeMemory, isProfiled } = this.#options;
-    const command = ["--max-old-space-size=4096", "node_modules/maceken/dist/bundle/maceken.js", "run"];
-    const program = isProfiled ? "tpcc/profiled-app.ts" : "tpcc/app.ts";
-    const flags = ["--name", "tpcc", "--data", "data", "--http", "127.0.0.1:0"];
+    const { folder, installation, awakeMemory, isProfiled } = this.#options;
+    const command = ["--max-old-space-size=4096", installation.command, "run"];
+    const program = isProfiled ? "bench/tpcc/profiled-app.ts" : "bench/tpcc/app.ts";
+    const flags = ["--name", "tpcc", "--data", join(folder, "data"), "--http", "127.0.0.1:0"];
     if (awakeMemory !== undefined) flags.push("--awake-memory", awakeMemory);
-    const child = spawn(process.execPath, [...command, program, ...flags], {
-      cwd: folder,
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-    const node = new Started(child, 20_000);
+    const node = installation.startNode([...command, program, ...flags]);
     this.#node = node;
-    // The node must end before another listener removes its folder.
-    const kill = (): boolean => child.kill("SIGKILL");
-    process.prependListener("exit", kill);
-    child.once("close", (code, signal) => {
-      process.removeListener("exit", kill);
+    node.child.once("close", (code, signal) => {
       if (signal !== "SIGKILL") console.error(`${this.name} has ended with ${signal ?? code}:\n${node.stderr}`);
     });
     this.port = Number(new URL(await node.url()).port);
@@ -103,13 +90,8 @@ export class MaceKenSystem implements System {
     return this.kill();
   }
 
-  /** The node's metrics by their names without `maceken_`, each summed over its labels. */
-  async metrics(): Promise<Map<string, number>> {
-    const response = await fetch(`http://127.0.0.1:${this.port}/metrics`, { headers: { connection: "close" } });
-    const sums = new Map<string, number>();
-    for (const [, name, value] of (await response.text()).matchAll(/^maceken_(\w+)(?:\{.*\})? (\S+)$/gm))
-      sums.set(name!, (sums.get(name!) ?? 0) + Number(value));
-    return sums;
+  metrics(): Promise<Metrics> {
+    return fetchMetrics(this.port);
   }
 
   /** Writes a profile of the main thread during `work`. This needs `isProfiled`, and works once after each start. */
@@ -120,7 +102,7 @@ export class MaceKenSystem implements System {
     await work();
     node.child.kill("SIGWINCH");
     await node.until(/profile written/);
-    copyFileSync(join(this.#options.folder, "node.cpuprofile"), file);
+    copyFileSync(join(this.#options.installation.folder, "node.cpuprofile"), file);
   }
 }
 

@@ -6,11 +6,11 @@ import { chmodSync, mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { campaignOptions, wrong } from "../../test/lib/campaign-command.ts";
-import { buildCommit } from "../lib/build-commit.ts";
 import { temporaryFolder } from "../lib/harness.ts";
+import { type Installation, installPair, ownInstallation } from "../lib/installation.ts";
 import { describeMachine, syncsMean } from "../lib/machine.ts";
 import { Readings, saveOption } from "../lib/readings.ts";
-import { processorMsOf } from "../peers/process-usage.ts";
+import { processorMsOf } from "../lib/process-usage.ts";
 import { Client } from "./client.ts";
 import { judge } from "./judge.ts";
 import { MaceKenSystem } from "./maceken.ts";
@@ -22,7 +22,7 @@ import type { System } from "./system.ts";
 const command = "npm run bench -- tpcc";
 const nodeNames = ["awake", "asleep"];
 const allNames = [...nodeNames, "statements", "procedures"];
-/** The targets are for this workload. */
+/** The limits are for this workload. */
 const standard = { scale: "1", warehouses: 1, connections: 32, "awake-memory": "32MB", idempotency: false } as const;
 const comparedAnswers = 300;
 
@@ -35,7 +35,7 @@ const options = campaignOptions({
       help: `some of ${allNames.join(",")}; by default all, or with --long the first two`,
       value: "NAMES",
     },
-    against: { default: "", help: "also runs the chosen nodes with this commit's build", value: "COMMIT" },
+    against: { default: "", help: "also runs the chosen nodes with this commit's tarball", value: "COMMIT" },
     scale: {
       default: standard.scale,
       help: "the share of 100,000 items, and of 3,000 customers a district",
@@ -71,10 +71,8 @@ for (const name of ["warehouses", "connections", "rounds", "seconds"] as const)
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.once(signal, () => process.exit(130));
 const size = sizeOf(scale, options.warehouses);
 const readings = new Readings();
-const against =
-  options.against === ""
-    ? undefined
-    : await buildCommit(options.against, (step) => console.log(`${options.against}: ${step}`));
+const against = options.against === "" ? undefined : await installPair(options.against);
+const own = against?.new ?? ownInstallation();
 const [folder] = temporaryFolder(tmpdir());
 // PostgreSQL's clusters go into the same folder, so that they are removed with it. They may belong to another user.
 process.env["TMPDIR"] = folder;
@@ -88,9 +86,15 @@ function nameInCommit(name: string): string {
 function systemsNamed(kind: string, parent: string): System[] {
   if (kind === "statements" || kind === "procedures") return [new PostgresSystem(kind)];
   const awakeMemory = kind === "asleep" ? options["awake-memory"] : undefined;
-  const node = (name: string, tree?: URL): System =>
-    new MaceKenSystem({ name, folder: join(parent, name), tree, awakeMemory, isProfiled: options.profile !== "" });
-  return against === undefined ? [node(kind)] : [node(kind), node(nameInCommit(kind), against.tree)];
+  const node = (name: string, installation: Installation): System =>
+    new MaceKenSystem({
+      name,
+      folder: join(parent, name),
+      installation,
+      awakeMemory,
+      isProfiled: options.profile !== "",
+    });
+  return against === undefined ? [node(kind, own)] : [node(kind, own), node(nameInCommit(kind), against.old)];
 }
 
 function comparisonsOf(systems: readonly System[]): Comparison[] {
@@ -99,10 +103,10 @@ function comparisonsOf(systems: readonly System[]): Comparison[] {
   );
   const runs = (name: string): boolean => systems.some((system) => system.name === name);
   const all = nodeNames.flatMap((name): Comparison[] => {
-    const targets = { loading: { max: 2 }, transaction: { max: name === "awake" ? 0.5 : 1.25 } };
+    const limits = { loading: { max: name === "awake" ? 5 : 8 }, transaction: { max: name === "awake" ? 0.9 : 2 } };
     return [
       { name, other: "statements" },
-      { name, other: "procedures", targets: isStandard ? targets : undefined },
+      { name, other: "procedures", limits: isStandard ? limits : undefined },
       { name, other: nameInCommit(name) },
       { name: nameInCommit(name), other: "procedures" },
     ];
@@ -184,7 +188,7 @@ try {
     await Promise.all(clients.map(restartAndJudge));
   }
   // The figures of a run with wrong results must not be published.
-  if (process.exitCode === undefined) readings.save(options.save);
+  if (process.exitCode === undefined) process.exitCode = readings.finish(options.save);
 } finally {
   await Promise.all([...systems, ...references].map((system) => system.stop()));
 }

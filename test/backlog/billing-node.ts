@@ -5,8 +5,7 @@ import { postUntilAnswered } from "../lib/keyed-requests.ts";
 import { RunningNode } from "../lib/running-node.ts";
 import type { Plan } from "./billing.ts";
 
-/** Relative to the root of a tree. */
-export const program = "test/backlog/billing.ts";
+const program = "test/backlog/billing.ts";
 const maxWaitMs = 600_000;
 const subscriptionsPerRequest = 200;
 
@@ -20,8 +19,6 @@ export interface NodeSetup {
   readonly options: readonly string[];
   /** The URL of a database for the log. */
   readonly log?: string | undefined;
-  /** The root of another version of the product, with a copy of the program. */
-  readonly tree?: URL | undefined;
 }
 
 export class BillingNode {
@@ -60,13 +57,12 @@ export class BillingNode {
   }
 
   async start(): Promise<void> {
-    const { root, port, providerPort, heapMebibytes, options, log, tree } = this.#setup;
+    const { root, port, providerPort, heapMebibytes, options, log } = this.#setup;
     const storage = log === undefined ? ["--data", ...this.place] : ["--log", log];
     this.#node = new RunningNode([program, "--name", "billing", "--http", `${port}`, ...storage, ...options], {
       engine: [`--max-old-space-size=${heapMebibytes}`, "--max-semi-space-size=16", "--expose-gc"],
       env: { ...process.env, TMPDIR: root, BILLING_VERSION: `${this.version}`, BILLING_PROVIDER: `${providerPort}` },
       detached: true,
-      tree,
     });
     this.#isEnding = false;
     process.on("exit", this.#killAtExit);

@@ -1,5 +1,5 @@
 /**
- * A subscription product, for the campaign and the benchmark about backlogs. Version 1 has a bug that hits one tenant, version 2 repairs it,
+ * A subscription product, for the campaign about backlogs. Version 1 has a bug that hits one tenant, version 2 repairs it,
  * and version 3 changes a list. The environment names the version and the provider's port.
  */
 import { Agent, request } from "node:http";

@@ -1,26 +1,26 @@
 /**
- * Goal: the benchmarks that depend on the product template, and on how a part is started, still give figures. Method: each command at a
- * tiny size, where no figure is held against a target.
+ * Goal: the benchmarks of the product template and of workflows still give figures. Method: each command at a
+ * tiny size, where no figure is held against a limit.
  */
 import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { temporaryFolder } from "../../bench/lib/harness.ts";
-import type { PartsResults } from "../../bench/lib/parts-table.ts";
 import type { SavedReadings } from "../../bench/lib/readings.ts";
 import { runBenchmark } from "./run-benchmark.ts";
 
 const [folder] = temporaryFolder(tmpdir());
+const skip = process.platform !== "linux";
 
-test("the benchmark of logins starts the template's server", async () => {
+test("the benchmark of logins starts the template's server", { skip }, async () => {
   const { saved } = await runBenchmark<SavedReadings>(
     folder,
     "bench/login/main.ts --users 200 --restart-users 10 --rounds 1",
   );
-  assert.equal(saved.readings.filter(({ value }) => value > 0).length, 8);
+  assert.equal(saved.readings.filter(({ value }) => value > 0).length, 9);
 });
 
-test("the benchmark of parts counts syncs under each load", { skip: process.platform !== "linux" }, async () => {
-  const { saved } = await runBenchmark<PartsResults>(folder, "bench/parts.ts --runs 1 --ms 1000 --data", folder);
-  assert.equal(saved.rows.filter(({ runs }) => runs[0]!.syncsPerTurn > 0).length, 12);
+test("each workflow gives the right answers and counts, with and without a history", { skip }, async () => {
+  const { saved } = await runBenchmark<SavedReadings>(folder, "bench/workflows.ts --starts 1 --rounds 1 --warm 103");
+  assert.equal(saved.readings.filter(({ value }) => value > 0).length, 9);
 });

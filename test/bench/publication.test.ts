@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { Publication, type PublicationPorts } from "../../bench/lib/publication.ts";
+import { Publication, type PublicationPorts } from "../../bench/publish/publication.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const runs = { a: { args: "a" }, b: { args: "b" }, c: { args: "c" } };
@@ -12,7 +12,15 @@ function opener() {
   const folder = scratchDirectory("publication");
   const recordFile = join(folder, "finished.json");
   return (ports: Partial<PublicationPorts> = {}) =>
-    new Publication({ runs, version: "1", recordFile, busyCores: async () => 0, measure: () => true, ...ports });
+    new Publication({
+      runs,
+      version: "1",
+      recordFile,
+      busyCores: async () => 0,
+      measure: () => true,
+      keep() {},
+      ...ports,
+    });
 }
 
 test("runs stay due if they were interrupted or have failed, and become due with a new version or new arguments", async () => {
@@ -29,10 +37,15 @@ test("runs stay due if they were interrupted or have failed, and become due with
 test("a busy machine is refused, and so is a run at whose end it is busy", async () => {
   const open = opener();
   const measured: string[] = [];
+  const kept: string[] = [];
+  const keep = (name: string) => kept.push(name);
   const measure = (name: string) => measured.push(name) > 0;
-  assert.ok((await open({ measure, busyCores: async () => 1 }).repeat(all)).wasBusy);
+  assert.ok((await open({ measure, keep, busyCores: async () => 1 }).repeat(all)).wasBusy);
   assert.equal(measured.length, 0);
-  assert.ok((await open({ measure, busyCores: async () => (measured.includes("b") ? 1 : 0) }).repeat(all)).wasBusy);
+  assert.ok(
+    (await open({ measure, keep, busyCores: async () => (measured.includes("b") ? 1 : 0) }).repeat(all)).wasBusy,
+  );
   assert.deepEqual(measured, ["a", "b"]);
+  assert.deepEqual(kept, ["a"]);
   assert.deepEqual(open().due, ["b", "c"]);
 });

@@ -1,13 +1,14 @@
 /**
  * Goal: the benchmark derived from TPC-C runs to its end, and its judge notices what is wrong. Method: the command at a tiny size, where
- * no figure is held against a target, and faults that are planted in the dump of a real node.
+ * no figure is held against a limit, and faults that are planted in the dump of a real node.
  */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { before, describe, test } from "node:test";
 import { temporaryFolder } from "../../bench/lib/harness.ts";
-import { summariseProfiles } from "../../bench/lib/profile-report.ts";
+import { ownInstallation } from "../../bench/lib/installation.ts";
 import type { SavedReadings } from "../../bench/lib/readings.ts";
 import { Client } from "../../bench/tpcc/client.ts";
 import { type DistrictDump, judge, type Receipts, type WarehouseDump } from "../../bench/tpcc/judge.ts";
@@ -55,8 +56,7 @@ describe("the command", { skip: process.platform !== "linux" }, () => {
     assert.equal(figure("ratio of the last tenth to the second", "awake"), costIn(10) / costIn(2));
     const ofReference = figure("processor time of a transaction in tenth 2 of the reference", "awake");
     assert.equal(figure("ratio of the last tenth to the reference's second", "awake"), costIn(10) / ofReference);
-    const { functions } = summariseProfiles([join(folder, "awake.cpuprofile")]);
-    assert.ok(functions.some(({ where }) => where.endsWith(":newOrder")));
+    assert.match(readFileSync(join(folder, "awake.cpuprofile"), "utf8"), /"functionName":"newOrder"/);
   });
 });
 
@@ -65,7 +65,11 @@ describe("the judge", () => {
   let original: { dump: WarehouseDump[]; receipts: Receipts };
 
   before(async () => {
-    const system = new MaceKenSystem({ name: "awake", folder: join(folder, "judged") });
+    const system = new MaceKenSystem({
+      name: "awake",
+      folder: join(folder, "judged"),
+      installation: ownInstallation(),
+    });
     const client = new Client(system, size, { connections: 4, idempotency: false });
     try {
       await system.start();

@@ -1,4 +1,4 @@
-/** A process of `maceken run` for campaigns and benchmarks, whose programs lie in this repository, and the operators' commands for it. */
+/** A process of `maceken run` for campaigns, whose programs lie in this repository, and the operators' commands for it. */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { promisify } from "node:util";
@@ -14,18 +14,16 @@ export interface RunOptions {
   readonly env?: NodeJS.ProcessEnv;
   /** Whether the process leads a group, so that its parts can be killed with it. */
   readonly detached?: boolean;
-  /** The root of another version of the product, which then runs the node. */
-  readonly tree?: URL | undefined;
 }
 
 export class RunningNode extends Started {
   readonly #env: NodeJS.ProcessEnv;
 
   /** `args` follow the word `run`. */
-  constructor(args: readonly string[], { engine = [], env = process.env, detached = false, tree }: RunOptions) {
+  constructor(args: readonly string[], { engine = [], env = process.env, detached = false }: RunOptions) {
     // Under a test runner, the default audit would remember every field.
     const command = [...engine, ...maceken, "run", ...args, "--audit", "rolling"];
-    super(spawnPiped([process.execPath, ...command], { cwd: tree ?? repository, env, detached }), 20_000);
+    super(spawnPiped([process.execPath, ...command], { cwd: repository, env, detached }), 20_000);
     this.#env = env;
   }
 

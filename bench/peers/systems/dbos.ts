@@ -37,7 +37,7 @@ const hit = DBOS.registerWorkflow(
   { name: "hit" },
 );
 
-DBOS.setConfig({ name: "bench", systemDatabaseUrl: url, logLevel: "error" });
+DBOS.setConfig({ name: "bench", systemDatabaseUrl: url, logLevel: "error", enableOTLP: false, runAdminServer: false });
 await DBOS.launch();
 const listening = await front(async (name, request) =>
   (await DBOS.startWorkflow(add, { workflowID: request })(name)).getResult(),
@@ -45,8 +45,8 @@ const listening = await front(async (name, request) =>
 
 obey({
   port: () => listening,
-  async begin({ pairs, inFlight }: { pairs: number; inFlight: number }) {
-    for (let ball = 0; ball < pairs * inFlight; ball++) await DBOS.startWorkflow(hit)(`left-${ball % pairs}`);
+  async begin(inFlight: number) {
+    for (let ball = 0; ball < inFlight; ball++) await DBOS.startWorkflow(hit)("left-0");
   },
   turns: () => turns,
 });

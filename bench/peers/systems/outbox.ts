@@ -1,32 +1,24 @@
 /**
- * An outbox by hand on PostgreSQL: state, the message consumed and the message sent in one transaction. "single": a transaction a turn.
- * "batched": one writer with its state in memory, which takes up to 200 messages or requests into one transaction. No code for reconnecting, timeouts or
+ * An outbox by hand on PostgreSQL: state, the message consumed and the message sent in one transaction.
+ * It has one writer with its state in memory, which takes up to 200 messages or requests into one transaction. No code for reconnecting, timeouts or
  * poisoned messages: what a careful team would have to add is missing, and would make it slower.
  */
 import pg from "pg";
 import { obey } from "../../lib/obey.ts";
 import { front } from "../front.ts";
 
-const [, , serverPort, how] = process.argv;
-const pool = new pg.Pool({ connectionString: `postgresql://bench@127.0.0.1:${serverPort}/postgres`, max: 32 });
+const [, , serverPort] = process.argv;
+const pool = new pg.Pool({
+  connectionString: `postgresql://bench@127.0.0.1:${serverPort}/postgres`,
+  max: 32,
+  idleTimeoutMillis: 0,
+});
 await pool.query("CREATE TABLE counters (name text PRIMARY KEY, value int NOT NULL)");
 await pool.query("CREATE TABLE answers (request text PRIMARY KEY, value int NOT NULL)");
 await pool.query("CREATE TABLE messages (id bigserial PRIMARY KEY, receiver text NOT NULL, pair int NOT NULL)");
 await pool.query("CREATE INDEX ON messages (receiver, id)");
 
 const mostTogether = 200;
-
-async function addSingle(key: string, request: string): Promise<number> {
-  const { rows } = await pool.query<{ value: number }>({
-    name: "add",
-    text: `WITH answered AS (SELECT value FROM answers WHERE request = $2),
-      counted AS (INSERT INTO counters SELECT $1, 1 WHERE NOT EXISTS (SELECT FROM answered) ON CONFLICT (name) DO UPDATE SET value = counters.value + 1 RETURNING value),
-      noted AS (INSERT INTO answers SELECT $2, value FROM counted)
-      SELECT value FROM answered UNION ALL SELECT value FROM counted`,
-    values: [key, request],
-  });
-  return rows[0]!.value;
-}
 
 /** One writer for all counters, which has their values in memory, and the answers. */
 const values = new Map<string, number>();
@@ -79,7 +71,7 @@ async function writeAsked(): Promise<void> {
   isWriting = false;
 }
 
-const port = await front(how === "batched" ? addBatched : addSingle);
+const port = await front(addBatched);
 
 let turns = 0;
 /** Who waits for messages of a side: woken by who writes them, as LISTEN would. */
@@ -93,27 +85,6 @@ const wake = (side: Side): void => {
   for (const waker of wakers[side]) waker();
   wakers[side].clear();
 };
-
-/** Consumes, counts and sends in one statement, which is one transaction. */
-const turn = (side: Side) => ({
-  name: `turn ${side}`,
-  text: `WITH taken AS (DELETE FROM messages WHERE id = (SELECT id FROM messages WHERE receiver = $1 ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING pair),
-    counted AS (INSERT INTO counters SELECT $1 || '-' || pair, 1 FROM taken ON CONFLICT (name) DO UPDATE SET value = counters.value + 1)
-    INSERT INTO messages (receiver, pair) SELECT $2, pair FROM taken`,
-  values: [side, otherOf(side)],
-});
-
-async function single(side: Side): Promise<never> {
-  for (;;) {
-    const seen = written[side];
-    const { rowCount } = await pool.query(turn(side));
-    if (rowCount === 0) await untilWritten(side, seen);
-    else {
-      turns++;
-      wake(otherOf(side));
-    }
-  }
-}
 
 async function batched(side: Side): Promise<never> {
   const hits = new Map<number, number>();
@@ -152,23 +123,12 @@ async function untilWritten(side: Side, seen: number): Promise<void> {
   if (written[side] === seen) await new Promise<void>((resolve) => wakers[side].add(resolve));
 }
 
-const workers = how === "batched" ? 1 : 8;
-for (const side of ["left", "right"] as const) {
-  for (let worker = 0; worker < workers; worker++) {
-    void (how === "batched" ? batched : single)(side).catch((error: unknown) => {
-      console.error(error);
-      process.exit(1);
-    });
-  }
-}
+for (const side of ["left", "right"] as const) void batched(side);
 
 obey({
   port: () => port,
-  async begin({ pairs, inFlight }: { pairs: number; inFlight: number }) {
-    await pool.query(
-      "INSERT INTO messages (receiver, pair) SELECT 'left', ball % $1 FROM generate_series(1, $2) ball",
-      [pairs, pairs * inFlight],
-    );
+  async begin(inFlight: number) {
+    await pool.query("INSERT INTO messages (receiver, pair) SELECT 'left', 0 FROM generate_series(1, $1)", [inFlight]);
     wake("left");
   },
   turns: () => turns,

@@ -1,10 +1,18 @@
-/** Restate: virtual objects and a workflow, called through the server's ingress. A ball goes from object to object by one-way sends, which the server keeps. */
+/** Restate: virtual objects and workflows, called through the server's ingress. A ball goes from object to object by one-way sends, which the server keeps. */
 import { createServer } from "node:http2";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import * as restate from "@restatedev/restate-sdk";
 import { obey } from "../../lib/obey.ts";
-import { countSteps, steps } from "../../programs/steps.ts";
+import {
+  type Basket,
+  countSteps,
+  emptySteps,
+  orderSteps,
+  type Receipt,
+  statuses,
+  totalCents,
+} from "../../programs/steps.ts";
 
 // The SDK expects what Node 22 brings.
 Promise.withResolvers ??= function withResolvers<T>() {
@@ -42,36 +50,50 @@ const player = restate.object({
   },
 });
 
-const order = restate.object({
-  name: "order",
-  handlers: {
-    place: async (ctx: restate.ObjectContext, content: unknown) => {
-      ctx.set("content", content);
-      ctx.set("revision", 0);
-      return 0;
-    },
-    revise: async (ctx: restate.ObjectContext) => {
-      const revision = await ctx.get<number>("revision");
-      if (revision === null) throw new restate.TerminalError(`there is no order ${ctx.key}`);
-      ctx.set("revision", revision + 1);
-      return revision + 1;
-    },
-  },
-});
-
-const workflow = restate.workflow({
-  name: "workflow",
+const empty = restate.workflow({
+  name: "empty",
   handlers: {
     run: async (ctx: restate.WorkflowContext) => {
-      const reserved = await ctx.run("reserve", () => steps.reserve(ctx.key));
-      const charged = await ctx.run("charge", () => steps.charge(reserved));
-      return ctx.run("ship", () => steps.ship(charged));
+      const reserved = await ctx.run("first", () => emptySteps.first(ctx.key));
+      const charged = await ctx.run("second", () => emptySteps.second(reserved));
+      return ctx.run("third", () => emptySteps.third(charged));
     },
   },
 });
 
-const [, , ingress, admin] = process.argv;
-const server = createServer(restate.createEndpointHandler({ services: [counter, player, order, workflow] }));
+/** The journal has the basket, the time and the results of the steps, so only the status needs state. */
+const realistic = restate.workflow({
+  name: "realistic",
+  handlers: {
+    run: async (ctx: restate.WorkflowContext, { customer, address, lines }: Basket): Promise<Receipt> => {
+      ctx.set("status", "placed");
+      const { reservation } = await ctx.run("reserve", () => orderSteps.reserve(ctx.key.split("-")[1]!, lines));
+      ctx.set("status", "reserved");
+      const payment = { customer, cents: totalCents(lines) };
+      const { cents } = await ctx.run("charge", () => orderSteps.charge(`${ctx.key}-charge`, payment));
+      ctx.set("status", "charged");
+      const { tracking } = await ctx.run("ship", () => orderSteps.ship({ address, reservation }));
+      ctx.set("status", "shipped");
+      return { status: "shipped", cents, tracking };
+    },
+  },
+});
+
+async function counts(shop: string): Promise<number[]> {
+  const query = `SELECT value_utf8 AS status, count(*) AS orders FROM state
+    WHERE service_name = 'realistic' AND key = 'status' AND service_key LIKE '${shop}-%' GROUP BY value_utf8`;
+  const response = await fetch(`http://127.0.0.1:${admin}/query`, {
+    method: "POST",
+    headers: { "content-type": "application/json", accept: "application/json" },
+    body: JSON.stringify({ query }),
+  });
+  if (!response.ok) throw new Error(`counting: ${response.status} ${await response.text()}`);
+  const { rows } = (await response.json()) as { rows: { status: string; orders: number }[] };
+  return statuses.map((status) => rows.find((row) => JSON.parse(row.status) === status)?.orders ?? 0);
+}
+
+const [, , admin, ingress] = process.argv;
+const server = createServer(restate.createEndpointHandler({ services: [counter, player, empty, realistic] }));
 server.listen(0, "127.0.0.1");
 await once(server, "listening");
 const { port } = server.address() as AddressInfo;
@@ -84,9 +106,9 @@ if (!registered.ok) throw new Error(`registering: ${registered.status} ${await r
 
 obey({
   port: () => Number(ingress),
-  async begin({ pairs, inFlight }: { pairs: number; inFlight: number }) {
-    for (let ball = 0; ball < pairs * inFlight; ball++) {
-      const answer = await fetch(`http://127.0.0.1:${ingress}/player/left-${ball % pairs}/hit/send`, {
+  async begin(inFlight: number) {
+    for (let ball = 0; ball < inFlight; ball++) {
+      const answer = await fetch(`http://127.0.0.1:${ingress}/player/left-0/hit/send`, {
         method: "POST",
       });
       if (!answer.ok) throw new Error(`${answer.status} ${await answer.text()}`);
@@ -94,4 +116,5 @@ obey({
   },
   turns: () => turns,
   steps: countSteps,
+  counts,
 });

@@ -4,7 +4,11 @@ import { obey } from "../../lib/obey.ts";
 import { front } from "../front.ts";
 
 const [, , serverPort] = process.argv;
-const pool = new pg.Pool({ connectionString: `postgresql://bench@127.0.0.1:${serverPort}/postgres`, max: 32 });
+const pool = new pg.Pool({
+  connectionString: `postgresql://bench@127.0.0.1:${serverPort}/postgres`,
+  max: 32,
+  idleTimeoutMillis: 0,
+});
 // With free space in each page, an update stays in its page and leaves the index alone.
 await pool.query(
   "CREATE TABLE orders (id text PRIMARY KEY, revision int NOT NULL, content jsonb NOT NULL) WITH (fillfactor = 85)",
@@ -25,7 +29,7 @@ const revise = idempotent(
 );
 
 const port = await front(async (path, request, body) => {
-  const [id, method] = path.split("/");
+  const [, id, method] = path.split("/");
   const query =
     method === "place"
       ? { name: "place", text: place, values: [id, request, body] }

@@ -1,21 +1,22 @@
 /** The workflows that Temporal's worker bundles and runs in its sandbox. */
-import { proxyActivities, proxyLocalActivities } from "@temporalio/workflow";
-import type { steps } from "../../programs/steps.ts";
+import { proxyActivities, upsertSearchAttributes } from "@temporalio/workflow";
+import { type Basket, type emptySteps, type orderSteps, type Receipt, totalCents } from "../../programs/steps.ts";
 
-const options = { startToCloseTimeout: "1 minute" } as const;
-const activities = proxyActivities<typeof steps>(options);
-const localActivities = proxyLocalActivities<typeof steps>(options);
+const activities = proxyActivities<typeof emptySteps & typeof orderSteps>({ startToCloseTimeout: "1 minute" });
 
-/** The server records the result of each step before the next step begins. */
-export async function order(id: string): Promise<string> {
-  const reserved = await activities.reserve(id);
-  const charged = await activities.charge(reserved);
-  return activities.ship(charged);
+export async function empty(id: string): Promise<string> {
+  const reserved = await activities.first(id);
+  const charged = await activities.second(reserved);
+  return activities.third(charged);
 }
 
-/** The server records the three results together at the end, so a crash before the end repeats all three steps. */
-export async function localOrder(id: string): Promise<string> {
-  const reserved = await localActivities.reserve(id);
-  const charged = await localActivities.charge(reserved);
-  return localActivities.ship(charged);
+/** The client sets the shop and the first status when it starts the workflow. */
+export async function realistic(key: string, { customer, address, lines }: Basket): Promise<Receipt> {
+  const { reservation } = await activities.reserve(key.split("-")[1]!, lines);
+  upsertSearchAttributes({ OrderStatus: ["reserved"] });
+  const { cents } = await activities.charge(`${key}-charge`, { customer, cents: totalCents(lines) });
+  upsertSearchAttributes({ OrderStatus: ["charged"] });
+  const { tracking } = await activities.ship({ address, reservation });
+  upsertSearchAttributes({ OrderStatus: ["shipped"] });
+  return { status: "shipped", cents, tracking };
 }

@@ -18,40 +18,12 @@ export class Player extends DurableObject {
   }
 }
 
-export class Order extends DurableObject {
-  async place(request, content) {
-    const answered = `answer ${request}`;
-    if ((await this.ctx.storage.get(answered)) === undefined)
-      this.ctx.storage.put({ content, revision: 0, [answered]: 0 });
-    return 0;
-  }
-
-  async revise(request) {
-    const answered = `answer ${request}`;
-    const before = await this.ctx.storage.get(["revision", answered]);
-    if (before.has(answered)) return before.get(answered);
-    if (!before.has("revision")) throw new Error("there is no such order");
-    const revision = before.get("revision") + 1;
-    this.ctx.storage.put({ revision, [answered]: revision });
-    return revision;
-  }
-}
-
-async function callOrder(request, env, key, method) {
-  const order = env.ORDER.get(env.ORDER.idFromName(key));
-  const idempotencyKey = request.headers.get("idempotency-key");
-  return method === "place" ? order.place(idempotencyKey, await request.json()) : order.revise(idempotencyKey);
-}
-
 /** A request that never ends keeps the runtime from others. */
 const hitsPerRequest = 20;
 
 export default {
   async fetch(request, env) {
     const [, what, key, detail] = new URL(request.url).pathname.split("/");
-    if (what === "order-ids")
-      return new Response(Array.from({ length: Number(key) }, (_, at) => env.ORDER.idFromName(`key${at}`)).join(" "));
-    if (what === "order") return new Response(String(await callOrder(request, env, key, detail)));
     if (what === "counter")
       return new Response(
         String(await env.COUNTER.get(env.COUNTER.idFromName(key)).add(request.headers.get("idempotency-key"))),

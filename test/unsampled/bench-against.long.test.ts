@@ -1,5 +1,0 @@
-/** Runs test/bench/against.test.ts with the cases that it leaves out as a short test. */
-import { takeAllSamples } from "../lib/sample.ts";
-
-takeAllSamples();
-await import("../bench/against.test.ts");
