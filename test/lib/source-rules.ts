@@ -68,7 +68,6 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "@jridgewell/remapping": ["compile"],
   "@opentelemetry/api": ["node"],
   "@standard-schema/spec": ["service", "turn", "node", "check"],
-  asn1js: ["transport"],
   // An optional peer dependency, which only `maceken/better-auth` loads.
   "better-auth": ["better-auth"],
   croner: ["service", "turn"],

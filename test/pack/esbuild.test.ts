@@ -19,7 +19,6 @@ before(() => {
   linkedProject(project, packInto(project), [
     "@standard-schema",
     "@jridgewell",
-    "asn1js",
     "pvtsutils",
     "pvutils",
     "tslib",
