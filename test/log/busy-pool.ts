@@ -6,7 +6,10 @@ import { join } from "node:path";
 import type { Messages } from "#maceken/index.js";
 import { NodeDisk } from "#maceken/log/disk/disk-node.js";
 import type { DiskError, DiskFile } from "#maceken/log/disk/disk.js";
+import { DiskThreads } from "#maceken/log/disk/disk-threads-node.js";
+import { threadFailures } from "#maceken/system/threads.js";
 import { runInDiskThreads } from "../../bench/lib/disk-threads.ts";
+import { until } from "../lib/until.ts";
 
 const [scenario, folder] = process.argv.slice(2) as [string, string];
 const disk = new NodeDisk();
@@ -25,7 +28,7 @@ async function whilePoolIsBusy(action: () => Promise<void>): Promise<void> {
 }
 
 const sync = (synced: DiskFile, isCommit: boolean): Promise<DiskError | null> =>
-  new Promise((resolve) => disk.sync(synced, resolve, isCommit));
+  new Promise((resolve) => disk.sync(synced, resolve, isCommit ? "commit" : "background"));
 
 /** Returns the text from the third byte on, or the code of the error. */
 function read(from: DiskFile): Promise<string> {
@@ -87,6 +90,22 @@ const scenarios: Record<string, () => Promise<void>> = {
     assert.equal(await sync(file, true), null);
     Atomics.store(shared, 1, 1);
     Atomics.notify(shared, 1);
+  },
+  async idle() {
+    runInDiskThreads("fs.fsyncSync = () => { Atomics.wait(shared, 1, 0, 30); Atomics.add(shared, 0, 1); };", shared);
+    const threads = new DiskThreads(1, { waitsForStart: true, idleTimeoutMs: 10 });
+    const fsync = (): Promise<Error | null> => new Promise((done) => threads.run({ name: "fsync", fd: 0, done }));
+    let running = 0;
+    process.on("worker", (worker) => {
+      running++;
+      worker.on("exit", () => running--);
+    });
+    for (let round = 1; round <= 3; round++) {
+      // The timeout expires during the second call.
+      assert.deepEqual([await fsync(), await fsync(), Atomics.load(shared, 0)], [null, null, 2 * round]);
+      await until("the thread has ended", () => running === 0);
+    }
+    assert.deepEqual(threadFailures(), []);
   },
   async broken() {
     runInDiskThreads('fs.fsyncSync = fs.fdatasyncSync = () => { throw Object.assign(new Error(), { code: "EIO" }); };');

@@ -14,6 +14,7 @@ const scenarios = {
   node: "a node commits and puts keys to sleep while the pool is busy",
   calls: "syncs and reads give their results and errors while the pool is busy",
   slow: "a commit does not wait for a sync in the background",
+  idle: "a thread for background syncs makes even the first one, ends when it is idle, and starts again",
   broken: "the syncs of files and directories report a broken disk",
   dies: "a sync fails if its thread ends, and later syncs work",
   unborn: "syncs and reads work if no thread can start",

@@ -8,7 +8,7 @@ import { dirname } from "node:path";
 import { promisify } from "node:util";
 import * as zlib from "node:zlib";
 import { crc32 } from "./crc32.ts";
-import { DiskThreads } from "./disk-threads-node.ts";
+import { DiskThreads, runInPool } from "./disk-threads-node.ts";
 import {
   DiskError,
   type Disk,
@@ -16,6 +16,7 @@ import {
   type DiskFile,
   type DiskOperation,
   type ReadCallback,
+  type SyncPriority,
 } from "./disk.ts";
 import {
   isDirectorySyncUnsupported,
@@ -41,10 +42,12 @@ const copyingFileSystems = new Set([0x9123683e, 0x2fc12fc1, 0xca451a4e, 0x3434])
 /** Below this size, computing the checksum in JavaScript is faster than calling zlib. */
 const nativeCrcFromBytes = 200;
 
-/** A log has one commit at a time, so only a process with several nodes gets more than one of these threads. */
-const commitThreads = new DiskThreads(4);
-/** For the syncs of directories, and of snapshots and other files that are written in the background. */
-const backgroundThreads = new DiskThreads(1);
+const syncThreads: Record<SyncPriority, Pick<DiskThreads, "run">> = {
+  // A log has one commit at a time, so only a process with several nodes gets more than one of these threads.
+  commit: new DiskThreads(4),
+  background: new DiskThreads(1, { waitsForStart: true, idleTimeoutMs: 20_000 }),
+  low: { run: runInPool },
+};
 const readThreads = new DiskThreads(2);
 
 export class NodeDisk implements Disk {
@@ -121,10 +124,9 @@ export class NodeDisk implements Disk {
     return attempt("size", file.path, () => fs.fstatSync(descriptor(file)).size);
   }
 
-  sync(file: DiskFile, callback: DiskCallback, isCommit = false): void {
+  sync(file: DiskFile, callback: DiskCallback, priority: SyncPriority = "background"): void {
     const done = (error: Error | null): void => callback(error === null ? null : asDiskError(error, "sync", file.path));
-    const threads = isCommit ? commitThreads : backgroundThreads;
-    threads.run({ name: "fdatasync", fd: descriptor(file), done });
+    syncThreads[priority].run({ name: "fdatasync", fd: descriptor(file), done });
   }
 
   syncNow(file: DiskFile): void {
@@ -185,18 +187,18 @@ export class NodeDisk implements Disk {
     });
   }
 
-  syncDirectory(path: string, callback: DiskCallback): void {
+  syncDirectory(path: string, callback: DiskCallback, priority: SyncPriority = "background"): void {
     const synced = (error: Error | null): void =>
       callback(error === null || isDirectorySyncUnsupported(error) ? null : asDiskError(error, "sync-directory", path));
     const claimed = this.#claimedDirectories.get(path);
-    if (claimed !== undefined) return backgroundThreads.run({ name: "fsync", fd: claimed, done: synced });
+    if (claimed !== undefined) return syncThreads[priority].run({ name: "fsync", fd: claimed, done: synced });
     try {
       const fd = openDirectory(path);
       const done = (error: Error | null): void => {
         closeDirectory(fd);
         synced(error);
       };
-      backgroundThreads.run({ name: "fsync", fd, done });
+      syncThreads[priority].run({ name: "fsync", fd, done });
     } catch (error) {
       process.nextTick(callback, asDiskError(error, "open", path));
     }

@@ -1,7 +1,7 @@
 /**
  * Threads that make the blocking system calls of the disk. Node's own pool is first come, first served, so a sync there would wait for all
  * password hashes and compressions that the program has queued. The threads start on demand, and keep the process alive only during a call.
- * Until the first one is ready, calls block, so a start does not wait the 40 ms that a thread needs.
+ * Until the first one is ready, calls block by default, so a start does not wait the 40 ms that a thread needs.
  * Where no thread can start, the calls go to Node's pool after all.
  *
  * A call is never made twice: the system reports a lost write to only one sync, so a second one would succeed without the data (K1).
@@ -10,8 +10,8 @@ import * as fs from "node:fs";
 import type { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.ts";
 import { Queue } from "../../base/queue.ts";
-import { setImmediate } from "../../base/timers-node.ts";
-import { startThread } from "../../system/threads.ts";
+import { setImmediate, setTimeout } from "../../base/timers-node.ts";
+import { endThread, startThread } from "../../system/threads.ts";
 
 /** `count` is the number of bytes read. */
 type CallDone = (error: Error | null, count?: number) => void;
@@ -68,8 +68,17 @@ interface DiskThread {
   call: DiskCall | undefined;
 }
 
+interface DiskThreadOptions {
+  /** Calls wait for the first thread and never block, because they may take long. */
+  readonly waitsForStart?: boolean;
+  /** The threads end after this time without a call, which returns 8 MB each on Node 20. By default they stay. */
+  readonly idleTimeoutMs?: number;
+}
+
 export class DiskThreads {
   readonly #maxThreads: number;
+  readonly #options: DiskThreadOptions;
+  #idleTimer: NodeJS.Timeout | undefined;
   readonly #threads = new Set<DiskThread>();
   #idle: DiskThread[] = [];
   #starting: DiskThread | undefined;
@@ -77,8 +86,9 @@ export class DiskThreads {
   readonly #waiting = new Queue<DiskCall>();
   #noStartBeforeMs = sharesDescriptors ? -Infinity : Infinity;
 
-  constructor(maxThreads: number) {
+  constructor(maxThreads: number, options: DiskThreadOptions = {}) {
     this.#maxThreads = maxThreads;
+    this.#options = options;
   }
 
   /** `call.done` is called later, never during this call. */
@@ -87,7 +97,8 @@ export class DiskThreads {
     if (thread !== undefined) return begin(thread, call);
     this.#startThread();
     if (this.#threads.size === 0) runInPool(call);
-    else if (this.#threads.size === 1 && this.#starting !== undefined) runBlocking(call);
+    else if (this.#threads.size === 1 && this.#starting !== undefined && !this.#options.waitsForStart)
+      runBlocking(call);
     else this.#waiting.push(call);
   }
 
@@ -97,7 +108,7 @@ export class DiskThreads {
     const thread: DiskThread | undefined = tryToMakeThread(() => this.#ended(thread!));
     if (thread === undefined) return this.#postponeStarts();
     thread.worker.on("message", (report: ThreadReport) => this.#reported(thread, report));
-    thread.worker.unref();
+    if (!this.#options.waitsForStart) thread.worker.unref();
     this.#threads.add(thread);
     this.#starting = thread;
   }
@@ -116,10 +127,25 @@ export class DiskThreads {
     else {
       thread.worker.unref();
       this.#idle.push(thread);
+      this.#restartIdleTimer();
     }
     // A port delivers up to 1,000 messages without returning to the event loop. If `done` ran here, began the next sync and then ran turns
     // until that had ended, sockets and timers would starve.
     if (call !== undefined) setImmediate(() => finish(call, report));
+  }
+
+  #restartIdleTimer(): void {
+    const { idleTimeoutMs } = this.#options;
+    if (idleTimeoutMs === undefined) return;
+    this.#idleTimer ??= setTimeout(() => this.#endIdleThreads(), idleTimeoutMs).unref();
+    this.#idleTimer.refresh();
+  }
+
+  #endIdleThreads(): void {
+    for (const thread of this.#idle.splice(0)) {
+      this.#threads.delete(thread);
+      void endThread(thread.worker);
+    }
   }
 
   #ended(thread: DiskThread): void {
@@ -132,7 +158,7 @@ export class DiskThreads {
   }
 }
 
-function runInPool(call: DiskCall): void {
+export function runInPool(call: DiskCall): void {
   if (call.name === "read") fs.read(call.fd, call.into, 0, call.into.length, call.position, call.done);
   else if (call.name === "fsync") fs.fsync(call.fd, call.done);
   else fs.fdatasync(call.fd, call.done);

@@ -4,7 +4,15 @@
  * any more.
  */
 import type { KeptForArchive } from "./kept-for-archive.ts";
-import { closeFile, DiskError, type Disk, type DiskCallback, type DiskFile, sizeOfFile } from "./disk.ts";
+import {
+  closeFile,
+  DiskError,
+  type Disk,
+  type DiskCallback,
+  type DiskFile,
+  sizeOfFile,
+  type SyncPriority,
+} from "./disk.ts";
 
 /** How a component of the log that works in the background reports trouble. */
 export interface ShortageReports {
@@ -30,7 +38,7 @@ export class DiskWork {
     this.#lastGroup = lastGroup;
   }
 
-  sync(file: DiskFile, callback: DiskCallback, isCommit = false): void {
+  sync(file: DiskFile, callback: DiskCallback, priority?: SyncPriority): void {
     this.#count++;
     this.#inFlight.set(file, (this.#inFlight.get(file) ?? 0) + 1);
     const synced: DiskCallback = (error) => {
@@ -43,15 +51,16 @@ export class DiskWork {
       callback(error);
       this.#finished();
     };
-    this.#disk.sync(file, synced, isCommit);
+    this.#disk.sync(file, synced, priority);
   }
 
-  syncDirectory(path: string, callback: DiskCallback): void {
+  syncDirectory(path: string, callback: DiskCallback, priority?: SyncPriority): void {
     this.#count++;
-    this.#disk.syncDirectory(path, (error) => {
+    const synced: DiskCallback = (error) => {
       callback(error);
       this.#finished();
-    });
+    };
+    this.#disk.syncDirectory(path, synced, priority);
   }
 
   /** Removes a file that is no longer needed. A failure only costs space: the next start finds the file again. */

@@ -46,6 +46,12 @@ export interface DiskFile {
 
 export type DiskCallback = (error: DiskError | null) => void;
 
+/**
+ * A "commit" does not queue behind the syncs of large files, which are "background", the default. A "low" sync may even
+ * queue behind the program's own work, so no answer may wait for it.
+ */
+export type SyncPriority = "commit" | "background" | "low";
+
 /** `count` is the number of bytes read. */
 export type ReadCallback = (error: DiskError | null, count: number) => void;
 
@@ -73,11 +79,8 @@ export interface Disk {
   size(file: DiskFile): number;
   /** Free space on the file system of a path, in bytes; missing on disks that cannot tell. */
   freeBytes?(path: string): number;
-  /**
-   * Makes the file's data durable without blocking; the callback comes later, never during the call. With `isCommit`, it
-   * does not queue behind the syncs of large files.
-   */
-  sync(file: DiskFile, callback: DiskCallback, isCommit?: boolean): void;
+  /** Makes the file's data durable without blocking; the callback comes later, never during the call. */
+  sync(file: DiskFile, callback: DiskCallback, priority?: SyncPriority): void;
   /**
    * Syncs and blocks. On return the data are durable; with `isInOrder`, they only become durable before any later
    * operation.
@@ -93,7 +96,7 @@ export interface Disk {
   kind(path: string): "file" | "directory" | "other" | null;
   /** Makes the directory and its missing parents. Their names are durable on return. */
   makeDirectory(path: string): void;
-  syncDirectory(path: string, callback: DiskCallback): void;
+  syncDirectory(path: string, callback: DiskCallback, priority?: SyncPriority): void;
   syncDirectoryNow(path: string): void;
   /**
    * Keeps the directory open, so that syncing it needs no further file descriptor. Returns a function that closes it.

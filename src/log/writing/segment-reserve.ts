@@ -5,7 +5,7 @@
  * reported to `onShortage` and may be transient. A failed sync is reported to `onFailed` and is permanent, except for
  * lack of space. segments.ts decides which segments are free.
  */
-import { DiskError, mayPass, pathIn, type Disk, type DiskFile } from "../disk/disk.ts";
+import { DiskError, mayPass, pathIn, type Disk, type DiskFile, type SyncPriority } from "../disk/disk.ts";
 import type { DiskWork, ShortageReports } from "../disk/disk-work.ts";
 import { segmentName } from "../disk/file-names.ts";
 
@@ -33,6 +33,8 @@ export class SegmentReserve {
   readonly #free: string[];
   #next: NextSegment | null = null;
   #stopped = false;
+  /** It is low until the log has filled a segment or lacked space, which spares a small node a thread of 9 MB. */
+  #priority: SyncPriority = "low";
 
   constructor(disk: Disk, work: DiskWork, free: string[], options: ReserveOptions) {
     this.#disk = disk;
@@ -68,14 +70,15 @@ export class SegmentReserve {
       return;
     }
     this.#next = next;
-    this.#work.syncDirectory(this.#directory, (error) => {
+    const synced = (error: DiskError | null): void => {
       if (error !== null) {
         this.#options.onFailed(error);
         return;
       }
       next.nameDurable = true;
       this.#fill(next);
-    });
+    };
+    this.#work.syncDirectory(this.#directory, synced, this.#priority);
   }
 
   /**
@@ -83,6 +86,7 @@ export class SegmentReserve {
    * created.
    */
   take(use: number): NextSegment {
+    this.#priority = "background";
     const next = this.#next ?? this.#obtain(use);
     this.#next = null;
     if (!next.nameDurable) {
@@ -140,17 +144,19 @@ export class SegmentReserve {
       return;
     }
     next.filledBytes += count;
-    this.#work.sync(next.file, (error) => {
+    const synced = (error: DiskError | null): void => {
       if (error === null) this.#fill(next);
       // If the segment is in use by now, a failed sync may also have lost a group that was written to it.
       else if (mayPass(error) && this.#next === next) this.#reportShortage(error, next);
       else this.#options.onFailed(error);
-    });
+    };
+    this.#work.sync(next.file, synced, this.#priority);
   }
 
   /** There is no room: gives up the partly filled file, and reports the error. */
   #reportShortage(error: unknown, partial: NextSegment | null): void {
     if (!(error instanceof DiskError)) throw error;
+    this.#priority = "background";
     if (partial !== null) {
       this.#next = null;
       this.#work.close(partial.file);

@@ -445,7 +445,7 @@ export class TurnLog {
         if (this.#wanted !== null) this.#startGroups(this.#takeWanted());
       }
     };
-    this.#work.sync(flight.file, synced, true);
+    this.#work.sync(flight.file, synced, "commit");
   }
 
   /** `idleMs`: see SyncPolicy.observe. */
