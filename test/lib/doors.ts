@@ -161,6 +161,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "idempotency-counts",
     "idempotency-entries",
     "idempotency-format",
+    "index-buffer",
     "input-runs",
     "kept-answers",
     "kept-messages",

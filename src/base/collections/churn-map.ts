@@ -15,6 +15,11 @@ export class ChurnMap<K, V> {
   readonly #entries = new Map<K, V | undefined>();
   #deferred: K[] = [];
 
+  /** The entries, and the deleted keys that still have their places. */
+  get slotCount(): number {
+    return this.#entries.size;
+  }
+
   get(key: K): V | undefined {
     return this.#entries.get(key);
   }
@@ -35,6 +40,13 @@ export class ChurnMap<K, V> {
     this.#entries.set(key, undefined);
     this.#deferred.push(key);
     if (this.#deferred.length >= Math.min(maxDeferredDeletions, this.#entries.size / 8)) this.#removeVacant();
+  }
+
+  /** Passes each entry to `take`, and leaves the map empty. */
+  drain(take: (key: K, value: V) => void): void {
+    for (const [key, value] of this.#entries) if (value !== undefined) take(key, value);
+    this.#entries.clear();
+    this.#deferred = [];
   }
 
   #removeVacant(): void {

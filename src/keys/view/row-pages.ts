@@ -75,19 +75,18 @@ export async function firstRows(
   const consider = (row: string): void => {
     if (search === undefined || search.matches(new ScannedRow(row, groupOfRow(row)))) found.add(row);
   };
-  const index = indexes?.indexOf(list.rows);
   const batchRows = search === undefined ? limit + 1 : searchBatchRows;
   let unread: Range | undefined = { ...range, limit: batchRows };
   // Turns may move rows between the heap and the files during a long search, so each batch is read from both at once.
   function* orderedRows(): Iterable<string> {
     while (unread !== undefined && found.count <= limit) {
-      const rows = readBatch(sleepers.store, list, index, unread);
+      const rows = readBatch(sleepers.store, list, indexes?.indexOf(list.rows), unread);
       unread = rows.length < batchRows ? undefined : rangeAfter(unread, withoutValue(rows.at(-1)!).slice(0, -1));
       yield* rows;
     }
   }
   await scan(orderedRows(), consider);
-  if (index === undefined)
+  if (indexes === undefined)
     await scan(list.rows.values(), (rows) => {
       for (const row of rowsIn(rows)) if (row >= from && row < below) consider(row);
     });

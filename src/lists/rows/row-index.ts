@@ -5,8 +5,9 @@ import { SortedTexts } from "../../turn/state/sorted-texts.ts";
 import type { TableIndex, WatchedTable } from "../../turn/state/table-watcher.ts";
 import { groupOfRow, rowsIn } from "./row-format.ts";
 import { Counts } from "../../base/collections/churn-map.ts";
+import { IndexBuffer } from "../../turn/state/index-buffer.ts";
 
-export class RowIndex implements TableIndex<string, StoredRows>, RowSource {
+export class RowIndex implements RowSource {
   /** The scan cache sets this. It gets each row that is added or removed. */
   onChange: ((row: string) => void) | undefined;
   readonly #rows = new SortedTexts();
@@ -50,5 +51,29 @@ export class RowIndex implements TableIndex<string, StoredRows>, RowSource {
 
   last(limit: number, from: string, below: string): string[] {
     return this.#rows.last(limit, from, below);
+  }
+}
+
+/** Keeps the index of a stored table. Rows that move again before anybody reads them never enter it. */
+export class BufferedRowIndex implements TableIndex<string, StoredRows> {
+  readonly #index = new RowIndex();
+  readonly #buffer = new IndexBuffer<string, StoredRows>((name, rows) => this.#index.add(name, rows));
+
+  /** The result is complete until the next commit. */
+  flushed(): RowIndex {
+    this.#buffer.flush();
+    return this.#index;
+  }
+
+  fill(table: WatchedTable<string, StoredRows>): void {
+    this.#index.fill(table);
+  }
+
+  add(name: string, rows: StoredRows): void {
+    this.#buffer.add(name, rows);
+  }
+
+  remove(name: string, rows: StoredRows): void {
+    if (this.#buffer.take(name) === undefined) this.#index.remove(name, rows);
   }
 }

@@ -20,7 +20,7 @@ import { publishRows } from "./live-rows.ts";
 import { RowCounts } from "./row-counts.ts";
 import { replaceOnDisk } from "./row-entries.ts";
 import { areSameRows, computeRows, type ListedKey } from "./row-format.ts";
-import { RowIndex } from "./row-index.ts";
+import { BufferedRowIndex, type RowIndex } from "./row-index.ts";
 import { RowsOnDisk } from "./rows-on-disk.ts";
 import { rowsOfSleeper } from "./sleeper-rows.ts";
 
@@ -49,16 +49,20 @@ export class StoredLists {
     if (buffered !== undefined && this.#watcher.indexOf(buffered) === undefined)
       this.#watcher.watch(buffered, this.counts.buffered);
     for (const { rows, copies } of lists.values()) {
-      this.indexOf(rows);
-      for (const copy of copies?.values() ?? []) this.indexOf(copy.rows);
+      this.#watch(rows);
+      for (const copy of copies?.values() ?? []) this.#watch(copy.rows);
     }
   }
 
-  /** The rows of the table as they were after the last commit. */
+  /** The rows of the table as they were after the last commit. Ask again after the next one. */
   indexOf(rows: RowTable): RowIndex {
-    const known = this.#watcher.indexOf(rows) as RowIndex | undefined;
+    return this.#watch(rows).flushed();
+  }
+
+  #watch(rows: RowTable): BufferedRowIndex {
+    const known = this.#watcher.indexOf(rows) as BufferedRowIndex | undefined;
     if (known !== undefined) return known;
-    const index = new RowIndex();
+    const index = new BufferedRowIndex();
     this.#watcher.watch(rows, index);
     return index;
   }

@@ -2,10 +2,12 @@
 import type { KindDefinition, Kinds } from "../../service/kinds.ts";
 import { afterAll, SortedTexts } from "./sorted-texts.ts";
 import type { TableIndex } from "./table-watcher.ts";
+import { IndexBuffer } from "./index-buffer.ts";
 
 export class KeyNames implements TableIndex<string, object> {
   readonly #kinds: Kinds;
   readonly #byKind = new Map<KindDefinition, SortedTexts>();
+  readonly #buffer = new IndexBuffer<string, true>((name) => this.#treeOf(name)?.add(name));
 
   constructor(kinds: Kinds) {
     this.#kinds = kinds;
@@ -14,14 +16,15 @@ export class KeyNames implements TableIndex<string, object> {
 
   /** Replaces the names of a kind. */
   load(kind: KindDefinition, names: string[]): void {
-    this.#byKind.get(kind)!.load(names);
+    this.#namesOf(kind).load(names);
   }
 
   add(name: string): void {
-    this.#treeOf(name)?.add(name);
+    this.#buffer.add(name, true);
   }
 
   remove(name: string): void {
+    this.#buffer.take(name);
     this.#treeOf(name)?.delete(name);
   }
 
@@ -30,26 +33,31 @@ export class KeyNames implements TableIndex<string, object> {
     return kind && this.#byKind.get(kind);
   }
 
-  count(kind: KindDefinition): number {
-    return this.#byKind.get(kind)!.size;
-  }
-
-  all(kind: KindDefinition): Iterable<string> {
+  #namesOf(kind: KindDefinition): SortedTexts {
+    this.#buffer.flush();
     return this.#byKind.get(kind)!;
   }
 
+  count(kind: KindDefinition): number {
+    return this.#namesOf(kind).size;
+  }
+
+  all(kind: KindDefinition): Iterable<string> {
+    return this.#namesOf(kind);
+  }
+
   everyNth(kind: KindDefinition, stride: number): string[] {
-    return this.#byKind.get(kind)!.everyNth(stride);
+    return this.#namesOf(kind).everyNth(stride);
   }
 
   /** The names that begin with `prefix` and sort behind `after`, in order. */
   withPrefix(kind: KindDefinition, prefix: string, after = ""): Iterable<string> {
-    return this.#byKind.get(kind)!.withPrefix(prefix, after);
+    return this.#namesOf(kind).withPrefix(prefix, after);
   }
 
   /** The first names that begin with `prefix` and sort behind `after`. */
   page(kind: KindDefinition, limit: number, prefix = "", after = ""): string[] {
     const from = after < prefix ? prefix : `${after}\0`;
-    return this.#byKind.get(kind)!.first(limit, from, prefix + afterAll);
+    return this.#namesOf(kind).first(limit, from, prefix + afterAll);
   }
 }

@@ -10,7 +10,7 @@ import { isPersistent } from "../../heap/objects/mark.ts";
 export type WatchedTable<K, V> = ReadonlyMap<K, V> | ReadonlySet<K & V>;
 
 export interface TableIndex<K, V> {
-  /** May be called for an entry that the index already has. */
+  /** Gets an entry that the index already has only if `watch` has seen the changes of an open turn. */
   add(key: K, value: V): void;
   /** May be called for an entry that the index never had. */
   remove(key: K, value: V): void;
@@ -101,7 +101,7 @@ export class TableWatcher {
       // The heap has a symbol in place of the old value of a new key.
       for (let i = 0; i < keys.length; i++)
         if (typeof oldValues[i] !== "symbol") index.remove(keys[i], isSet ? keys[i] : oldValues[i]);
-      for (const key of keys)
+      for (const key of keys.length > 1 ? new Set(keys) : keys)
         if (table.has(key)) index.add(key, isSet ? key : (table as ReadonlyMap<unknown, unknown>).get(key));
     }
     this.#changed = [];

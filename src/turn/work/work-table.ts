@@ -1,12 +1,14 @@
 /** A secondary index over one table of the state: its entries by the name of the key that they belong to. */
-import { isPathName } from "../../base/service-key.ts";
+import { topOfName } from "../../base/service-key.ts";
 import { SortedTexts } from "../state/sorted-texts.ts";
 import { entryIn, type TableIndex, type TableWatcher, type WatchedTable } from "../state/table-watcher.ts";
 import { ChurnMap } from "../../base/collections/churn-map.ts";
+import { IndexBuffer } from "../state/index-buffer.ts";
 
 export class WorkTable<K, V> implements TableIndex<K, V> {
   /** The committed entries. Most keys have one, which needs no Set. No table has Sets as its keys. */
   readonly #byName = new ChurnMap<string, K | Set<K>>();
+  readonly #buffer = new IndexBuffer<K, string>((key, name) => this.#index(key, name));
   /** The entries of the open turn. They are kept apart, so that an undone turn leaves nothing in the index. */
   readonly #uncommitted = new Map<string, Set<K>>();
   readonly #paths: SortedTexts | undefined;
@@ -26,17 +28,21 @@ export class WorkTable<K, V> implements TableIndex<K, V> {
 
   add(key: K, value: V): void {
     const name = this.#nameOf(value);
-    if (name === undefined) return;
+    if (name !== undefined) this.#buffer.add(key, name);
+  }
+
+  #index(key: K, name: string): void {
     const known = this.#byName.get(name);
     if (known === undefined) {
       this.#byName.set(name, key);
-      if (isPathName(name)) this.#paths?.add(name);
+      if (this.#paths !== undefined && topOfName(name) !== name) this.#paths.add(name);
     } else if (known instanceof Set) known.add(key);
     else if (known !== key) this.#byName.set(name, new Set([known, key]));
   }
 
   remove(key: K, value: V): void {
-    const name = this.#nameOf(value);
+    // An entry that was added twice may be both in the buffer and in the index.
+    const name = this.#buffer.take(key) ?? this.#nameOf(value);
     if (name === undefined) return;
     const known = this.#byName.get(name);
     if (known instanceof Set) known.delete(key);
@@ -47,11 +53,13 @@ export class WorkTable<K, V> implements TableIndex<K, V> {
 
   /** Whether the key had entries after the last commit. */
   has(name: string): boolean {
+    this.#buffer.flush();
     return this.#byName.has(name);
   }
 
   /** The entries of a key that are in the table now. Those of the open turn are found after `addUncommitted`. */
   of(name: string): [key: K, value: V][] {
+    this.#buffer.flush();
     const known = this.#byName.get(name);
     const uncommitted = this.#uncommitted.get(name);
     if (known === undefined && uncommitted === undefined) return [];
@@ -64,8 +72,9 @@ export class WorkTable<K, V> implements TableIndex<K, V> {
     return entries;
   }
 
-  /** The paths with this prefix that had entries after the last commit, in order. None unless the table is ordered. */
+  /** The paths below an owner with this prefix that had committed entries, in order. None unless the table is ordered. */
   namesWith(prefix: string): Iterable<string> {
+    this.#buffer.flush();
     return this.#paths?.withPrefix(prefix) ?? [];
   }
 
