@@ -13,31 +13,18 @@ export function isImmutable(value: unknown): boolean {
 
 /** Writes a primitive; false when the value is not one that persists (symbol, function, object). */
 export function writePrimitive(writer: Writer, value: unknown): boolean {
-  switch (typeof value) {
-    case "number":
-      writeNumber(writer, value);
-      return true;
-    case "string":
-      writer.u8(tag.string);
-      writer.string(value);
-      return true;
-    case "boolean":
-      writer.u8(value ? tag.true : tag.false);
-      return true;
-    case "undefined":
-      writer.u8(tag.undefined);
-      return true;
-    case "bigint":
-      writer.u8(tag.bigint);
-      writer.string(value.toString(16));
-      return true;
-    case "object":
-      if (value !== null) return false;
-      writer.u8(tag.null);
-      return true;
-    default:
-      return false;
-  }
+  if (typeof value === "string") {
+    writer.u8(tag.string);
+    writer.string(value);
+  } else if (typeof value === "number") writeNumber(writer, value);
+  else if (typeof value === "boolean") writer.u8(value ? tag.true : tag.false);
+  else if (value === undefined) writer.u8(tag.undefined);
+  else if (value === null) writer.u8(tag.null);
+  else if (typeof value === "bigint") {
+    writer.u8(tag.bigint);
+    writer.string(value.toString(16));
+  } else return false;
+  return true;
 }
 
 function writeNumber(writer: Writer, value: number): void {

@@ -424,7 +424,7 @@ export class InputRunner {
         "MK_METHOD_MISSING",
         `the callback ${classOfService(service).name}.${reply.method} no longer exists`,
       );
-    return this.#callback(turn, handler, service, reply.method, [outcome, ...reply.context]);
+    return this.#callback(turn, handler, service, reply.method, [outcome, ...reply.context!]);
   }
 
   #fire(turn: ActiveTurn, timer: TimerState): Rejection | MaceKenError | undefined {

@@ -268,7 +268,7 @@ export class Kinds {
     return (name === this.#lastName ? undefined : this.ofPlainName(name)) ?? this.keyOf(name)?.kind;
   }
 
-  /** The kind of a stored path that needs no escapes; undefined for any other name. It takes 0.3 µs, and `storedName` 1. */
+  /** The kind of a stored path that needs no escapes; undefined for any other name. It takes 0.3 µs, and parsing the name 1. */
   ofPlainName(name: string): KindDefinition | undefined {
     if (name.length > maxKeyLength) return undefined;
     if (this.#lastPlain?.pattern.test(name) !== true) {
@@ -295,6 +295,7 @@ export class Kinds {
 
   /** The stored name of the key that a name stands for; any other name stays as it is. */
   storedName(name: string): string {
+    if (this.ofPlainName(name) !== undefined) return name;
     const key = this.all.size > 0 && isPathName(name) ? this.keyOf(name) : undefined;
     return key === undefined ? name : this.nameOf(key);
   }

@@ -117,8 +117,9 @@ export class StateSurvey {
       service instanceof DurablePromise
         ? this.#knowsOwner(service)
         : this.#canRun({ kind: "timer", service, method, args }),
-    calls: ({ service, method, context: args, promise }: ReplyState): boolean =>
-      this.#knowsOwner(promise) && (service === null || this.#canRun({ kind: "callback", service, method, args })),
+    calls: ({ service, method, context, promise }: ReplyState): boolean =>
+      this.#knowsOwner(promise) &&
+      (service === null || this.#canRun({ kind: "callback", service, method, args: context! })),
     dead: (letter: DeadLetter): boolean => {
       if (isHeldLetter(letter) || promiseOfLetter(letter) !== undefined) return false;
       return this.#keepsAsker(unawaitedEffectOf(letter) ?? {});

@@ -23,11 +23,12 @@ import type { Content } from "../classes/encoded-values.ts";
 import { IdSet } from "../objects/id-set.ts";
 import { checksumOf, idOf, isPersistent, setChecksum, shapeIn } from "../objects/mark.ts";
 import { ownNames } from "../objects/own-properties.ts";
-import { isFixed, sameKeys, type Shape } from "../objects/shapes.ts";
+import { hasKeys, isFixed, sameKeys, type Shape } from "../objects/shapes.ts";
 import { type ImagedHeap, ImageWriter, Refused } from "./image-writer.ts";
 import { type ContentWatch, sizeOf } from "./large-image.ts";
 import { refuseDetached } from "./storable-shape.ts";
 import { sleepingShape } from "../objects/sleeping-shape.ts";
+import { isRedefined } from "../classes/unusual-objects.ts";
 
 export interface UntrackedWrite {
   readonly object: object;
@@ -243,7 +244,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
     this.#parts = parts;
     const { writer } = this;
     const absorb = (): void => {
-      parts.hash = hashOn(parts.hash, writer.view());
+      parts.hash = hashOn(parts.hash, writer);
       writer.reset();
     };
     writer.reset();
@@ -268,7 +269,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
         absorb();
       },
       bytes: (bytes) => {
-        parts.hash = hashOn(parts.hash, bytes);
+        parts.hash = hashOn(parts.hash, { bytes, length: bytes.length });
       },
     };
   }
@@ -289,7 +290,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
         parts.isUnstorable = true;
       }
     }
-    this.#conclude(object, finished(hashOn(parts.hash, this.writer.view())), parts.isUnstorable);
+    this.#conclude(object, finished(hashOn(parts.hash, this.writer)), parts.isUnstorable);
   }
 
   #checksumOf(object: object, shape: Shape): number {
@@ -298,7 +299,7 @@ export class HeapAudit extends ImageWriter<AuditedHeap> {
     if (!looksLike(object, shape)) this.writer.u8(1);
     else this.writeContent(object, shape);
     if (!isExpected(object, shape)) throw new Refused(object);
-    return finished(hashOn(offsetBasis, this.writer.view()));
+    return finished(hashOn(offsetBasis, this.writer));
   }
 
   #compareFields(object: object, fields: WeakMap<object, readonly unknown[]>, differs: boolean): string | undefined {
@@ -365,7 +366,9 @@ function hasChanged(value: object, before: unknown): boolean {
  * Whether the object has the keys of its shape, in the same order. Keys of arrays and dictionaries belong to the
  * content.
  */
-function looksLike(object: object, { kind, record, keys }: Shape): boolean {
+function looksLike(object: object, { kind, record, keys, isUsual }: Shape): boolean {
+  // Listing the names of all objects was 15 % of the bytes that a busy node allocated.
+  if (isUsual && !isRedefined(object) && hasKeys(object, keys)) return true;
   if (
     kind === "array" ||
     kind === "denseArray" ||
@@ -392,8 +395,8 @@ function isExpected(object: object, shape: Shape): boolean {
 /** FNV-1a (Fowler, Noll, Vo). */
 const offsetBasis = 0x811c9dc5;
 
-function hashOn(hash: number, bytes: Uint8Array): number {
-  for (let i = 0; i < bytes.length; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
+function hashOn(hash: number, { bytes, length }: Pick<Writer, "bytes" | "length">): number {
+  for (let i = 0; i < length; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
   return hash;
 }
 

@@ -33,6 +33,7 @@ import { decodeSequence, encodeSortable, endOfSequence, terminator } from "./sor
 import { listFunction } from "../../turn/current/turn-keys.ts";
 import { foldedWords, type SearchVersion } from "../../service/words.ts";
 import { requireVolatiles } from "../../turn/state/postponed-volatiles.ts";
+import { readNarrow } from "../../codec/narrow-text.ts";
 
 const maxRowBytes = 4096;
 export const maxRowsPerKey = 1_000;
@@ -218,7 +219,7 @@ function encodeValue(row: unknown): string {
     throw new InvalidRow(
       `returned a row of ${scratch.length} bytes; the limit is ${maxRowBytes}, which includes the names of fields and a few bytes for each value`,
     );
-  return String.fromCharCode.apply(null, scratch.view() as unknown as number[]);
+  return readNarrow(scratch.bytes, 0, scratch.length);
 }
 
 /** The group with which a row begins. */

@@ -80,6 +80,12 @@ export class Try {
     this.#timers.cancel(this.#timer);
   }
 
+  /** The accessors of the context keep this object alive until a full garbage collection, so it lets go of the rest. */
+  release(): void {
+    this.suspendLimit();
+    this.#timer = this.#reject = this.#work = undefined;
+  }
+
   untilEnded(call: () => unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
       this.#reject = reject;

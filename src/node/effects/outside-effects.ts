@@ -370,7 +370,7 @@ export class OutsideEffects {
     if (current === undefined) return;
     run.current = undefined;
     run.tracked = undefined;
-    current.suspendLimit();
+    current.release();
     this.#ports.watchdog?.effectEnds();
     if (tracked === undefined) return;
     if (tracked.hasAsked) this.#observed.set(run.name, Infinity);

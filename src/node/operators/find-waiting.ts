@@ -165,7 +165,7 @@ function* calls(state: NodeState, reportOf: ReportOfCall = suspendedCallReport):
 /** The calls whose reply goes to a callback method. Replies that are awaited are found with the suspended calls. */
 function* replies(state: NodeState): Candidates {
   for (const { service, method, context, what } of state.calls.values()) {
-    if (service === null) yield;
+    if (service === null || context === null) yield;
     else {
       const name = `${serviceName(service, state)}.${method}`;
       yield {

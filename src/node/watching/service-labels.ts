@@ -7,5 +7,5 @@ export const anyKey = "*";
 /** Returns the name of the key's kind, `*` for a key without a kind, or the name of a named service. */
 export function labelOf(app: AppDefinition, service: string): string {
   if (!app.hasKeys) return service;
-  return app.kinds.keyOf(service)?.kind.name ?? (app.isKeyed(service) ? anyKey : service);
+  return app.kinds.kindOf(service)?.name ?? (app.isKeyed(service) ? anyKey : service);
 }

@@ -299,9 +299,9 @@ export function describeInput(
       return describeRequest(task.request, state, isHeld);
     case "outcome": {
       if (reply === undefined || reply.service === null) return { kind: input.kind as BareInput["kind"] };
-      const { call, node, what, method, context } = reply;
+      const { call, node, what, method } = reply;
       const service = serviceName(reply.service, state);
-      return { kind: "outcome", call, node, what, service, method, context, outcome: task.outcome };
+      return { kind: "outcome", call, node, what, service, method, context: reply.context!, outcome: task.outcome };
     }
     case "timer": {
       const { id, service, method, args, periodMs, timetable } = state.timers.get(task.id)!;

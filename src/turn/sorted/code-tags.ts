@@ -106,7 +106,7 @@ export function methodTagOf(work: object, shapeOf: (service: object) => number):
     `${letter} ${shapeOf(service)} ${args.length} ${countGiven(args)} ${method}`;
   if (work instanceof TimerState && !(work.service instanceof TimedPromise))
     return tag("T", work.service, work.method, work.args);
-  if (work instanceof ReplyState && work.service !== null) return tag("W", work.service, work.method, work.context);
+  if (work instanceof ReplyState && work.service !== null) return tag("W", work.service, work.method, work.context!);
   return undefined;
 }
 

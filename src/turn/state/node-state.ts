@@ -244,7 +244,8 @@ export class ReplyState {
   /** Set once: a continuation (service and method), a forward, or a promise. */
   service: object | null = null;
   method = "";
-  context: readonly unknown[] = [];
+  /** The further arguments of a continuation. An empty array would be one more stored object for each `await`. */
+  context: readonly unknown[] | null = null;
   forward: Origin | null = null;
   /**
    * The handler that returned this reply has also changed or sent something else, so its caller must not be told that

@@ -197,12 +197,13 @@ function parkTimer(turn: ActiveTurn, timer: TimerState, where: string): void {
 
 /** When the outcome arrives, nothing waits for it any more. */
 function parkContinuation(turn: ActiveTurn, reply: ReplyState, where: string): void {
-  const { call, what, method, context, service } = reply;
+  const { call, what, method, service } = reply;
+  const context = reply.context!;
   turn.state.calls.delete(call);
   const unclaimed = touch(reply);
   unclaimed.service = null;
   unclaimed.method = "";
-  unclaimed.context = [];
+  unclaimed.context = null;
   addLetter(turn, { kind: "continuation", call, what, method, context }, `the callback ${where} of ${what}`, service!);
 }
 

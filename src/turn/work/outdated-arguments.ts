@@ -206,7 +206,8 @@ function* storedCalls(state: NodeState, suspects: WorkTables, find: ServiceFinde
   for (const [key, { service, method: name, args }] of suspects.timers)
     if (!(service instanceof TimedPromise)) yield { work: "a timer", table: timers, key, service, name, args };
   for (const [key, { service, method: name, context: args }] of suspects.calls)
-    if (service !== null) yield { work: "a callback", table: calls, key, service, name, args, how: "callback" };
+    if (service !== null && args !== null)
+      yield { work: "a callback", table: calls, key, service, name, args, how: "callback" };
   for (const [key, request] of deferred)
     yield* byName(find, request, { work: "a deferred message", table: deferred, key, how: "message" });
   for (const [key, message] of local)
