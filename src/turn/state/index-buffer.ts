@@ -1,6 +1,6 @@
 /**
  * Holds back the latest entries of an index until somebody reads it. Most work is over by then, and most rows of a
- * running workflow have moved again, so they never enter the index. The others enter it in a batch, during which its
+ * busy key have moved again, so they never enter the index. The others enter it in a batch, during which its
  * tree stays in the processor's cache.
  */
 import { ChurnMap } from "../../base/collections/churn-map.ts";
