@@ -60,6 +60,19 @@ test("scans and sorts take several turns, and a transaction refuses them", async
   await db.deleteMany(query);
 });
 
+test("a transaction can count and skip any number of records that refer to a generated ID", async () => {
+  const organizationId = crypto.randomUUID();
+  await invite(organizationId);
+  const query = { model: "invitation", where: where({ organizationId }) };
+  const all = await db.findMany({ ...query, limit: 2_500 });
+  await database.atomically(async () => {
+    await db.update({ model: "organization", where: where({ id: organizationId }), update: { name: "Written" } });
+    assert.equal(await db.count(query), 2_500);
+    assert.deepEqual(await db.findMany({ ...query, offset: 2_100, limit: 300 }), all.slice(2_100, 2_400));
+  });
+  await db.deleteMany(query);
+});
+
 test("a cascade goes on after a restart", async () => {
   await invite("large");
   const deleted = db.delete({ model: "organization", where: where({ id: "large" }) }).catch(() => {});

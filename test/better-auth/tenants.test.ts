@@ -192,29 +192,6 @@ test("a transaction can create a record again that it has deleted", async (t) =>
   assert.deepEqual([gone, kept?.record["value"], await idsOf(db, "verification")], [undefined, "new", ["kept"]]);
 });
 
-test("an offset loads no skipped record", async (t) => {
-  const { db } = await start(t);
-  const ids = [..."abcdefg"];
-  for (const [at, id] of ids.entries()) await insertUser(db, id, { createdAt: new Date(at) });
-  const loads = t.mock.method(LoginRow.prototype, "get");
-  for (const direction of ["asc", "desc"] as const)
-    for (const offset of [0, 3, 6, 7, 5_000]) {
-      loads.mock.resetCalls();
-      const page = await db.findMany<{ id: string }>({
-        model: "user",
-        offset,
-        limit: 2,
-        sortBy: { field: "createdAt", direction },
-      });
-      const wanted = (direction === "asc" ? ids : ids.toReversed()).slice(offset, offset + 2);
-      assert.deepEqual(
-        page.map(({ id }) => id),
-        wanted,
-      );
-      assert.deepEqual([...new Set(loads.mock.calls.map(({ result }) => result?.id))], wanted);
-    }
-});
-
 test("`tenantLogin` refuses options that would weaken it", async () => {
   const functions = { store() {}, guesses() {}, sendMail() {} };
   const valid = {

@@ -8,6 +8,9 @@ import type { LoginRecord, LoginResult, LoginSchema, LoginStep, StepCursor, Step
 
 type ListQuery = Parameters<CustomAdapter["findMany"]>[0];
 
+/** The forms of Better Auth's own IDs: 32 random characters, a UUID, or a serial number. */
+const generatedId = /^(?:[a-zA-Z\d]{32}|[a-f\d-]{36}|\d{1,16})$/;
+
 export function adapterQueries(run: StepRunner, schema: LoginSchema, helpers: AdapterHelpers): CustomAdapter {
   const queries = new Queries(run, schema, helpers);
   return {
@@ -104,16 +107,24 @@ class Queries {
   }
 
   async *#pages(step: LoginStep): AsyncGenerator<LoginResult> {
-    const expiresBefore = this.#expiryBound(step);
+    const hints = { expiresBefore: this.#expiryBound(step), parent: this.#parentOf(step) };
     let { limit, offset } = step;
     let after: StepCursor | undefined;
     do {
-      const page = await this.#run(this.#schema, { ...step, limit, offset, after, expiresBefore }).catch(markDuplicate);
+      const page = await this.#run(this.#schema, { ...step, ...hints, limit, offset, after }).catch(markDuplicate);
       yield { ...page, records: page.records.map((record) => ({ ...this.#emptyFields.get(step.model), ...record })) };
       if (limit !== undefined) limit -= page.count;
       if (offset !== undefined) offset -= page.count;
       after = page.next;
     } while (after !== undefined);
+  }
+
+  #parentOf({ model, where: [clause] }: LoginStep): string | undefined {
+    if (typeof this.#helpers.options.advanced?.database?.generateId === "function") return undefined;
+    if (clause === undefined || typeof clause.value === "object" || !generatedId.test(String(clause.value)))
+      return undefined;
+    const key = this.#schema.foreignKeys.find((each) => each.model === model && each.field === clause.field);
+    return key?.parentField === "id" ? key.parent : undefined;
   }
 
   /** Better Auth deletes the expired tokens whenever it looks one up, which must not scan the others. */

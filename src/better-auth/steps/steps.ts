@@ -48,6 +48,8 @@ export interface LoginStep {
   readonly after?: StepCursor | undefined;
   /** Says that `where` admits only records that expire before this time. */
   readonly expiresBefore?: number | undefined;
+  /** Says that `where` compares a foreign key with an ID that Better Auth has generated for this model. */
+  readonly parent?: string | undefined;
   /** The fields to assign. */
   readonly set?: Readonly<Record<string, unknown>> | undefined;
   /** The amounts to add to fields. */
@@ -96,6 +98,8 @@ export interface LoginSchema {
     /** These two are set with the plugin `admin`. */
     readonly impersonations: ModelNames<"impersonatedBy"> | undefined;
     readonly operators: ModelNames<"banned" | "role"> | undefined;
+    /** The credentials of plugins that go with another record, although no foreign key says so. */
+    readonly dependents?: readonly Omit<ForeignKey, "onDelete">[];
   };
   /** Set by the option `expireUnused`. */
   readonly unused?: {

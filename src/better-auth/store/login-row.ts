@@ -5,7 +5,7 @@
 import { list, type Messages, Service } from "maceken";
 import type { LoginRecord } from "../steps/steps.ts";
 
-const maxIndexedLength = 80;
+export const maxIndexedLength = 80;
 
 export function isIndexable(value: unknown): boolean {
   return typeof value === "string" || typeof value === "number";

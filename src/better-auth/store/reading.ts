@@ -3,7 +3,7 @@ import { type Direct, direct, isRejection } from "maceken";
 import { matchesWhere } from "../steps/matching.ts";
 import { contentDigest } from "../steps/steps.ts";
 import type { LoginRecord, LoginResult, LoginStep, RecordVersion, StepCursor, WhereClause } from "../steps/steps.ts";
-import { indexTerm, isIndexable, LoginRow } from "./login-row.ts";
+import { indexTerm, isIndexable, LoginRow, maxIndexedLength } from "./login-row.ts";
 
 export const recordsPerPage = 200;
 /** Leaves room for the model's name in a key's parameter, which has at most 512 characters. */
@@ -73,8 +73,10 @@ export function hasRecord(realm: string, model: string, where: readonly WhereCla
 /** Returns the matches among the step's next page of candidates. */
 export function findRecords(realm: string, step: LoginStep): LoginResult {
   const { action, model, where, limit, offset = 0 } = step;
-  if (action === "count" && where.length === 0) return { records: [], count: sizeOf([wholeModel(model)]) };
-  if (offset > 0 && where.length === 0) return skipRecords(step, offset);
+  const group = action === "count" || offset > 0 ? exactGroup(realm, step) : undefined;
+  if (group !== undefined && offset > 0) return skipRecords(group, step, offset);
+  // A count that has begun as a scan, perhaps in an older release, has to end as one.
+  if (group !== undefined && step.after === undefined) return { records: [], count: sizeOf([group]) };
   const { ids, next } = candidatesOf(step);
   const records: LoginRecord[] = [];
   for (const id of ids) {
@@ -85,11 +87,28 @@ export function findRecords(realm: string, step: LoginStep): LoginResult {
   return { records: action === "count" ? [] : records, count: records.length, next };
 }
 
-/** Without a condition, every row of the index is a match, so no key has to be loaded. */
-function skipRecords({ model, after, direction }: LoginStep, offset: number): LoginResult {
+/**
+ * Returns the group whose rows are exactly the step's matches, so that these can be counted without their keys. Most
+ * groups may also have records whose value differs in its case, but two generated IDs never differ only in that.
+ */
+function exactGroup(realm: string, { model, where, parent }: LoginStep): Group | undefined {
+  if (where.length === 0) return wholeModel(model);
+  const { field, value, operator = "eq", connector, mode } = where[0]!;
+  if (where.length > 1 || operator !== "eq" || connector === "OR" || field === "id") return undefined;
+  if (!isIndexable(value)) return undefined;
+  const term = indexTerm(value);
+  // Long values share their terms, and so do a number and its text.
+  const ignoresCase =
+    mode === "insensitive" && term.length < maxIndexedLength && String(Number(value)) !== String(value);
+  const isExact = ignoresCase || (parent !== undefined && loadRecord(realm, parent, String(value))?.id === value);
+  return isExact ? [model, field, term] : undefined;
+}
+
+function skipRecords(group: Group, { where, after, direction }: LoginStep, offset: number): LoginResult {
   const bounds = { limit: Math.min(offset, maxRowsPerPage), after: after?.position, reverse: direction === "desc" };
-  const { rows, next } = LoginRow.lists.byValue.anyOf([wholeModel(model)]).page(bounds);
-  return { records: [], count: rows.length, next: next === undefined ? undefined : { clause: -1, position: next } };
+  const { rows, next } = LoginRow.lists.byValue.anyOf([group]).page(bounds);
+  const clause = where.length === 0 ? -1 : 0;
+  return { records: [], count: rows.length, next: next === undefined ? undefined : { clause, position: next } };
 }
 
 function candidatesOf({ model, where, after, direction, expiresBefore }: LoginStep): Candidates {
