@@ -116,17 +116,25 @@ export function NewPassword({ token }: { token: string }) {
   );
 }
 
+/** For a user whose address only their provider of single sign-on has claimed. */
+export function Unconfirmed({ user }: { user: Profile }) {
+  return (
+    <section>
+      <Form label="Confirm your address" look="primary" done="We have sent you a mail. Open its link in this browser."
+        send={() => auth("sign-up/start", { email: user.email })}>
+        <p>To send and see invitations, show that {user.email} is yours.</p>
+      </Form>
+    </section>
+  );
+}
+
 export function Account({ user }: { user: Profile }) {
   function changeAddress({ newEmail = "" }: Record<string, string>) {
     return auth("change-email", { newEmail, callbackURL: `/?address=${encodeURIComponent(newEmail.toLowerCase())}` });
   }
   return (
-    <details open={!user.emailVerified}>
+    <details>
       <summary>Your account</summary>
-      {!user.emailVerified && (
-        <Form label="Confirm your address" done="We have sent you a mail. Open its link in this browser."
-          send={() => auth("sign-up/start", { email: user.email })} />
-      )}
       <Form label="Change name" done="Your name is changed." send={(fields) => auth("update-user", fields).then(refresh)}>{ownName(user.name)}</Form>
       <Form label="Change address" done={`If that address is free, a link is on its way to ${user.email}.`} send={changeAddress}>
         <label>New email <input name="newEmail" type="email" required /></label>

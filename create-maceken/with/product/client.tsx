@@ -10,8 +10,10 @@ export const api = browserClient<typeof product>("/api", { paths: ["orgs/:org/it
 export async function auth<Answer>(route: string, fields?: object): Promise<Answer> {
   const post = fields && { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(fields) };
   const response = await fetch(`/auth/${route}`, post);
-  if (!response.ok) throw new CallError(response.status, await response.json().catch(() => null));
-  return response.json();
+  if (response.ok) return response.json();
+  const error = await response.json().catch(() => null);
+  // Some plugins give their refusals only a message.
+  throw new CallError(response.status, error && { code: error.message, ...error });
 }
 
 /** Makes page.tsx ask again who is logged in, and draw the page. */
@@ -30,6 +32,7 @@ const words: Record<string, string> = {
   INVALID_TOKEN: "This link is no longer valid. Ask for a new one.",
   YOU_CANNOT_LEAVE_THE_ORGANIZATION_AS_THE_ONLY_OWNER: "Make somebody else an admin first.",
   YOU_CANNOT_LEAVE_THE_ORGANIZATION_WITHOUT_AN_OWNER: "Make somebody else an admin first.",
+  "No provider found for the issuer": "This address has no single sign-on.",
 };
 
 /** Your Rejections and schemas speak to users, but the node's own messages are for developers. */

@@ -3,7 +3,7 @@ import { CallError } from "maceken/browser";
 import { useLive } from "maceken/react";
 import { useEffect, type ReactNode } from "react";
 import { createRoot } from "react-dom/client";
-import { Account, Arrival, enter, Login, NewPassword, Notice, type Link, type Profile } from "./account.tsx";
+import { Account, Arrival, enter, Login, NewPassword, Notice, Unconfirmed, type Link, type Profile } from "./account.tsx";
 import { api, auth, Form, Problem, refresh } from "./client.tsx";
 import { Items } from "./items.tsx";
 import type { Person } from "./member.ts";
@@ -63,6 +63,7 @@ async function load(): Promise<ReactNode> {
     <div key={`${user.id} ${org?.id}`}>
       <header><h1>{org?.name ?? "Welcome"}</h1> {user.email} <Form label="Log out" send={() => auth("sign-out", {}).then(() => enter())} /></header>
       <Notice query={query} user={user} />
+      {!user.emailVerified && <Unconfirmed user={user} />}
       {location.hash && !org && <p role="alert">You are no longer a member of that organisation. <a href="/">Continue</a></p>}
       <Organisations orgs={orgs} invitations={invitations.filter(isOpen)} />
       {org && <Tenant org={org} user={user} invited={invited.filter(isOpen)} />}
