@@ -16,6 +16,7 @@ import { codeBlocks } from "../lib/markdown.ts";
 import { isInstalled, type ReverseProxy, startNginxWith } from "../lib/reverse-proxies.ts";
 import { until } from "../lib/until.ts";
 import { startProvider, totp } from "./login-mocks.ts";
+import { addSso, installPlugins, oidcProvider } from "./plugins.ts";
 import { password, serverCommand, Site, Visitor } from "./site.ts";
 
 const chromium = findBrowser();
@@ -25,6 +26,7 @@ const [ann, ben, cy, unconfirmed] = [
   "cy@example.com",
   "unconfirmed@example.com",
 ];
+const [fay, gil] = ["fay@example.com", "gil@example.com"];
 
 /** It refuses each path that exists below the folder `refusing` of `root`. */
 function startProxy(root: string, site: Site, port: number): Promise<ReverseProxy> {
@@ -127,7 +129,7 @@ for (const mode of ["nginx", "dev"]) {
         port,
         mode === "dev" ? `http://localhost:${port}` : `https://localhost:${proxyPort}`,
       );
-      provider = startProvider(providerPort, [cy, unconfirmed]);
+      provider = startProvider(providerPort, [cy, unconfirmed, fay, gil]);
       const discovery = `http://127.0.0.1:${providerPort}/.well-known/openid-configuration`;
       Object.assign(site.env, { SSO_URL: discovery, SSO_ID: "lending", SSO_SECRET: "secret" });
       await start();
@@ -340,5 +342,49 @@ for (const mode of ["nginx", "dev"]) {
           await shows(/^Studio/);
         }
       });
+
+    test("the users of a customer's provider confirm their address, also by an invitation", async () => {
+      const operator = await site.user("operator");
+      site.env["OPERATORS"] = await operator.id();
+      const issuer = new URL(site.env["SSO_URL"]!).origin;
+      await site.stop();
+      installPlugins(site.project);
+      addSso(site.project, issuer);
+      await start();
+      await operator.ok("/auth/sso/register", oidcProvider("customer", issuer));
+      async function logInAtCompany(email: string): Promise<void> {
+        await press("Go to your company", { email });
+        await press(email);
+      }
+      await browser.visit(site.url);
+      await press("Log out");
+      await press("Go to your company", { email: "fay@example.org" });
+      await shows(/has no single sign-on/, "sso-unknown");
+      await logInAtCompany(fay);
+      await shows(/Welcome[^]*Confirm your address/, "sso-unconfirmed");
+      await press("Create", { name: "Foundry" });
+      await press("Invite", { email: gil });
+      await shows(/Confirm your address first/, "sso-refused");
+      await open(fay, "?link=", async () => {
+        await press("Confirm your address");
+        await shows(/Open its link in this browser/, "sso-mail");
+      });
+      await shows(/Your address is fay/, "sso-confirm");
+      assert.doesNotMatch(text, /password/);
+      await press("Continue");
+      await shows(/^Foundry(?![^]*Confirm your address)/);
+
+      const link = await site.mailedLink(gil, "Foundry", () => press("Invite", { email: gil }));
+      await press("Log out");
+      await logInAtCompany(gil);
+      await shows(/Welcome/);
+      await browser.visit(link);
+      await shows(/Join Foundry/, "sso-invitation");
+      await press("Join");
+      await shows(/^Foundry(?![^]*Confirm your address)[^]*gil@example.com · member/, "sso-joined");
+      await press("Log out");
+      await logInAtCompany(fay);
+      await shows(/^Foundry\s+fay@/);
+    });
   });
 }

@@ -4,25 +4,18 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { createHmac } from "node:crypto";
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { inflateRawSync } from "node:zlib";
-import { edit, followSection, productProject } from "../docs/product-project.ts";
+import { edit, productProject } from "../docs/product-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
-import { startProvider, startStripe } from "./login-mocks.ts";
+import { startProvider, startStripe, stripeSubscription } from "./login-mocks.ts";
+import { addPlugins, installPlugins, oidcProvider, sendStripeEvent, startSso, visitProvider } from "./plugins.ts";
 import { password, Site, Visitor } from "./site.ts";
 
-const packages = [
-  "better-auth@1.7.30",
-  "@better-auth/api-key@1.7.29",
-  "@better-auth/sso@1.7.27",
-  "@better-auth/stripe@1.7.6",
-  "stripe@23.4.0",
-];
 const root = scratchDirectory("product-plugins");
 const [port, providerPort, stripePort] = await freePorts(3);
 const site = new Site(productProject(root), port!);
@@ -33,22 +26,12 @@ let operator: Visitor;
 
 before(async () => {
   const { project } = site;
-  // The project finds these in its parent folder.
-  execFileSync("npm", ["install", "--legacy-peer-deps", "--ignore-scripts", "--no-audit", ...packages], { cwd: root });
-  for (const name of ["better-auth", "zod"]) rmSync(join(project, "node_modules", name));
+  installPlugins(project);
   await site.start();
   operator = await site.user("operator");
-  for (const heading of ["Tokens and API keys", "Operators", "Your customers' single sign-on", "Subscriptions"])
-    followSection(project, "docs/recipes/product-login.md", heading);
-  edit(
-    project,
-    "login.ts",
-    'KEY"]!',
-    `KEY"]!, { host: "127.0.0.1", port: ${stripePort}, protocol: "http", telemetry: false }`,
-  );
-  edit(project, "login.ts", "plugins: [", `betterAuth: { trustedOrigins: ["${issuer}"] }, plugins: [`);
+  addPlugins(site, issuer, stripePort!);
   addFurtherOptions(project);
-  await site.takeOver({ OPERATORS: await operator.id(), STRIPE_KEY: "key", STRIPE_WEBHOOK_SECRET: "secret" });
+  await site.takeOver({ OPERATORS: await operator.id() });
 });
 after(async () => {
   for (const mock of mocks) mock.close();
@@ -166,31 +149,15 @@ test("the ban of an operator ends their impersonation", async () => {
   assert.deepEqual(await Promise.all([deputy, customer].map(({ cookie }) => add(org, { cookie }))), [401, 200]);
 });
 
-async function startSso(user: Visitor, providerId: string): Promise<{ url: URL; cookie: string }> {
-  const { body, headers } = await user.ask("/auth/sign-in/sso", { providerId, callbackURL: "/" });
-  const cookies = headers.getSetCookie().map((each) => each.split(";")[0]);
-  return { url: new URL(body.url), cookie: cookies.join("; ") };
-}
-
-async function oidcUser(name: string): Promise<Visitor> {
+async function oidcUser(name: string, providerId = "oidc"): Promise<Visitor> {
   const user = new Visitor(site, name);
-  const { url, cookie } = await startSso(user, "oidc");
-  await fetch(url);
-  await user.ask(`/auth/sso/callback/oidc?code=${user.email}&state=${url.searchParams.get("state")}`, undefined, {
-    cookie,
-  });
+  const comeBack = await visitProvider(user, providerId);
+  await comeBack();
   return user;
 }
 
 test("a user of OpenID Connect works at once, and joins by the link of an invitation", async () => {
-  const endpoints = {
-    authorizationEndpoint: `${issuer}/authorize`,
-    tokenEndpoint: `${issuer}/token`,
-    userInfoEndpoint: `${issuer}/user`,
-    jwksEndpoint: `${issuer}/keys`,
-  };
-  const oidcConfig = { clientId: "a", clientSecret: "b", skipDiscovery: true, ...endpoints };
-  await operator.ok("/auth/sso/register", { providerId: "oidc", issuer, domain: "example.com", oidcConfig });
+  await operator.ok("/auth/sso/register", oidcProvider("oidc", issuer));
   const dee = await oidcUser("dee");
   await dee.ok(`/api/orgs/${await dee.found()}/add`, ["Saw"]);
   const org = await operator.found();
@@ -211,6 +178,20 @@ test("a provider that has claimed an address loses the account to its owner", as
   await fay.ok("/auth/sign-up/finish", { token, name: "Fay", newPassword: password });
   for (const each of [claimant, await oidcUser("fay")]) assert.equal(await each.ok("/auth/get-session"), null);
   assert.equal((await fay.logIn()).status, 200);
+});
+
+test("a provider keeps the account that has registered it, and goes with its organisation", async () => {
+  const hal = await site.user("hal");
+  await site.takeOver({ OPERATORS: [await operator.id(), await hal.id()].join() });
+  const organizationId = await operator.found();
+  await operator.admit(organizationId, hal, "admin");
+  await hal.ok("/auth/sso/register", { ...oidcProvider("leaving", issuer), organizationId });
+  await (await oidcUser("ida", "leaving")).ok(`/api/orgs/${organizationId}/items`, ["free"]);
+  assert.match((await hal.ask("/auth/delete-user", { password })).body.message, /registered a provider/);
+  await hal.ok("/auth/organization/delete", { organizationId });
+  await hal.ok("/auth/delete-user", { password });
+  await operator.ok("/auth/sso/register", oidcProvider("leaving", issuer));
+  assert.equal(await (await oidcUser("ida", "leaving")).ok("/auth/get-session"), null, "a namesake opens no account");
 });
 
 const mailedCode = (owner: Visitor, route: string): Promise<string> =>
@@ -293,16 +274,9 @@ test("a user logs in by SAML", async () => {
 test("a user starts a checkout, and a large signed event activates a subscription once", async () => {
   const checkout = await operator.ok("/auth/subscription/upgrade", { plan: "pro", disableRedirect: true });
   assert.match(checkout.url, /checkout/);
-  const items = { data: [{ price: { id: "price_pro" }, current_period_start: 1, current_period_end: 4e9 }] };
-  const object = { id: "sub", customer: "customers", status: "active", items, description: "x".repeat(50_000) };
-  const event = { object: "event", type: "customer.subscription.created", data: { object } };
-  const time = Math.floor(Date.now() / 1_000);
-  const send = (secret: string): Promise<number> => {
-    const signature = createHmac("sha256", secret)
-      .update(`${time}.${JSON.stringify(event)}`)
-      .digest("hex");
-    return nobody.status("/auth/stripe/webhook", event, { "stripe-signature": `t=${time},v1=${signature}` });
-  };
+  const object = { ...stripeSubscription("sub"), customer: checkout.customer, description: "x".repeat(50_000) };
+  const send = async (secret: string): Promise<number> =>
+    (await sendStripeEvent(nobody, "customer.subscription.created", object, secret)).status;
   assert.deepEqual(await Promise.all(["wrong", "secret", "secret"].map(send)), [400, 200, 200]);
   const subscriptions: { plan: string }[] = await operator.ok("/auth/subscription/list");
   assert.deepEqual(

@@ -1,23 +1,32 @@
 /**
  * Goal: whichever two writing routes race, and whenever the server dies, nobody acts with a revoked credential, every
  * organisation has an admin, and organisations, tenants and copies of members agree. Method: all pairs of routes on a new
- * project's real server, in a random order and with random delays. Every second batch is cut short by a kill.
+ * project's real server with the recipe's plugins, in a random order and with random delays.
+ * Every second batch is cut short by a kill.
  */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import fc from "../lib/fast-check.ts";
-import { edit, followSection, productProject } from "../docs/product-project.ts";
+import { edit, productProject } from "../docs/product-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { seed } from "../lib/seed.ts";
 import { until } from "../lib/until.ts";
-import { password, Site, Visitor } from "./site.ts";
+import { startProvider, startStripe, stripeSubscription } from "./login-mocks.ts";
+import { addPlugins, installPlugins, oidcProvider, sendStripeEvent, visitProvider } from "./plugins.ts";
+import { type Answer, password, Site, Visitor } from "./site.ts";
 
 const root = scratchDirectory("product-races");
-const site = new Site(productProject(root), (await freePorts(1))[0]!);
-after(() => site.stop());
+const [port, providerPort, stripePort] = await freePorts(3);
+const site = new Site(productProject(root), port!);
+const issuer = `http://127.0.0.1:${providerPort}`;
+const mocks = [startProvider(providerPort!, []), startStripe(stripePort!)];
+after(async () => {
+  for (const mock of mocks) mock.close();
+  await site.stop();
+});
 let operator: Visitor;
 
 /** Ann and Ben are the admins of an organisation, and Ann has invited Cy. She is also logged in on a laptop. */
@@ -39,9 +48,35 @@ async function newScene(name: string, routes: readonly string[]) {
   const moveToken = routes.includes("verify-email") && (await startMove(ann, moved));
   const visitors = { ann, ben, cy, dee, device, laptop, moved };
   const signUp = { token: signUpToken, name, newPassword: password };
-  return { ...visitors, cookie: ann.cookie, organizationId, memberId, userId, invitationId, token, signUp, moveToken };
+  const ids = { organizationId, memberId, userId, invitationId };
+  const plugins = await preparePlugins(name, routes, ann, organizationId);
+  return { ...visitors, ...ids, ...plugins, cookie: ann.cookie, token, signUp, moveToken };
 }
 type Scene = Awaited<ReturnType<typeof newScene>>;
+
+interface Checkout {
+  readonly id: string;
+  readonly customer: string;
+}
+
+/** Ann's script has an API key. For some routes, a provider claims Dee's address, and Ann has a subscription. */
+async function preparePlugins(name: string, routes: readonly string[], ann: Visitor, organizationId: string) {
+  const has = (pattern: RegExp): boolean => routes.some((route) => pattern.test(route));
+  const [script, claimant] = [new Visitor(site, `s${name}`), new Visitor(site, `d${name}`)];
+  const key: { id: string; key: string } = await ann.ok("/auth/api-key/create", {});
+  await script.ok(`/api/orgs/${organizationId}/items`, ["free"], { "x-api-key": key.key, ...oneClient });
+  if (has(/sso/)) await ann.ok("/auth/sso/register", { ...oidcProvider(name, issuer), organizationId });
+  const comeBack = has(/sso\/callback/) ? await visitProvider(claimant, name) : undefined;
+  const checkouts: Checkout[] = [];
+  if (has(/^stripe|^subscription\/(?!upgrade)/))
+    checkouts.push(await ann.ok("/auth/subscription/upgrade", { plan: "pro" }));
+  if (has(/^subscription\/(cancel|restore)/)) await activate(script, checkouts[0]!);
+  return { script, claimant, key, newKey: "", providerId: name, comeBack, checkouts };
+}
+
+function activate(sender: Visitor, { id, customer }: Checkout): Promise<Answer> {
+  return sendStripeEvent(sender, "customer.subscription.updated", { ...stripeSubscription(id), customer });
+}
 
 /** Returns the token that completes the change of address. */
 async function startMove(user: Visitor, { email: newEmail }: Visitor): Promise<string> {
@@ -49,10 +84,10 @@ async function startMove(user: Visitor, { email: newEmail }: Visitor): Promise<s
   return new URL(await site.mailedLink(newEmail, "Confirm", () => user.ask(consent))).searchParams.get("token")!;
 }
 
-type AnnsCredential = "address" | "password" | "session" | "laptop" | "link" | "role";
-type Credential = AnnsCredential | "ben's role" | "invitation" | "dee's link";
+type AnnsCredential = "address" | "password" | "session" | "laptop" | "link" | "role" | "key" | "new key";
+type Credential = AnnsCredential | "ben's role" | "invitation" | "dee's link" | "provider" | "code" | "claim";
 interface Act {
-  readonly by: "ann" | "ben" | "cy" | "dee" | "device" | "laptop" | "operator";
+  readonly by: "ann" | "ben" | "cy" | "dee" | "device" | "laptop" | "operator" | "script" | "claimant";
   readonly route: string;
   readonly needs: readonly Credential[];
   readonly revokes: readonly Credential[];
@@ -61,6 +96,7 @@ interface Act {
 
 const oneClient = { "x-forwarded-for": "198.51.100.1" };
 const logins = ["password", "session", "laptop", "link"] as const;
+const keys = ["key", "new key"] as const;
 const act = (
   by: Act["by"],
   route: string,
@@ -76,11 +112,11 @@ const acts: readonly Act[] = [
   act("laptop", "revoke-other-sessions", ["laptop"], ["session"]),
   act("ann", "sign-out", [], ["session"]),
   act("ann", "verify-email", ["session", "address"], ["address", "link"]),
-  act("dee", "sign-up/finish", ["dee's link", "role"], ["dee's link"], ({ signUp }) => signUp),
+  act("dee", "sign-up/finish", ["dee's link", "role"], ["dee's link", "claim"], ({ signUp }) => signUp),
   act("ann", "update-user", ["session"], [], () => ({ name: crypto.randomUUID() })),
-  act("ann", "delete-user", ["session", "password"], [...logins, "role"], () => ({ password })),
+  act("ann", "delete-user", ["session", "password"], [...logins, ...keys, "role"], () => ({ password })),
   act("ann", "organization/create", ["session"], [], () => ({ name: "More", slug: crypto.randomUUID() })),
-  act("ann", "organization/delete", ["session"], ["role"]),
+  act("ann", "organization/delete", ["session"], ["role", "provider"]),
   act("ann", "organization/invite-member", ["session", "role"], [], ({ cy }) => ({ email: cy.email, role: "admin" })),
   act("ann", "organization/cancel-invitation", ["session", "role", "invitation"], ["invitation"]),
   act("ann", "organization/remove-member", ["session", "role"], ["ben's role"], ({ ben }) => ({
@@ -91,17 +127,64 @@ const acts: readonly Act[] = [
   act("cy", "organization/accept-invitation", ["invitation"], ["invitation"]),
   act("cy", "organization/reject-invitation", ["invitation"], ["invitation"]),
   act("operator", "admin/set-user-password", [], logins),
-  act("operator", "admin/ban-user", [], ["password", "session", "laptop"]),
-  act("operator", "admin/remove-user", [], [...logins, "role"]),
+  act("operator", "admin/ban-user", [], ["password", "session", "laptop", ...keys]),
+  act("operator", "admin/remove-user", [], [...logins, ...keys, "role"]),
+  act("ann", "api-key/create", ["session"], []),
+  act("ann", "api-key/update", ["session"], ["key"], () => ({ enabled: false })),
+  act("script", "api-key/delete", ["key"], ["key"]),
+  act("ann", "sso/register", ["session", "role"], [], ({ providerId, organizationId }) => ({
+    ...oidcProvider(`${providerId}-second`, issuer),
+    organizationId,
+  })),
+  act("script", "sso/update-provider", ["key", "role", "provider"], [], () => ({ domain: "example.org" })),
+  act("ann", "sso/delete-provider", ["session", "role", "provider"], ["provider"]),
+  act("claimant", "sign-in/sso", ["provider"], [], () => ({ callbackURL: "/" })),
+  act("claimant", "sso/callback", ["provider", "code", "claim"], ["code"]),
+  act("ann", "subscription/upgrade", ["session"], [], () => ({ plan: "pro" })),
+  act("ann", "subscription/success", [], []),
+  act("ann", "subscription/cancel", ["session"], [], () => ({ returnUrl: "/" })),
+  act("ann", "subscription/restore", ["session"], []),
+  act("script", "stripe/webhook", [], []),
 ];
 
+function send(scene: Scene, { by, route, fields }: Act): Promise<Answer> {
+  const { organizationId, memberId, userId, invitationId, cookie, key, providerId, checkouts } = scene;
+  const get = (query: string): Promise<Answer> => scene.ann.ask(`/auth/${route}?${query}`, undefined, { cookie });
+  if (route === "verify-email") return get(`token=${scene.moveToken}`);
+  if (route === "subscription/success") return get(`checkoutSessionId=${checkouts[0]!.id}`);
+  if (route === "stripe/webhook") return activate(scene.script, checkouts[0]!);
+  if (route === "sso/callback") return scene.comeBack!();
+  const usual = { organizationId, memberId, userId, invitationId, newPassword: crypto.randomUUID() };
+  const ids = route.startsWith("api-key/") ? { keyId: key.id } : route.includes("sso") ? { providerId } : usual;
+  const headers = by === "ann" ? { cookie } : by === "script" ? { "x-api-key": key.key } : {};
+  return { ...scene, operator }[by].ask(`/auth/${route}`, { ...ids, ...fields?.(scene) }, headers);
+}
+
 /** Returns the status, or 0 if the answer was lost. */
-function perform(scene: Scene, { by, route, fields }: Act): Promise<number> {
-  const { organizationId, memberId, userId, invitationId, cookie } = scene;
-  if (route === "verify-email")
-    return scene.ann.status(`/auth/${route}?token=${scene.moveToken}`, undefined, { cookie }).catch(() => 0);
-  const body = { organizationId, memberId, userId, invitationId, newPassword: crypto.randomUUID(), ...fields?.(scene) };
-  return { ...scene, operator }[by].status(`/auth/${route}`, body, by === "ann" ? { cookie } : {}).catch(() => 0);
+async function perform(scene: Scene, each: Act): Promise<number> {
+  const answer = await send(scene, each).catch(() => undefined);
+  if (answer?.status === 200 && answer.body !== undefined) {
+    if (each.route === "api-key/create") scene.newKey = answer.body.key;
+    if (each.route === "subscription/upgrade") scene.checkouts.push(answer.body);
+  }
+  return answer === undefined ? 0 : statusOf(answer);
+}
+
+/** A redirect counts as the success or the refusal that its target shows. */
+function statusOf({ status, headers }: Answer): number {
+  if (status !== 302) return status;
+  return headers.get("location")!.includes("error=") ? 400 : 200;
+}
+
+/** However often a request has called Stripe, the checkouts that Ann has got pay for her one stored subscription. */
+async function judgeCheckouts({ checkouts, userId }: Scene): Promise<void> {
+  for (const { id, customer } of checkouts) {
+    const stored: any[] = await operator.ok(`/records/subscription/referenceId/${userId}`);
+    assert.deepEqual(
+      stored.map((each) => [each.id, each.stripeCustomerId]),
+      [[id, customer]],
+    );
+  }
 }
 
 async function judgeCredentials(scene: Scene, pair: readonly Act[], statuses: readonly number[]): Promise<void> {
@@ -117,7 +200,21 @@ async function judgeCredentials(scene: Scene, pair: readonly Act[], statuses: re
   if (done.length === 2) assert.ok(!prevents(done[0]!, done[1]!) || !prevents(done[1]!, done[0]!), what);
 
   const org = `/api/orgs/${organizationId}`;
+  const useKey = (key: string): Promise<number> =>
+    scene.script.status(`${org}/items`, ["free"], { "x-api-key": key, ...oneClient });
   const uses: Record<Credential, () => Promise<number>> = {
+    key: () => useKey(scene.key.key),
+    "new key": () => useKey(scene.newKey),
+    async provider() {
+      const status = await scene.claimant.status("/auth/sign-in/sso", {
+        providerId: scene.providerId,
+        callbackURL: "/",
+      });
+      assert.deepEqual(await operator.ok(`/records/account/providerId/${scene.providerId}`), [], what);
+      return status === 404 ? 400 : status;
+    },
+    code: () => scene.comeBack!().then(statusOf),
+    claim: () => scene.claimant.status("/auth/list-sessions"),
     address: async () => (await ann.logIn()).status,
     password: async () => (scene.moveToken && (await moved.logIn()).status === 200 ? 200 : uses.address()),
     laptop: () => laptop.status("/auth/list-sessions"),
@@ -130,6 +227,8 @@ async function judgeCredentials(scene: Scene, pair: readonly Act[], statuses: re
   };
   for (const revoked of done.flatMap(({ revokes }) => revokes))
     assert.match(String(await uses[revoked]()), /40[013]/, `${revoked} after ${what}`);
+  if (done.some(({ route }) => /(delete|remove)-user/.test(route)))
+    assert.deepEqual(await operator.ok(`/records/apikey/referenceId/${scene.userId}`), [], what);
   // This also holds if the answer was lost.
   if ((await uses.password()) === 200) return;
   for (const old of [cookie, device.cookie, laptop.cookie])
@@ -138,18 +237,18 @@ async function judgeCredentials(scene: Scene, pair: readonly Act[], statuses: re
 
 /** Returns what disagrees. After a kill, the node may still be finishing a creation or a deletion. */
 async function judgeTenants(judged: Set<string>): Promise<string | undefined> {
-  const { tenants, organization, member, user } = await operator.ok("/records");
-  const ids: string[] = organization.map(({ id }: { id: string }) => id);
+  const tenants: string[] = await operator.ok("/tenants");
+  const ids: string[] = (await operator.ok("/records/organization")).map(({ id }: { id: string }) => id);
   if (!isDeepStrictEqual(tenants.sort(), ids.sort())) return `tenants ${tenants} for the organisations ${ids}`;
   for (const id of ids.filter((each) => !judged.has(each))) {
-    const members: any[] = member.filter(({ organizationId }: any) => organizationId === id);
+    const members: any[] = await operator.ok(`/records/member/organizationId/${id}`);
+    // A deletion may have ended since the list was read.
+    if (members.length === 0) return `${id} has no members`;
     assert.ok(
       members.some(({ role }) => role === "admin"),
       `${id} has no admin`,
     );
-    const wanted = members.map(
-      ({ userId, role }) => `${userId} ${role} ${user.find((each: any) => each.id === userId).name}`,
-    );
+    const wanted = members.map(({ userId, role, user }) => `${userId} ${role} ${user.name}`);
     const copies = (await operator.ok(`/copies/${id}/${members[0].userId}`)).map(
       (each: any) => `${each.id} ${each.role} ${each.name}`,
     );
@@ -159,13 +258,16 @@ async function judgeTenants(judged: Set<string>): Promise<string | undefined> {
   return undefined;
 }
 
-/** Adds operators, a hash that takes time but no processor, and routes that show what is stored. */
+/** Adds the plugins, a hash that takes time but no processor, and routes that show what is stored. */
 function instrument(project: string): void {
-  followSection(project, "docs/recipes/product-login.md", "Operators");
+  installPlugins(project);
+  addPlugins(site, issuer, stripePort!);
+  // Admins register their own providers, so that these routes race with the loss of that role.
+  edit(project, "login.ts", "1_000 : 0", "1_000 : 10");
   const hashing = `betterAuth: { rateLimit: { enabled: false }, emailAndPassword: { password: {
     hash: (text) => new Promise((resolve) => setTimeout(resolve, 30, text)),
-    verify: ({ hash, password }) => new Promise((resolve) => setTimeout(resolve, 30, hash === password)) } } },`;
-  edit(project, "login.ts", "plugins: [", `${hashing} plugins: [`);
+    verify: ({ hash, password }) => new Promise((resolve) => setTimeout(resolve, 30, hash === password)) } },`;
+  edit(project, "login.ts", "betterAuth: {", hashing);
   edit(project, "org.ts", "{ direct,", "{ list, direct,");
   edit(project, "org.ts", "lastId = 0;", "lastId = 0; static lists = { all: list(({ org }) => ({ row: org })) };");
   edit(
@@ -177,10 +279,11 @@ function instrument(project: string): void {
   const routes = `
     const send = (value) => response.end(JSON.stringify(value));
     if (path.startsWith("/copies/")) return node.client("members")(...path.split("/").slice(2)).all().then(send, () => send([]));
-    if (path === "/records") return login.auth.$context.then(async ({ adapter }) => {
-      const all = { tenants: await node.client("mailer").tenants() };
-      for (const model of ["organization", "member", "user"]) all[model] = await adapter.findMany({ model });
-      send(all);
+    if (path === "/tenants") return node.client("mailer").tenants().then(send);
+    if (path.startsWith("/records/")) return login.auth.$context.then(({ adapter }) => {
+      const [model, field, value] = path.split("/").slice(2);
+      const join = model === "member" ? { user: true } : undefined;
+      return adapter.findMany({ model, where: field ? [{ field, value }] : [], join }).then(send);
     });`;
   edit(project, "server.ts", "const file =", `${routes} const file =`);
 }
@@ -222,6 +325,7 @@ test("no race and no kill revives a credential, or separates an organisation fro
     };
     await until("the tenants", agrees, () => `${problem}\n${site.server.stderr}`);
     await Promise.all(batch.map((pair, at) => judgeCredentials(scenes[at]!, pair, statuses[at]!)));
+    await Promise.all(scenes.map(judgeCheckouts));
     assert.doesNotMatch(site.server.stderr, /dead letter/);
   }
   assert.ok(lost > 0);

@@ -14,9 +14,21 @@ export interface MaceKenAdapterOptions {
    * Accounts from before this option stay, because they may have logged in.
    */
   readonly expireUnused?: boolean | undefined;
-  /** A new password deletes all sessions and mailed tokens of its user, and a new address deletes the tokens. */
+  /**
+   * A new password deletes all sessions and mailed tokens of its user, and a new address deletes the tokens. API keys
+   * and providers of single sign-on are deleted with their owner.
+   */
   readonly revokeOnChange?: boolean | undefined;
 }
+
+/** The references for which the plugins `apiKey` and `sso` declare no foreign key. */
+const undeclaredReferences = [
+  ["apikey", "referenceId", "user", "id"],
+  ["apikey", "referenceId", "organization", "id"],
+  ["ssoProvider", "organizationId", "organization", "id"],
+  // Otherwise the next provider with the same name would open these accounts.
+  ["account", "providerId", "ssoProvider", "providerId"],
+] as const;
 
 export function loginSchemaOf(helpers: AdapterHelpers, options: MaceKenAdapterOptions): LoginSchema {
   const tables = Object.keys(helpers.schema);
@@ -34,6 +46,7 @@ export function loginSchemaOf(helpers: AdapterHelpers, options: MaceKenAdapterOp
         sessions,
         impersonations: namesOf(helpers, "session", ["impersonatedBy"]),
         operators: namesOf(helpers, "user", ["banned", "role"]),
+        dependents: dependentsOf(helpers),
       },
     }),
     ...(options.expireUnused && {
@@ -80,6 +93,17 @@ function foreignKeysOf({ schema, getModelName, getFieldName }: AdapterHelpers, t
       onDelete: references.onDelete ?? "cascade",
     };
   });
+}
+
+function dependentsOf({ schema, getModelName, getFieldName }: AdapterHelpers): Omit<ForeignKey, "onDelete">[] {
+  return undeclaredReferences
+    .filter(([table, field, parent]) => schema[table]?.fields[field] !== undefined && parent in schema)
+    .map(([table, field, parent, parentField]) => ({
+      model: getModelName(table),
+      field: getFieldName({ model: table, field }),
+      parent: getModelName(parent),
+      parentField: getFieldName({ model: parent, field: parentField }),
+    }));
 }
 
 /** Returns undefined if this configuration has no such table. */

@@ -117,7 +117,14 @@ function userHooks(login: LoginContext): BetterAuthOptions["databaseHooks"] {
           return emailVerified || !/^\/(callback\/|sign-in\/social)/.test(call?.path ?? "");
         },
       },
-      delete: { before: ({ id }) => refuseLastAdmin(login, id) },
+      delete: {
+        async before({ id }) {
+          await refuseLastAdmin(login, id);
+          // The provider would go with this account, and lock out all its users.
+          if (login.internals.hasPlugin("sso") && (await login.find("ssoProvider", { userId: id })))
+            throw login.refusal("This account has registered a provider of single sign-on. Delete that first.");
+        },
+      },
     },
   };
 }

@@ -25,6 +25,13 @@ export function revocationSteps(schema: LoginSchema, { model, before, after }: L
   return [...steps, removal(sessions.model, sessions.userId, user)];
 }
 
+/** The steps that delete the credentials of a deleted record. */
+export function dependentSteps({ revoking }: LoginSchema, { model, before, after }: LoginChange): LoginStep[] {
+  if (after !== undefined) return [];
+  const keys = revoking?.dependents?.filter(({ parent }) => parent === model) ?? [];
+  return keys.map((key) => removal(key.model, key.field, String(before![key.parentField])));
+}
+
 function removal(model: string, field: string, value: unknown): LoginStep {
   return { action: "remove", model, where: [{ field, value }] };
 }

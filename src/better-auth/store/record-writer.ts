@@ -5,7 +5,7 @@
 import { isRejection, MaceKenError, Rejection } from "maceken";
 import { comparableField } from "../steps/matching.ts";
 import { personalDataSteps } from "../steps/personal-data.ts";
-import { revocationSteps } from "../steps/revocation.ts";
+import { dependentSteps, revocationSteps } from "../steps/revocation.ts";
 import { conflictCode, contentDigest, expiryOfRecord } from "../steps/steps.ts";
 import type { ForeignKey, LoginChange, LoginRecord, LoginResult, LoginSchema, LoginStep } from "../steps/steps.ts";
 import { findRecords, hasRecord, loadRecord, loginRow, maxRecordIdLength, recordsPerPage } from "./reading.ts";
@@ -174,6 +174,7 @@ export class RecordWriter {
     trackUnusedAccounts(this.#realm, this.#schema, change, this.#owner.now);
     for (const step of personalDataSteps(this.#schema, change)) this.#applyInBulk(step);
     for (const step of revocationSteps(this.#schema, change)) this.#applyInBulk(step);
+    for (const step of dependentSteps(this.#schema, change)) this.#applyInBulk(step);
     const reply = this.#owner.changed(change);
     if (reply !== undefined) this.replies.push(reply);
   }
