@@ -8,6 +8,8 @@ export interface TimelineStep {
   first: TimelineEntry;
   /** The message or timer whose work has led to this step. */
   readonly origin: TimelineStep | undefined;
+  /** For a dead letter: the step whose failure it keeps. */
+  heldStep?: TimelineStep;
   /** Its result or answer. */
   end?: HistoryEntry;
   readonly failures: HistoryEntry[];
@@ -47,6 +49,7 @@ export function timelineSteps({ entries, waiting }: JoinedHistory): TimelineStep
       };
       steps.push(step);
     }
+    if (entry.type === "dead" && cause?.failures.at(-1)?.turn === entry.turn) step.heldStep = cause;
     if (entry.type === "failure") step.failures.push(entry);
     if (entry.type === "result" || entry.type === "answer") step.end = entry;
     if (entry.type === "message" || entry.type === "timer") step.first = { ...entry, at: step.first.at };
@@ -59,7 +62,12 @@ export function timelineSteps({ entries, waiting }: JoinedHistory): TimelineStep
     step.isOpen = true;
     if (step.origin?.first.type === "message" && step.origin.end === undefined) step.origin.isOpen = true;
   }
-  return steps;
+  return steps.filter((step) => !isHealedLetter(step));
+}
+
+/** A letter has no row once its step has succeeded after all, because that step shows the failed tries. */
+function isHealedLetter({ heldStep, isOpen }: TimelineStep): boolean {
+  return isOpen !== true && heldStep?.end !== undefined && heldStep.end.error === undefined;
 }
 
 function began({ type, id, at }: HistoryEntry, wait: HistoryWait): boolean {

@@ -1,7 +1,7 @@
 /** The views of pending work: suspended calls with their lines, effects, dead letters and timers, each with the operator's actions. */
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { formatName } from "../base/service-key.ts";
+import { formatName, isPathName, splitHandler } from "../base/service-key.ts";
 import type { DeadLetterReports } from "../node/operators/dead-letters.ts";
 import type { DeferredReports } from "../observe/state/deferred.ts";
 import type { EffectReport, EffectReports } from "../observe/state/effects.ts";
@@ -17,6 +17,7 @@ import { shown, shownWithKeys, spanText, timeText } from "./format.ts";
 import { Value } from "./value.tsx";
 import { formatPause, resumeCommand } from "../observe/format/pauses.ts";
 import { type FilteredView, FilterForm, filterInAddress } from "./filter-form.tsx";
+import { KeyLink } from "./data-view.tsx";
 
 const everyMs = 5_000;
 const maxLetterLength = 200;
@@ -24,6 +25,15 @@ const maxLetterLength = 200;
 /** The ID as the command line takes it, such as `3/17`. */
 function idInPart(id: number | string): string {
   return shownWithKeys(viewed.part === undefined ? String(id) : `${viewed.part}/${id}`);
+}
+
+/** The title of some work. If that belongs to a key of a kind, it links to the key's page, which has its timeline. */
+function WorkTitle({ service, text }: { readonly service: string; readonly text: string }) {
+  return isPathName(service) && !service.includes("/") ? (
+    <KeyLink service={service} text={text} />
+  ) : (
+    <code>{text}</code>
+  );
 }
 
 /** For each effect in the list, and each that is paused: a button that pauses or resumes all of its name. */
@@ -233,7 +243,10 @@ function SuspendedCalls({ query }: ViewAddress) {
                 {idInPart(id)}
               </th>
               <td class="what">
-                <code>{shownWithKeys(callTitle(what, service))}</code>
+                <WorkTitle
+                  service={service ?? splitHandler(what).service}
+                  text={shownWithKeys(callTitle(what, service))}
+                />
                 {functions.map(({ function: title, file, line, locals }, i) => (
                   // biome-ignore lint/suspicious/noArrayIndexKey: a function may call itself
                   <div key={i} class="frame">
@@ -301,7 +314,7 @@ export function EffectsView() {
                   {idInPart(id)}
                 </th>
                 <td class="what">
-                  <code>{shownWithKeys(what)}</code>
+                  <WorkTitle service={service ?? ""} text={shownWithKeys(what)} />
                   <div class="soft">
                     {service !== null && `for ${shown(formatName(service))}`}
                     {since !== null && ` since ${timeText(since)}`}
@@ -350,13 +363,13 @@ export function DeadView({ query }: ViewAddress) {
       {(letters, again) => (
         <Table name="Dead letters" heads={["ID", "Message", "Error", " Tries", ""]}>
           {letters.map(
-            ({ id, at, what, args, error, stack = [], attempts, caller, peer, canRetry, retryAt, input }) => (
+            ({ id, at, what, service, args, error, stack = [], attempts, caller, peer, canRetry, retryAt, input }) => (
               <tr key={id}>
                 <th scope="row" class="id">
                   {idInPart(id)}
                 </th>
                 <td class="what">
-                  <code>{shown(letterText({ what, args }, maxLetterLength))}</code>
+                  <WorkTitle service={service ?? ""} text={shown(letterText({ what, args }, maxLetterLength))} />
                   <div class="soft">
                     {timeText(at)}
                     {peer !== undefined && `, ${shown(peer)}`}

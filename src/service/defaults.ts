@@ -212,6 +212,12 @@ export const defaultsTable = {
     ],
     keep: "catch the error",
   },
+  warnsOfStuckCalls: {
+    since: "0.8",
+    before: [false, "`upgrade --strict` passes although a held call cannot continue in the new code"],
+    after: [true, "`upgrade --strict` fails if a held call cannot continue in the new code"],
+    keep: "drop its dead letter first",
+  },
   mergesEqualMatches: {
     since: "0.8",
     before: [false, "a selection over `anyOf` sees only one of a key's rows with the same order"],

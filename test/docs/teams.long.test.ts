@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { Browser, findBrowser } from "../lib/browser.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { commands, commandWith, page, TeamsProject } from "./teams-project.ts";
+import { until } from "../lib/until.ts";
 
 const project = await TeamsProject.create(scratchDirectory("teams"));
 
@@ -36,5 +37,34 @@ test("each command prints what the page shows, and the timeline has both apps", 
   if (chromium === undefined) return context.diagnostic("The timeline was not opened, because there is no Chromium.");
   const browser = await Browser.start(chromium, { width: 1000, height: 800 });
   context.after(() => browser.close());
-  assert.match(await project.openTimeline(browser), /charge.*cents = 700.*bookCourier.*"delivered"/s);
+  const timeline = await project.openTimeline(browser);
+  assert.match(timeline, /charge.*cents = 700.*bookCourier.*"delivered"/s);
+  assert.doesNotMatch(timeline, /dead letter/, "a refusal that has healed is only a failed try");
+  await browser.evaluate('location.hash = "#calls"');
+  await until("a waiting call links to its key", () => browser.evaluate('!!document.querySelector(".what a")'));
+  await browser.evaluate('document.querySelector(".what a").click()');
+  await until("its timeline is shown", () => browser.evaluate('document.body.innerText.includes("place(500)")'));
+});
+
+test("a caller that is rolled back too far is warned, and its held call goes on when the method returns", async (context) => {
+  context.after(() => project.close());
+  const deployShop = () => project.type(commandWith("run shop.ts"));
+  const dryRun = commandWith("upgrade --dry-run");
+  await project.deployStricterBilling();
+  await deployShop();
+  await project.type("curl --json '[]' localhost:8080/orders/1/deliver");
+  await project.type("curl --json '[900]' localhost:8080/orders/3/place");
+  await project.type("npx maceken status data/shop # billing refuses charge");
+  await project.type(`! ${dryRun} | grep keyHistories`);
+  // The call stays a dead letter while its peer is away.
+  await project.close();
+  project.save("shop.ts", "await invoice(this.id).charge({ cents });", "");
+  await project.type(`! ${dryRun} # held calls wait at an await that this code lacks … deploy their method again`);
+  await deployShop();
+  await project.rollBillingBack();
+  await project.type("npx maceken status data/shop # 1 call waits for an operator");
+  await project.type('npx maceken dead ls data/shop --json # "orders.--3"');
+  project.save("shop.ts");
+  await deployShop();
+  await project.type('curl localhost:8080/orders/3/show # "shipping"');
 });

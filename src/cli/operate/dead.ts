@@ -177,7 +177,7 @@ async function list(
   if (tried === "drop") noteDryRun(letters.length, "dead letter", "dropped");
   if (!json && final > 0)
     process.stderr.write(
-      `${count(final)} cannot be retried: see whether the work was done, repeat it if not, and then use \`dead drop\`\n`,
+      `${count(final)} cannot be retried: if the code was removed, deploy it again. Otherwise see whether the work was done, repeat it if not, and then use \`dead drop\`\n`,
     );
 }
 

@@ -56,7 +56,7 @@ export interface AppFit {
   readonly resumed: readonly ResumedFrame[];
   /** What becomes of each suspended function whose code has changed. */
   readonly fates: ReadonlyMap<object, FrameFate>;
-  /** Dead letters of held calls that cannot go on: they stay, and can only be dropped. */
+  /** Dead letters of held calls that cannot go on: they stay until their code returns, or they are dropped. */
   readonly stuck: readonly string[];
   /** What becomes of the work of sleeping keys when they wake. */
   readonly asleep: SleepingWork;

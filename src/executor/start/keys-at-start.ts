@@ -57,10 +57,13 @@ export function declareHistories(state: NodeState, kinds: Kinds, now: number): v
   for (const kind of kinds.all.values())
     if (kind.history !== undefined) for (const space of spacesOf(kind)) declared.set(space, kind.history.keepMs);
   for (const [space, stored] of state.keyHistories ?? [])
-    if (!declared.has(space)) state.keyHistories!.set(space, { ...stored, recordedSince: undefined });
+    if (!declared.has(space) && stored.recordedSince !== undefined)
+      state.keyHistories!.set(space, { ...stored, recordedSince: undefined });
   for (const [space, keepMs] of declared) {
+    const stored = state.keyHistories?.get(space);
+    if (stored?.keepMs === keepMs && stored.recordedSince !== undefined) continue;
     touch(state).keyHistories ??= new Map();
-    const { recordedSince = now, trimmedAt } = state.keyHistories!.get(space) ?? {};
+    const { recordedSince = now, trimmedAt } = stored ?? {};
     state.keyHistories!.set(space, { keepMs, recordedSince, trimmedAt });
   }
 }

@@ -35,6 +35,7 @@ import {
   idleTakeBackNote,
   passNotes,
   type StartNote,
+  stuckCallsWarning,
   type UpgradeFacts,
   upgradeNotes,
   type UpgradeWarning,
@@ -178,6 +179,8 @@ export class StartCheck {
     if (takesBack === true && state.version <= app.version) this.#note(idleTakeBackNote);
     this.findings.upgrade = { ...this.findings.upgrade!, ...describeFit(fit) };
     for (const note of upgradeNotes(this.findings.upgrade, app)) this.#note(note);
+    if (app.defaults.warnsOfStuckCalls && this.findings.upgrade.stuck.length > 0)
+      for (const note of this.#addWarnings([stuckCallsWarning])) this.#note(note);
     for (const note of renamedKindNotes(state, app)) this.#note(note);
     const ofStart = new ChangesOfStart(this.findings.upgrade, sleepers, app.version);
     for (const note of ofStart.lateReadNotes()) this.#note(note);

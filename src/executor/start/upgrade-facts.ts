@@ -42,6 +42,14 @@ export interface UpgradeFacts {
   readonly warnings: readonly UpgradeWarning[];
 }
 
+/** The start is not refused, because that would block the rollback of a caller whose new messages do not fit. */
+export const stuckCallsWarning: UpgradeWarning = {
+  kind: "held-calls-stuck",
+  message: "held calls wait at an await that this code lacks",
+  remedy:
+    "They can go on once you deploy their method again; it need not be called. `dead drop` ends them without their catch and finally blocks.",
+};
+
 export function warningNote({ message, remedy }: UpgradeWarning): StartNote {
   return { level: "warn", message: `${message}. ${remedy}` };
 }

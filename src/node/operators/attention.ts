@@ -4,7 +4,7 @@
  * short time slices, so that turns run in between. Where only some troubles of a kind are named, the rest are counted.
  */
 import { statfsSync } from "node:fs";
-import { pending } from "../../async/durable-promise.ts";
+import { type DurablePromise, pending } from "../../async/durable-promise.ts";
 import { firstLine, MaceKenError } from "../../base/error.ts";
 import { splitHandler } from "../../base/service-key.ts";
 import { span } from "../../base/span.ts";
@@ -18,7 +18,7 @@ import { waitText } from "../../observe/format/phrase.ts";
 import { suspendedCallReport } from "../../observe/state/suspended.ts";
 import { oldestWaitAt, presentWaits } from "../../observe/state/waits.ts";
 import { sharingRemedy } from "../../keys/sleep/falling-asleep.ts";
-import type { SuspendedCall } from "../../turn/state/suspended-call.ts";
+import { jobsAbove, type WaitingCall } from "../../turn/state/waiting-calls.ts";
 import { firstKeys } from "../../keys/view/key-view.ts";
 import type { Attention } from "./dashboard-data.ts";
 import { absentServiceOf, isRetriedByNode } from "../../turn/work/letter-view.ts";
@@ -33,6 +33,7 @@ import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
 import { canRetryLetter } from "./dead-letters.ts";
 import { resumeCommand } from "../../observe/format/pauses.ts";
 import { mismatchNotice, mismatchReports } from "./mismatch-reports.ts";
+import { framesBelow, titleOfFrame } from "../../async/suspended-calls.ts";
 
 export interface Watched {
   readonly kernel: KernelView;
@@ -360,8 +361,11 @@ function slowHandlers(kernel: KernelView, slowTurns: readonly SlowTurn[], nowMs:
     }));
 }
 
-/** Each call with the state that has it. Of the sleeping keys, only those that have waited longest for a reply are read. */
-function* suspendedCalls(kernel: KernelView): Iterable<readonly [SuspendedCall, NodeState]> {
+/**
+ * The calls from before this time, each with its state, and undefined for other steps. Of the sleeping keys, only those
+ * that have waited longest for a reply are read.
+ */
+function* oldCalls(kernel: KernelView, beforeMs: number): Iterable<readonly [WaitingCall | undefined, NodeState]> {
   let sleeping: NodeState[] = [];
   try {
     const waiters = firstKeys(kernel.keys.asleep.byOldestCall(maxSleepingCalls), 5 * maxSleepingCalls);
@@ -370,33 +374,44 @@ function* suspendedCalls(kernel: KernelView): Iterable<readonly [SuspendedCall, 
     // A failed read is reported by itself.
     if (!(error instanceof MaceKenError)) throw error;
   }
-  for (const state of [...sleeping, kernel.state]) for (const call of state.suspended ?? []) yield [call, state];
+  for (const state of [...sleeping, kernel.state]) {
+    for (const call of state.suspended ?? [])
+      yield [call.since > beforeMs ? undefined : { promise: call.promise, call }, state];
+    for (const job of jobsAbove(unansweredMessages(state, beforeMs))) yield [job, state];
+  }
+}
+
+/** Effects are left out, because it is normal for a job to listen to one for hours. */
+function* unansweredMessages({ calls }: NodeState, beforeMs: number): Iterable<DurablePromise | undefined> {
+  for (const { promise, what, at = Infinity } of calls.values())
+    yield at > beforeMs || what.startsWith("outside ") ? undefined : promise;
 }
 
 /** Undefined if the call awaits no answer. It is normal to wait long for an event or a timer. */
-function awaitsAnswerSince(call: SuspendedCall, state: NodeState): number | undefined {
-  const waits = [...presentWaits({ promise: call.promise, call }, state)];
+function awaitsAnswerSince(waiting: WaitingCall, state: NodeState): number | undefined {
+  const waits = [...presentWaits(waiting, state)];
   const forAnswers = waits.filter(({ kind }) => kind === "call" || kind === "effect");
-  return forAnswers.length === 0 ? undefined : (oldestWaitAt(forAnswers) ?? call.since);
+  return forAnswers.length === 0 ? undefined : (oldestWaitAt(forAnswers) ?? waiting.call?.since);
 }
 
 /** Calls of one handler are usually stuck for one reason, so the oldest stands for them. */
 async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[]> {
   const { name, part } = kernel.options;
-  const byHandler = new Map<string, { oldest: SuspendedCall; state: NodeState; sinceMs: number; count: number }>();
+  const byHandler = new Map<string, { oldest: WaitingCall; state: NodeState; sinceMs: number; count: number }>();
   let seen = 0;
-  await inSlices(suspendedCalls(kernel), ([call, state]) => {
-    if (call.since > nowMs - stuckAfterMs) return true;
+  await inSlices(oldCalls(kernel, nowMs - stuckAfterMs), ([waiting, state]) => {
+    if (waiting === undefined) return true;
     seen++;
     if (seen > maxCalls) return false;
-    const sinceMs = awaitsAnswerSince(call, state);
+    const sinceMs = awaitsAnswerSince(waiting, state);
     if (sinceMs === undefined || sinceMs > nowMs - stuckAfterMs) return true;
-    const group = groupOf(kernel, call.what);
+    const { call, promise } = waiting;
+    const group = call === undefined ? titleOfFrame(framesBelow(promise).next().value!) : groupOf(kernel, call.what);
     const known = byHandler.get(group);
-    if (known === undefined) byHandler.set(group, { oldest: call, state, sinceMs, count: 1 });
+    if (known === undefined) byHandler.set(group, { oldest: waiting, state, sinceMs, count: 1 });
     else {
       known.count++;
-      if (sinceMs < known.sinceMs) Object.assign(known, { oldest: call, state, sinceMs });
+      if (sinceMs < known.sinceMs) Object.assign(known, { oldest: waiting, state, sinceMs });
     }
     return true;
   });
@@ -407,7 +422,7 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
     .slice(0, maxOfKind)
     .filter(({ oldest }) => oldest.promise.state === pending)
     .map(({ oldest, state, sinceMs, count }): Attention => {
-      const { what, waitsFor, join, functions } = suspendedCallReport({ promise: oldest.promise, call: oldest }, state);
+      const { what, service, waitsFor, join, functions } = suspendedCallReport(oldest, state);
       const { function: title, file, line } = functions.at(-1) ?? { function: "", file: "", line: 0 };
       const location = file === "" ? title : `${title}, ${file.slice(file.lastIndexOf("/") + 1)}:${line}`;
       const next = peerAsked(waitsFor, part?.node ?? name);
@@ -415,7 +430,7 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
         count === 1 ? "" : `; ${atLeast}${count - 1} more of its calls ${count === 2 ? "waits" : "wait"} too`;
       return {
         level: "warn",
-        what: `${what} waits`,
+        what: `${what || service || title} waits`,
         why: `for ${formatNames(waitText(waitsFor, join))}${location === "" ? "" : ` (${location})`}${others}`,
         remedy: `${whereToLook(waitsFor, next)} Cancel a call only if no answer will ever come.`,
         sinceMs,

@@ -5,7 +5,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
-import { topOfName } from "../../base/service-key.ts";
+import { isPathName, topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
 import { describePayload } from "../../observe/state/describe-payload.ts";
@@ -28,6 +28,8 @@ export interface DeadLetterReport {
   readonly what: string;
   /** The function and the key of a call that nobody waits for, if `what` lacks one of them. */
   readonly job?: string;
+  /** The stored name of its key, if that is of a kind. */
+  readonly service?: string;
   /** What its handler was called with, shortened: `"anna", { sum: 3 }`. Absent if that is not known. */
   readonly args?: string;
   /** The node that sent the message, should have received it, or was asked. */
@@ -258,10 +260,12 @@ export function describeLetter(id: number, letter: DeadLetter, whole: boolean): 
   }
   const stack = callsOf(error);
   const job = jobOf(letter);
+  const service = nameOfLetter(letter) ?? "";
   return {
     ...report,
     what,
     ...(job === undefined ? {} : { job }),
+    ...(isPathName(service) && { service }),
     ...argumentsOf(context === undefined ? args : [outcome, ...context]),
     error: firstLine(error),
     ...(stack.length === 0 ? {} : { stack }),

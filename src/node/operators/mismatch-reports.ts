@@ -8,7 +8,7 @@ import { formatNames } from "../../observe/format/format-names.ts";
 import { joinedBy } from "../../observe/state/merged.ts";
 import { mismatchOf, readLetter } from "../../turn/state/letter-inputs.ts";
 import type { DeadLetter } from "../../turn/state/node-state.ts";
-import { isHeldLetter, isRetriedByNode } from "../../turn/work/letter-view.ts";
+import { canRetry, isHeldLetter, isRetriedByNode } from "../../turn/work/letter-view.ts";
 import { inSlices } from "../process/slices.ts";
 import type { Attention } from "./dashboard-data.ts";
 
@@ -72,7 +72,8 @@ function tallyOfLetter({ state, options }: KernelView, letter: DeadLetter): Tall
   const { to, since } = mismatch;
   const peer = to.includes("/") ? nodeOfAddress(to as Address) : here;
   const message = to.slice(to.indexOf("/") + 1);
-  return { state: isRetriedByNode(state, letter) ? "resent" : "held", peer, message, error, count: 1, since };
+  const isResent = isRetriedByNode(state, letter) && canRetry(state, letter);
+  return { state: isResent ? "resent" : "held", peer, message, error, count: 1, since };
 }
 
 /** In words. `what` is the same in all parts, so that the overview can merge their notices. */

@@ -7,7 +7,7 @@ import { isName, nodeOfAddress, serviceOfAddress, type Address } from "../../bas
 import { validatePartCount, indexOfPart } from "../../base/part.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
-import { AppDefinition, type App } from "../../service/app.ts";
+import { notAnApp, AppDefinition, type App } from "../../service/app.ts";
 import type { IfKnown } from "../../service/kind-types.ts";
 import type { MethodName } from "../../service/messages.ts";
 import type { SequentialModel } from "./linearizability.ts";
@@ -393,7 +393,10 @@ export class WorldDefinition {
       } = node instanceof AppDefinition
         ? { app: node }
         : screenOptions(`node ${name}`, node as unknown as DeclaredNode, { parts: aNumber });
-      if (!(app instanceof AppDefinition)) throw invalidWorld(`node ${name} has no app`);
+      if (!(app instanceof AppDefinition)) {
+        const { message, remedy } = notAnApp(app, `node ${name}`);
+        throw invalidWorld(message, { remedy });
+      }
       for (const peer of dials ?? [])
         if (!names.includes(peer) || peer === name)
           throw invalidWorld(`node ${name} dials ${JSON.stringify(peer)}, which is no other node of this world`);

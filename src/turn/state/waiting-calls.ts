@@ -45,8 +45,13 @@ export function waitingCallsByStep(state: NodeState): Generator<WaitingCall | un
 
 function* callsByStep(state: CallTables, events: Events): Generator<WaitingCall | undefined, void> {
   for (const call of state.suspended ?? []) yield { promise: call.promise, call };
+  yield* jobsAbove(awaitedPromises(state, events));
+}
+
+/** The jobs that await one of these promises, with undefined after each step. */
+export function* jobsAbove(promises: Events): Generator<WaitingCall | undefined, void> {
   const seen = new Set<DurablePromise>();
-  for (const awaited of awaitedPromises(state, events)) {
+  for (const awaited of promises) {
     yield undefined;
     if (awaited === undefined) continue;
     for (const promise of outermost(awaited)) {
