@@ -1,6 +1,6 @@
 /** Sends a numbered sequence of requests to one running system, and checks the answers. */
 import { setTimeout as delay } from "node:timers/promises";
-import { HttpConnection } from "./http-connection.ts";
+import { HttpConnection, StatusError } from "./http-connection.ts";
 import { type Extent, Load, type LoadResult } from "./load.ts";
 
 export interface HttpRequest {
@@ -29,9 +29,13 @@ export interface Target extends RunningSystem {
 const maxIdleMs = 3_000;
 /** Under load, Node accepts only one connection in each round of its event loop, so a server gets this time first. */
 const acceptMs = 200;
+const retryMs = 50;
+const maxRetries = 600;
 
 export class HttpDriver {
   sent = 0;
+  /** How often an overloaded system has answered 503. Such a request is repeated, and its time includes that. */
+  refused = 0;
   #connections: HttpConnection[] = [];
   #usedAtMs = 0;
   readonly #target: Pick<Target, "port" | "request">;
@@ -49,10 +53,22 @@ export class HttpDriver {
       );
       await delay(acceptMs);
     }
-    const load = new Load((lane) => sendOn(this.#connections[lane]!, this.#target.request(this.sent++)));
+    const load = new Load((lane) => this.#send(this.#connections[lane]!, this.#target.request(this.sent++)));
     const result = await load.run(underWay, extent);
     this.#usedAtMs = performance.now();
     return result;
+  }
+
+  async #send(connection: HttpConnection, request: HttpRequest): Promise<string> {
+    for (let retries = 0; ; retries++) {
+      try {
+        return await sendOn(connection, request);
+      } catch (error) {
+        if (!(error instanceof StatusError) || error.status !== 503 || retries === maxRetries) throw error;
+        this.refused++;
+        await delay(retryMs);
+      }
+    }
   }
 }
 

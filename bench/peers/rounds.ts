@@ -79,6 +79,7 @@ export async function measureRequests(
       add("99th percentile", "ms", loaded, ({ p99Us }) => p99Us / 1_000);
       add("time alone", "ms", alone, ({ p50Us }) => p50Us / 1_000);
       add("flushes alone", "", alone, ({ flushes }) => flushes);
+      readings.add("refusals", driver.refused, "", { column: name });
       for (const { flushes } of alone.get(name)!)
         assert.ok(flushes >= 0.9 * minFlushes, `${name} is not durable with ${flushes} flushes for each request`);
     }

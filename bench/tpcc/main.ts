@@ -24,6 +24,8 @@ const nodeNames = ["awake", "asleep"];
 const allNames = [...nodeNames, "statements", "procedures"];
 /** The limits are for this workload. */
 const standard = { scale: "1", warehouses: 1, connections: 32, "awake-memory": "32MB", idempotency: false } as const;
+/** A full warehouse does not fit into the default budget for awake keys. */
+const roomyMemory = "2GB";
 const comparedAnswers = 300;
 
 const options = campaignOptions({
@@ -85,7 +87,7 @@ function nameInCommit(name: string): string {
 /** A node is followed by the other commit's, so that their rounds are close in time. */
 function systemsNamed(kind: string, parent: string): System[] {
   if (kind === "statements" || kind === "procedures") return [new PostgresSystem(kind)];
-  const awakeMemory = kind === "asleep" ? options["awake-memory"] : undefined;
+  const awakeMemory = kind === "asleep" ? options["awake-memory"] : roomyMemory;
   const node = (name: string, installation: Installation): System =>
     new MaceKenSystem({
       name,
@@ -141,6 +143,12 @@ async function measureLongRun(client: Client, second: System): Promise<void> {
   await measureTenths({ client, reference }, options.long, readings);
 }
 
+async function checkAwake(system: System): Promise<void> {
+  if (!(system instanceof MaceKenSystem) || !system.name.startsWith("awake")) return;
+  const asleep = (await system.metrics()).get("keys_asleep") ?? 0;
+  if (asleep > 0) fail(`${asleep} keys of the system ${system.name} are asleep, so choose a smaller workload.`);
+}
+
 async function profile(client: Client): Promise<void> {
   const { system, completed: before } = client;
   if (!(system instanceof MaceKenSystem)) return;
@@ -181,6 +189,7 @@ try {
     await Promise.all(clients.map(warmUp));
     await measureRounds(clients, options, report);
   }
+  for (const system of systems) await checkAwake(system);
   if (options.profile !== "") for (const client of clients) await profile(client);
   if (!options["skip-crash"]) {
     // While this process is busy with one system, another one would run out of requests before its kill.
