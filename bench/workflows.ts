@@ -61,7 +61,7 @@ async function installSides(): Promise<Side[]> {
   ];
 }
 
-/** Returns the µs of a workflow on each side. All rounds count together, because only some pay for a merge or a snapshot. */
+/** Returns the µs of a workflow on each side. All rounds count together, because only some pay for a merge. */
 async function measure(workload: Workload, sides: readonly Side[]): Promise<number[]> {
   const [folder, remove] = temporaryFolder(tmpdir());
   const nodes: Target[] = [];

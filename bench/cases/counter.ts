@@ -154,7 +154,7 @@ export const counterHttpCase: Case = {
           sync,
           floor,
           note: "an Idempotency-Key for each request",
-          must: { of: "ratio", bound: 2 },
+          must: { of: "ratio", bound: 1 / 0.75 },
         },
       ),
       figure(

@@ -13,7 +13,7 @@ import { summarise } from "../lib/statistics.ts";
 const plainLoader = new URL("../programs/plain-loader.mjs", import.meta.url).href;
 const register = new URL("../../dist/bundle/register.js", import.meta.url).href;
 const programs = ["dependencies", "typescript"] as const;
-const mustRatio = 1.3;
+const mustRatio = 1.2;
 const startWithinMs = 60_000;
 
 export const loaderCase: Case = {

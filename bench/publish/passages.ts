@@ -1,6 +1,6 @@
 /**
- * The passages with measured figures, in pages that are otherwise written by hand. A passage stands between two comments,
- * and comes from the results alone, so a new measurement cannot leave an old figure behind.
+ * The passages with measured figures, in pages that are otherwise written by hand. A passage stands between two
+ * comments, and comes from the results alone, so a new measurement cannot leave an old figure behind.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

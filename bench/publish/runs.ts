@@ -31,8 +31,8 @@ export const publishedRuns = {
   messages: { args: "peers messages --rounds 3 --seconds 3", smoke: oneRound, minutes: 2 },
   hop: { args: "peers hop --rounds 3 --seconds 3", smoke: oneRound, minutes: 2 },
   login: { args: "login --only restart", smoke: "--restart-users 10 --rounds 1", minutes: 1 },
-  lists: { args: "lists --keys 1000000", smoke: "--keys 1000 --tickets 500", minutes: 2 },
-  sleep: { args: "sleep --keys 1000000", smoke: "--keys 1000 --steps 500", minutes: 8 },
+  lists: { args: "lists --keys 1000000", smoke: "--keys 1000 --tickets 500", minutes: 4 },
+  sleep: { args: "sleep --keys 500000", smoke: "--keys 1000 --steps 500", minutes: 6 },
 } as const satisfies Record<string, PublishedRun>;
 
 export type RunName = keyof typeof publishedRuns;

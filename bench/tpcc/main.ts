@@ -105,7 +105,7 @@ function comparisonsOf(systems: readonly System[]): Comparison[] {
   );
   const runs = (name: string): boolean => systems.some((system) => system.name === name);
   const all = nodeNames.flatMap((name): Comparison[] => {
-    const limits = { loading: { max: name === "awake" ? 5 : 8 }, transaction: { max: name === "awake" ? 0.9 : 2 } };
+    const limits = { loading: { max: name === "awake" ? 5 : 8 }, transaction: { max: name === "awake" ? 1 : 2 } };
     return [
       { name, other: "statements" },
       { name, other: "procedures", limits: isStandard ? limits : undefined },

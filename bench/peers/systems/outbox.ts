@@ -1,7 +1,7 @@
 /**
  * An outbox by hand on PostgreSQL: state, the message consumed and the message sent in one transaction.
- * It has one writer with its state in memory, which takes up to 200 messages or requests into one transaction. No code for reconnecting, timeouts or
- * poisoned messages: what a careful team would have to add is missing, and would make it slower.
+ * One writer has the state in memory, and takes up to 200 messages or requests into a transaction. There is no code
+ * for reconnecting, timeouts or poisoned messages, which would make it slower.
  */
 import pg from "pg";
 import { obey } from "../../lib/obey.ts";
