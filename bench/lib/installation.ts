@@ -2,7 +2,7 @@
  * What a user gets: the tarball, installed by npm into a temporary project outside this repository. Every node that a
  * benchmark measures runs there, from a copy of its program.
  */
-import { execFileSync, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, cpSync, readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,6 +16,12 @@ import { packCommit } from "./pack-commit.ts";
 /** Names the installation of this tree, so that child processes do not install it again. */
 const folderVariable = "MACEKEN_BENCH_INSTALLATION";
 const copiedFolders = ["bench", "examples", "test/lib"];
+
+const running = new Set<ChildProcess>();
+// These processes must end before another listener removes their folders.
+process.prependListener("exit", () => {
+  for (const child of running) child.kill("SIGKILL");
+});
 
 export class Installation {
   readonly folder: string;
@@ -41,10 +47,8 @@ export class Installation {
     { cwd = this.folder, env = {} }: { cwd?: string; env?: NodeJS.ProcessEnv } = {},
   ): Started {
     const child = spawnPiped([process.execPath, ...args], { ...this.spawnOptions(env), cwd });
-    // The process must end before another listener removes its folder.
-    const kill = (): boolean => child.kill("SIGKILL");
-    process.prependListener("exit", kill);
-    child.once("close", () => process.removeListener("exit", kill));
+    running.add(child);
+    child.once("close", () => running.delete(child));
     return new Started(child, 20_000);
   }
 
