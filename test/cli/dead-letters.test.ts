@@ -109,7 +109,7 @@ test("retry and drop take several IDs, all of a peer, or all; what cannot run ag
   const ids = all.map(({ id }) => String(id)) as [string, string, string, string, string, string, string];
   for (const [args, exit, message] of [
     [
-      ["drop", "data", "424242"],
+      ["drop", "data", ids[0], "424242"],
       exitCode.usage,
       /^MK_USAGE: there is no dead letter 424242\n {2}remedy: `maceken dead ls DIR` shows/,
     ],

@@ -64,12 +64,15 @@ for (const { sleeps, parts, isStopped } of [
     assert.equal(await count("dead ls", "--code", "MK_TIMED_OUT"), 3);
     assert.equal(await count("dead drop", "--code", "TypeError", "--dry-run"), 3);
     assert.equal((await json("dead retry", "--service", "orgs/ab")).cannotRun, 2);
+    const [gone] = (await json("dead ls", "--service", "orgs/a", "--method", "parse")).map(idText);
     assert.equal((await json("dead drop", "--service", "orgs/a", "--method", "parse")).done, 1);
     const letters = (await json("dead ls", "--code", "TypeError")).map(idText);
-    const dropped = await run("dead drop", letters[0], noSuchId, letters[1]);
+    const mistyped = await run("dead drop", letters[0], noSuchId, letters[1]);
+    assert.deepEqual([mistyped.code, mistyped.stdout, await count("dead ls")], [2, "", 5]);
+    const dropped = await run("dead drop", letters[0], gone, letters[1]);
     assert.equal(dropped.code, 2);
     assert.match(dropped.stdout, new RegExp(`^dead letters ${letters.join(", ")} are dropped.*; 1 had ended`));
-    assert.match(dropped.stderr, new RegExp(`no dead letter ${noSuchId}\n`));
+    assert.match(dropped.stderr, new RegExp(`no dead letter ${gone}\n`));
     assert.equal(await count("dead ls"), 3);
 
     const calls = (await json("calls ls", "--method", "open")).map(idText);

@@ -101,7 +101,7 @@ test("IDs and options that cannot mean one part are refused, and change nothing"
   for (const [args, message] of [
     [["dead", "drop", "data", String(letters[0]!.id)], /PART\/NUMBER/],
     [["dead", "drop", "data", "4/1"], /from 0 to 3/],
-    [["dead", "drop", "data", "0/999"], /there is no dead letter 0\/999/],
+    [["dead", "drop", "data", idsOf(letters)[0]!, "0/999"], /part 0: there is no dead letter 999/],
     [["frames", "cancel", "data", "1/9998", "2/9999"], /no suspended call 1\/9998, 2\/9999\n/],
     [["effects", "pause", "data", "mial"], /no effect "mial"/],
     [["peers", "forget", "data", "carts.2"], /is a part of this node/],

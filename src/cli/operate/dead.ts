@@ -31,6 +31,7 @@ export const command: CommandSpec = {
     "`retry` runs the message again, after all messages that have arrived by now. `drop` deletes letters. Both need either IDs,",
     "filters or --all. Letters that cannot run again, because the peer or the method is gone, remain.",
     "Both go on past letters that are gone (`ended` in JSON). If such a letter was named by its ID, the exit code is 2.",
+    "If one of the IDs has never been given out, nothing is done.",
     "A caller that has already received the error does not get a second answer. A caller that is still waiting gets the answer,",
     "or an error if the letter is dropped.",
     "All this also works when the node is not running: messages then run, and callers get their answers, when the node starts.",
@@ -104,9 +105,10 @@ async function act(
 ): Promise<void> {
   const hasIds = ids.all.length > 0;
   const name = whose.peer ?? whose.owner;
-  if (action === "retry" && hasIds && ids.parts.length > 1) {
+  if (hasIds && ids.parts.length > 1) {
+    // Each part checks only its own IDs, so all of them must agree before one acts.
     const letters = await lettersOf(node, ids, { skipsMissing: true });
-    const fit = letters.filter(({ canRetry }) => canRetry !== false);
+    const fit = letters.filter(({ canRetry }) => action === "drop" || canRetry !== false);
     node.assertListed({ ...ids, all: letters }, fit, "dead letter that can run again with the ID");
   }
   const request = {

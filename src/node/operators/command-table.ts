@@ -219,7 +219,7 @@ export const commandTable = {
       /** True leaves the arguments of a message unshortened, unless they are very large. */
       whole: unchecked<boolean | undefined>(),
     },
-    entries: ({ kernel }, choice) => letterIds(kernel.state, choice),
+    entries: ({ kernel }, choice) => letterIds(kernel, choice),
     matches: (id, matcher, state) => matcher.matchesLetter(state.dead.get(id)!, state),
     idOf: (id) => id,
     report: (id, { kernel }, { whole }) =>

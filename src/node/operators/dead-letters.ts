@@ -10,7 +10,7 @@ import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
 import { describePayload } from "../../observe/state/describe-payload.ts";
 import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/format/view.ts";
-import type { DeadLetter, NodeState } from "../../turn/state/node-state.ts";
+import type { DeadLetter } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import type { NodeWriter } from "./command-row.ts";
 import { inBatches, inSlices } from "../process/slices.ts";
@@ -73,7 +73,7 @@ export interface LetterChoice {
   readonly after?: number | undefined;
   /** Narrows the choice. */
   readonly filter?: WorkFilter | undefined;
-  /** An ID in `ids` that does not exist is no error. */
+  /** An ID in `ids` whose letter is gone is no error. One that the node has never given out is a mistake, and stays one. */
   readonly skipsMissing?: true | undefined;
 }
 
@@ -104,11 +104,11 @@ const batches = { goalMs: 100, maxCount: 256 };
  * Errors: MK_USAGE for an ID in `ids` that does not exist, and for a text that names no owner.
  */
 export function* letterIds(
-  state: NodeState,
+  { state, lastId }: KernelView,
   { ids, peer, owner, skipsMissing }: LetterChoice,
 ): Iterable<number | undefined> {
-  const missing = ids?.find((id) => !state.dead.has(id));
-  if (missing !== undefined && !skipsMissing) throw noSuchLetter(missing);
+  const wrong = ids?.find((id) => !state.dead.has(id) && (!skipsMissing || id > lastId));
+  if (wrong !== undefined) throw noSuchLetter(wrong);
   const owners = owner === undefined ? undefined : requireOwners(state, owner);
   const isChosen = (letter: DeadLetter | undefined): boolean =>
     letter !== undefined &&
@@ -162,7 +162,7 @@ export async function operateOnLetters(
   // The check may need a read of the letter's sleeping key.
   const isPossible = (letter: DeadLetter): boolean => !isRetry || canRetryLetter(kernel, letter);
   const matcher = new WorkMatcher(kernel, request.filter);
-  await inSlices(letterIds(kernel.state, request), (id) => {
+  await inSlices(letterIds(kernel, request), (id) => {
     if (id === undefined || !matcher.matchesLetter(dead.get(id)!, kernel.state)) return;
     if (hasIds && !isPossible(dead.get(id)!)) throw cannotRetry(id, dead.get(id)!);
     if (hasIds || (id > after && id <= upTo)) chosen.push(id);

@@ -114,8 +114,13 @@ export const unpromisedExpectations: readonly {
   },
   {
     about: "wording",
-    why: "Since 0.4.0, the first record also describes the code. `log` shows its size in KiB, where the test expects bytes.",
-    at: { "0.3.0": inFile("cli/directory", 176) },
+    why: "Since 0.8.0, `calls cancel` names all the calls that do not exist, and not only the first.",
+    at: {
+      "0.4.0": inFile("cli/parts", 112),
+      "0.5.0": inFile("cli/parts", 112),
+      "0.6.0": inFile("cli/parts", 112),
+      "0.7.0": inFile("cli/parts", 112),
+    },
   },
   {
     about: "files of the node",
@@ -162,6 +167,7 @@ export const unpromisedExpectations: readonly {
       "0.4.0": inFile("dashboard/page", 38),
       "0.5.0": inFile("dashboard/page", 38),
       "0.6.0": inFile("dashboard/page", 38),
+      "0.7.0": inFile("dashboard/page", 38),
     },
   },
   {
