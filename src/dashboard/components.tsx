@@ -14,7 +14,7 @@ export function ErrorMessage({ error }: { readonly error: Error | undefined }) {
   return (
     <p class="trouble">
       {message}
-      {remedy !== "" && <span class="soft"> {remedy}</span>}
+      {remedy !== "" && <span class="soft remedy"> {remedy}</span>}
     </p>
   );
 }

@@ -69,7 +69,7 @@ const links: Readonly<Record<NonNullable<Attention["see"]>, string>> = {
 };
 
 function Notice({
-  notice: { level, what, why, remedy, sinceMs, see, next, parts },
+  notice: { level, what, why, remedy, sinceMs, see, timelineOf, next, parts },
   nowMs,
 }: {
   readonly notice: Attention;
@@ -85,9 +85,16 @@ function Notice({
       {sinceMs !== undefined && ` for ${spanText(nowMs - sinceMs)}`}
       <p>
         {shown(why)}
+        {timelineOf !== undefined && (
+          <>
+            {" "}
+            <a href={linkToView("data", { key: timelineOf }, null)}>Show its timeline</a>
+          </>
+        )}
         {see !== undefined && (
           <>
             {" "}
+            {timelineOf !== undefined && "· "}
             <a href={linkToView(see, {}, parts?.[0])}>{links[see]}</a>
           </>
         )}

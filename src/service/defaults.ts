@@ -212,11 +212,11 @@ export const defaultsTable = {
     ],
     keep: "catch the error",
   },
-  warnsOfStuckCalls: {
+  warnsOfBrokenCalls: {
     since: "0.8",
-    before: [false, "`upgrade --strict` passes although a held call cannot continue in the new code"],
-    after: [true, "`upgrade --strict` fails if a held call cannot continue in the new code"],
-    keep: "drop its dead letter first",
+    before: [false, "`upgrade --strict` passes although the new code lacks a held call's `await` or a peer's message"],
+    after: [true, "`upgrade --strict` fails if the new code lacks a held call's `await` or a peer's message"],
+    keep: "leave out `--strict`",
   },
   mergesEqualMatches: {
     since: "0.8",

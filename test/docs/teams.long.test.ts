@@ -33,6 +33,15 @@ test("each command prints what the page shows, and the timeline has both apps", 
     if (command === commandWith('# "shipping"')) await project.rollBillingBack();
     await project.type(command);
   }
+  const dryRun = "npx maceken upgrade --dry-run --strict data/billing billing.ts";
+  const charge = 'charge: { creates: true, from: "peers", args: [chargeSchema] },';
+  project.save("billing.ts", charge);
+  await project.type(`! ${dryRun} # invoices.charge, sent lately by shop … peers have lately sent invoices.charge`);
+  await project.type(`! ${dryRun} | grep invoices/`);
+  await project.type(`! ${dryRun} --json # "invoices.--2.charge" … "message-removed"`);
+  project.save("billing.ts");
+  await project.type(dryRun);
+
   const chromium = findBrowser();
   if (chromium === undefined) return context.diagnostic("The timeline was not opened, because there is no Chromium.");
   const browser = await Browser.start(chromium, { width: 1000, height: 800 });

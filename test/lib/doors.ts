@@ -541,6 +541,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "runtime",
     "retry-after-ms",
     "service-classes",
+    "service-labels",
     "service-url",
     "shared-node",
     "slices",

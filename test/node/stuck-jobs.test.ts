@@ -34,7 +34,8 @@ class Order extends Service<typeof effects> {
 for (const sleeps of [false, true])
   test(`jobs of ${sleeps ? "sleeping" : "awake"} keys that have long waited for an answer share one notice`, async () => {
     const clinic = app({ version: 1, defaults: "0.8" }).service("lab", () => new Lab());
-    const node = new KernelOnFiles(clinic.keyed("orders/:id", Order).outside(effects), { sleepsNow: () => sleeps });
+    const withOrders = clinic.keyed("orders/:id", Order, { history: "1 d" }).outside(effects);
+    const node = new KernelOnFiles(withOrders, { sleepsNow: () => sleeps });
     for (const [id, how] of ["call", "call", "effect", "sleep"].entries()) node.call(`orders.--${id}.place`, [how]);
     const { kernel } = node;
     assert.equal(kernel.state.keyed!.has("orders.--0"), !sleeps);
@@ -42,6 +43,6 @@ for (const sleeps of [false, true])
     const watched = { kernel: kernel.view, watch, refuses: () => undefined, figures: () => ({}), directory: undefined };
     assert.deepEqual(await attentionOf(watched, kernel.clock.now), []);
     const [notice, ...others] = await attentionOf(watched, kernel.clock.now + 60_000);
-    assert.deepEqual([notice!.what, others], ["orders.--0 waits", []]);
+    assert.deepEqual([notice!.what, notice!.timelineOf, others], ["orders.--0 waits", "orders.--0", []]);
     assert.match(notice!.why, /^for reply of node\/lab.analyse \(Order.work, .*; 1 more of its calls waits too$/);
   });

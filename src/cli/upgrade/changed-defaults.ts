@@ -78,7 +78,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   fairRequests: hasFairOwners,
   pausesTimers: hasFairOwners,
   holdsRefusals: () => true,
-  warnsOfStuckCalls: () => true,
+  warnsOfBrokenCalls: () => true,
 };
 
 /** `from`: the setting of the app that ran last. Undefined if the kernel's app has the same. */

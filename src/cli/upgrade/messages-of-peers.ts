@@ -4,9 +4,13 @@
  */
 import { splitHandler } from "../../base/service-key.ts";
 import type { LogWatch, RecordHead } from "../../kernel/kernel-loader.ts";
+import { handlerLabelOf } from "../../node/watching/service-labels.ts";
+import { joinedBy } from "../../observe/state/merged.ts";
+import type { AppDefinition } from "../../service/app.ts";
 import { entryOf } from "../../service/message-table.ts";
 import { classOfService } from "../../service/service-class.ts";
 import type { SleeperPlan } from "../../executor/start/sleeper-plan.ts";
+import type { UpgradeWarning } from "../../executor/start/upgrade-facts.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { findService } from "../../turn/state/service-table.ts";
 
@@ -41,6 +45,20 @@ export class MessagesOfPeers implements LogWatch {
       .filter(([what]) => !hasHandler(state, asleep, what))
       .map(([what, channels]) => ({ what, count: channels.length, from: [...new Set(channels)].map(peerAt) }));
   }
+}
+
+/** Joins the entries of the keys of each kind, of which a busy node has thousands. */
+export function refusedByKind(refused: readonly RefusedMessages[], app: AppDefinition): RefusedMessages[] {
+  const labelled = refused.map((each) => ({ ...each, what: handlerLabelOf(app, each.what) }));
+  return joinedBy<RefusedMessages>(({ what }) => what)([labelled]);
+}
+
+export function removedMessageWarning({ what }: RefusedMessages): UpgradeWarning {
+  return {
+    kind: "message-removed",
+    message: `peers have lately sent ${what}, which this version lacks`,
+    remedy: "Keep the message until its callers are deployed without it. After that, you can ignore this warning.",
+  };
 }
 
 function hasHandler(state: NodeState, asleep: SleeperPlan | undefined, what: string): boolean {

@@ -23,6 +23,7 @@ import { mapParts } from "../data/map-parts.ts";
 import { formatHeldList, type HeldList } from "./held-lists.ts";
 import { duplicateRows, listWaitRows } from "./list-report.ts";
 import { mergeTrials } from "./merge-trials.ts";
+import { refusedByKind, removedMessageWarning } from "./messages-of-peers.ts";
 import type { UpgradeTrial } from "./try-upgrade.ts";
 import { changedDefaultRows } from "./changed-defaults.ts";
 
@@ -91,7 +92,9 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
   const tried = mergeTrials(parts);
   const changedLists = ({ heldLists }: UpgradeTrial): HeldList[] =>
     heldLists.filter(({ list, isRemoved }) => isRemoved || tried.rebuiltLists.some(({ name }) => name === list));
-  const trial = { ...tried, warnings: [...tried.warnings, ...resumeWarnings(tried.resume), ...ofCode] };
+  const refused = refusedByKind(tried.refused, app);
+  const ofPeers = app.defaults.warnsOfBrokenCalls ? refused.map(removedMessageWarning) : [];
+  const trial = { ...tried, warnings: [...tried.warnings, ...resumeWarnings(tried.resume), ...ofPeers, ...ofCode] };
   const { error } = trial;
   if (input.flags["json"] === true) {
     const asJson = (one: UpgradeTrial): object => ({
@@ -103,7 +106,7 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
     const shown = node.log === undefined ? resolve(directory) : directory;
     await printJson({ directory: shown, ...asJson(trial), ...(node.whole && { parts: parts.map(asJson) }) });
   } else {
-    await print(formatTrial({ ...trial, heldLists: changedLists(trial) }, directory, parts.length));
+    await print(formatTrial({ ...trial, refused, heldLists: changedLists(trial) }, directory, parts.length));
     if (error !== null) printError(error, false);
   }
   if (error !== null) return exitCodeOf(error);

@@ -179,7 +179,7 @@ export class StartCheck {
     if (takesBack === true && state.version <= app.version) this.#note(idleTakeBackNote);
     this.findings.upgrade = { ...this.findings.upgrade!, ...describeFit(fit) };
     for (const note of upgradeNotes(this.findings.upgrade, app)) this.#note(note);
-    if (app.defaults.warnsOfStuckCalls && this.findings.upgrade.stuck.length > 0)
+    if (app.defaults.warnsOfBrokenCalls && this.findings.upgrade.stuck.length > 0)
       for (const note of this.#addWarnings([stuckCallsWarning])) this.#note(note);
     for (const note of renamedKindNotes(state, app)) this.#note(note);
     const ofStart = new ChangesOfStart(this.findings.upgrade, sleepers, app.version);

@@ -89,7 +89,8 @@ export function refusalOf(
       details: { isSupport: true },
     });
   }
-  return refused("the dashboard needs its token", "It is what the node has as MACEKEN_ADMIN_TOKEN.");
+  const orSupport = access.supportToken === undefined ? "" : " Its support token opens the histories.";
+  return refused("the dashboard needs its token", `It is what the node has as MACEKEN_ADMIN_TOKEN.${orSupport}`);
 }
 
 /** Browsers send the origin of a request, and pages cannot forge it. Other programs send none. */

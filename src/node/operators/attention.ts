@@ -23,7 +23,7 @@ import { firstKeys } from "../../keys/view/key-view.ts";
 import type { Attention } from "./dashboard-data.ts";
 import { absentServiceOf, isRetriedByNode } from "../../turn/work/letter-view.ts";
 import { adviceIfFailing, adviceIfSlow } from "../watching/own-handlers.ts";
-import { labelOf } from "../watching/service-labels.ts";
+import { handlerLabelOf } from "../watching/service-labels.ts";
 import type { FailingHandlers, TurnStopwatch, SlowTurn } from "../watching/turn-stopwatch.ts";
 import { pausesOf } from "../../observe/state/effects.ts";
 import { inSlices } from "../process/slices.ts";
@@ -319,7 +319,7 @@ function failingHandlers(failing: FailingHandlers, nowMs: number): Attention[] {
       why: `${firstLine(error)}; ${count === 1 ? "once" : `${count} times in ${span(lastMs - sinceMs)}`}, last ${span(nowMs - lastMs)} ago`,
       remedy:
         adviceIfFailing(handler) ??
-        "Its changes were undone. The node's notes have the stack; repair the code, and deploy a new version.",
+        "Its changes were undone. The node's notes have the stack; repair the code, and deploy a new version. Then retry its dead letters.",
     }),
   );
   const more = all.length - found.length;
@@ -332,18 +332,12 @@ function failingHandlers(failing: FailingHandlers, nowMs: number): Attention[] {
   return found;
 }
 
-/** The keys of a kind run the same code, so their handlers of one name form one group and get one notice. */
-function groupOf({ options }: KernelView, handler: string): string {
-  const { service, method } = splitHandler(handler);
-  return service === "" ? handler : `${labelOf(options.app, service)}.${method}`;
-}
-
-/** The slowest turn of a group gives the notice its name. */
+/** The handlers with one label get one notice, which has the name of their slowest turn. */
 function slowHandlers(kernel: KernelView, slowTurns: readonly SlowTurn[], nowMs: number): Attention[] {
   const slow = new Map<string, SlowTurn & { count: number }>();
   for (const turn of slowTurns) {
     if (turn.atMs < nowMs - slowForMs) continue;
-    const group = groupOf(kernel, turn.handler);
+    const group = handlerLabelOf(kernel.options.app, turn.handler);
     const known = slow.get(group);
     const slowest = known === undefined || turn.ms > known.ms ? turn : known;
     slow.set(group, { ...slowest, count: (known?.count ?? 0) + 1, atMs: turn.atMs });
@@ -396,7 +390,7 @@ function awaitsAnswerSince(waiting: WaitingCall, state: NodeState): number | und
 
 /** Calls of one handler are usually stuck for one reason, so the oldest stands for them. */
 async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[]> {
-  const { name, part } = kernel.options;
+  const { name, part, app } = kernel.options;
   const byHandler = new Map<string, { oldest: WaitingCall; state: NodeState; sinceMs: number; count: number }>();
   let seen = 0;
   await inSlices(oldCalls(kernel, nowMs - stuckAfterMs), ([waiting, state]) => {
@@ -406,7 +400,8 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
     const sinceMs = awaitsAnswerSince(waiting, state);
     if (sinceMs === undefined || sinceMs > nowMs - stuckAfterMs) return true;
     const { call, promise } = waiting;
-    const group = call === undefined ? titleOfFrame(framesBelow(promise).next().value!) : groupOf(kernel, call.what);
+    const group =
+      call === undefined ? titleOfFrame(framesBelow(promise).next().value!) : handlerLabelOf(app, call.what);
     const known = byHandler.get(group);
     if (known === undefined) byHandler.set(group, { oldest: waiting, state, sinceMs, count: 1 });
     else {
@@ -426,15 +421,19 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
       const { function: title, file, line } = functions.at(-1) ?? { function: "", file: "", line: 0 };
       const location = file === "" ? title : `${title}, ${file.slice(file.lastIndexOf("/") + 1)}:${line}`;
       const next = peerAsked(waitsFor, part?.node ?? name);
+      const key = service ?? splitHandler(what).service;
+      const hasTimeline = app.kinds.kindOf(key)?.history !== undefined;
+      const advice = hasTimeline ? "Its timeline follows the wait to its cause." : whereToLook(waitsFor, next);
       const others =
         count === 1 ? "" : `; ${atLeast}${count - 1} more of its calls ${count === 2 ? "waits" : "wait"} too`;
       return {
         level: "warn",
         what: `${what || service || title} waits`,
         why: `for ${formatNames(waitText(waitsFor, join))}${location === "" ? "" : ` (${location})`}${others}`,
-        remedy: `${whereToLook(waitsFor, next)} Cancel a call only if no answer will ever come.`,
+        remedy: `${advice} Cancel a call only if no answer will ever come.`,
         sinceMs,
         see: "calls",
+        ...(hasTimeline && { timelineOf: key }),
         ...(next === undefined ? {} : { next }),
       };
     });

@@ -21,6 +21,8 @@ export interface Attention {
   readonly sinceMs?: number;
   /** The page that shows more and has the buttons for it. */
   readonly see?: "peers" | "calls" | "effects" | "dead" | "turns";
+  /** The stored name of the key whose history says more. */
+  readonly timelineOf?: string;
   /** The peer whose dashboard says more. */
   readonly next?: string;
   /** In a node with parts: those that have this trouble. The texts are those of the first. */

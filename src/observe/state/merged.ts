@@ -40,7 +40,11 @@ export function joinedBy<T extends object>(
 ): (lists: (readonly T[])[]) => T[] {
   return (lists) => {
     const alike = new Map<string, T[]>();
-    for (const entry of lists.flat()) alike.set(keyOf(entry), [...(alike.get(keyOf(entry)) ?? []), entry]);
+    for (const entry of lists.flat()) {
+      const key = keyOf(entry);
+      if (alike.has(key)) alike.get(key)!.push(entry);
+      else alike.set(key, [entry]);
+    }
     return Array.from(alike.values(), (entries) => merged(entries, rules));
   };
 }
