@@ -116,6 +116,7 @@ export const unpromisedExpectations: readonly {
     about: "wording",
     why: "Since 0.8.0, `calls cancel` names all the calls that do not exist, and not only the first.",
     at: {
+      "0.3.0": inFile("cli/parts", 112),
       "0.4.0": inFile("cli/parts", 112),
       "0.5.0": inFile("cli/parts", 112),
       "0.6.0": inFile("cli/parts", 112),
