@@ -16,6 +16,8 @@ export function buildProject(packages: readonly string[], isReleased = false): s
   const project = temporaryDirectory("builds");
   linkedProject(project, isReleased ? releases()[0].packageInto(project) : packInto(project), [
     ...Object.keys(dependencies),
+    // Releases before 0.8.0 also need this package.
+    ...(isReleased ? ["asn1js"] : []),
     ...packages,
   ]);
   return project;
