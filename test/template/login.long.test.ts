@@ -260,6 +260,18 @@ test("a new password or address ends earlier links, and an address moves only wh
   assert.deepEqual([(await hal.ok(copy, []))[0].email, await reset(fourth)], [newEmail, 400]);
 });
 
+test("a late answer to the old session does not delete the cookie of the new one, but a logout does", async () => {
+  const ivy = await site.user("late-ivy");
+  const old = { cookie: ivy.cookie };
+  await ivy.ok("/auth/change-password", { currentPassword: password, newPassword: password });
+  const deletesCookie = async (...args: Parameters<Visitor["ask"]>): Promise<boolean> =>
+    /session_token=;/.test((await ivy.ask(...args)).headers.getSetCookie().join());
+  assert.equal(await deletesCookie("/auth/get-session", undefined, old), false);
+  assert.equal(await deletesCookie("/auth/organization/list", undefined, old), false);
+  assert.equal(await deletesCookie("/auth/update-user", { name: "Ivy" }, old), false);
+  assert.equal(await deletesCookie("/auth/sign-out", {}), true);
+});
+
 test("no login with the old password outlives a reset", async () => {
   const kim = await site.user("kim");
   let current = password;

@@ -140,7 +140,7 @@ export function Account({ user }: { user: Profile }) {
         <label>New email <input name="newEmail" type="email" required /></label>
       </Form>
       <Form label="Change password" done="Your password is changed, and your other logins have ended."
-        send={(fields) => auth("change-password", fields).then(() => loginChanged(api))}>
+        send={(fields) => auth("change-password", fields).then(() => loginChanged(api)).then(refresh)}>
         {knownEmail(user.email)}{password("currentPassword")}{newPassword("newPassword")}
       </Form>
       <Form label="Delete account" look="danger"

@@ -17,9 +17,11 @@ export async function answerLogin(login: LoginContext, request: Request): Promis
   try {
     const body = request.body && (await readLimited(request.body));
     if (body === undefined) return loginError(413, "TOO_LARGE", "A request to the login has at most 1 MB.");
-    const padding = slowRoutes.test(new URL(url).pathname) && new Promise((end) => setTimeout(end, slowRouteMs));
+    const { pathname } = new URL(url);
+    const padding = slowRoutes.test(pathname) && new Promise((end) => setTimeout(end, slowRouteMs));
     const response = await transact(login, () => login.auth.handler(new Request(url, { method, headers, body })));
     await padding;
+    if (response.status === 401 || pathname.endsWith("/get-session")) keepSessionCookie(response.headers);
     return response;
   } catch (error) {
     // The program's own Rejections speak to users.
@@ -28,6 +30,16 @@ export async function answerLogin(login: LoginContext, request: Request): Promis
     console.error("A request to the login has failed:", error);
     return loginError(503, "UNAVAILABLE", "Try again in a moment.");
   }
+}
+
+/**
+ * Better Auth deletes the cookie of a session that it does not find. Meanwhile the browser may have got a new cookie,
+ * as it does for a new password, and that answer would log its user out.
+ */
+function keepSessionCookie(headers: Headers): void {
+  const others = headers.getSetCookie().filter((cookie) => !/^[^=]*session_token=;/.test(cookie));
+  headers.delete("set-cookie");
+  for (const cookie of others) headers.append("set-cookie", cookie);
 }
 
 /** Runs `work` as one transaction, and then sends the mails of the try that has committed. */
