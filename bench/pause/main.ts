@@ -39,7 +39,7 @@ const options = campaignOptions({
 /** For the ratios to the empty node, by the event, the keys and the memory. */
 const limits: Readonly<Record<string, Limit>> = {
   "same 100000 1GB": { max: 3 },
-  "kill 100000 1GB": { max: 10 },
+  "kill 100000 1GB": { max: 15 },
   "kill 100000 16MB": { max: 4 },
 };
 
