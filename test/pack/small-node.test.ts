@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { readdirSync, rmSync, statSync } from "node:fs";
+import { readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { defaultSegmentBytes } from "#maceken/log/writing/turn-log-options.js";
@@ -40,6 +40,12 @@ const files = {
 const skip = process.platform === "win32" && "Windows does not remove what a process uses";
 const run = "node_modules/maceken/bin/maceken.js run counter.ts --name small --http 127.0.0.1:0 --json --data";
 
+/** A running node may add its code cache to the folder, which would make a plain removal fail. */
+function removeAtOnce(folder: string): void {
+  renameSync(folder, `${folder}.removed`);
+  rmSync(`${folder}.removed`, { recursive: true });
+}
+
 async function startInstalled(t: TestContext, command: string) {
   const [project, data] = [scratchDirectory("small"), scratchDirectory("small-data")];
   installedProject(project, packInto(project));
@@ -74,7 +80,7 @@ for (const [way, command, modules] of [
 test("the thread for other syncs starts when the log grows, even if node_modules is gone", { skip }, async (t) => {
   const { project, node, call, countThreads } = await startInstalled(t, run);
   await call("add");
-  rmSync(join(project, "node_modules"), { recursive: true });
+  removeAtOnce(join(project, "node_modules"));
   for (let i = 0; i < 3; i++) await call("fill");
   assert.equal(await call("add"), "5");
   assert.equal(await countThreads(), 3);
@@ -84,7 +90,7 @@ test("the thread for other syncs starts when the log grows, even if node_modules
 test("without its working directory, where Node starts no thread, a node says so and goes on", { skip }, async (t) => {
   const { project, data, node, call } = await startInstalled(t, run);
   await call("add");
-  rmSync(project, { recursive: true });
+  removeAtOnce(project);
   for (let i = 0; i < 20; i++) await call("fill");
   await node.until(/the disk thread cannot run: ENOENT/, "stderr");
   await until("a snapshot", () => readdirSync(data).some((name) => /^snap\w*-\d+$/.test(name)));
