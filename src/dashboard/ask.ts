@@ -35,7 +35,7 @@ interface ErrorBody {
   readonly code: string;
   readonly message: string;
   readonly remedy?: string;
-  readonly details?: { readonly standby?: string; readonly isSupport?: true } | null;
+  readonly details?: { readonly standby?: string; readonly supportOf?: string } | null;
 }
 
 /** An error that the node has returned. */
@@ -44,15 +44,15 @@ export class AnsweredError extends Error {
   readonly remedy: string;
   /** The name of the node, if the answer only says that this process is a healthy standby of it. */
   readonly standby: string | undefined;
-  /** The token is that of support, which opens only histories. */
-  readonly isSupport: boolean;
+  /** The name of the node, if the token is its support token, which opens only histories. */
+  readonly supportOf: string | undefined;
 
   constructor({ code, message, remedy, details }: ErrorBody) {
     super(message);
     this.code = code;
     this.remedy = remedy ?? "";
     this.standby = details?.standby;
-    this.isSupport = details?.isSupport === true;
+    this.supportOf = details?.supportOf;
   }
 }
 

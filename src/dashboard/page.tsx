@@ -58,7 +58,7 @@ const ofWholeNode = ["overview", "data", "find", "backlog"];
 
 function Page() {
   const [address, setAddress] = useState(addressNow);
-  const [isSupport, setSupport] = useState(false);
+  const [supportOf, setSupportOf] = useState<string>();
   useEffect(() => {
     const moved = (): void => {
       setAddress(addressNow());
@@ -74,15 +74,15 @@ function Page() {
     addEventListener("hashchange", moved);
     return () => removeEventListener("hashchange", moved);
   }, []);
-  if (!isSupport) return <OperatorPage {...address} onSupportToken={() => setSupport(true)} />;
+  if (supportOf === undefined) return <OperatorPage {...address} onSupportToken={setSupportOf} />;
   const signOut = (): void => {
     sessionStorage.clear();
-    setSupport(false);
+    setSupportOf(undefined);
   };
   return (
     <>
       <header class="support">
-        <h1>Support</h1>
+        <h1>Support of {shown(supportOf)}</h1>
         <Button onClick={signOut}>Sign out</Button>
       </header>
       <main>
@@ -92,7 +92,7 @@ function Page() {
   );
 }
 
-function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToken(): void }) {
+function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToken(node: string): void }) {
   const [arePaused, setPaused] = useState(false);
   updates.arePaused = arePaused;
   const { answer, error, pending, again } = useAnswer<Overview>({ command: "overview" }, everyMs);
@@ -108,11 +108,11 @@ function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToke
         ? "MaceKen"
         : `${answer.attention.length > 0 ? `(${answer.attention.length}) ` : ""}${answer.name}: ${title ?? "Overview"}`;
   }, [answer, title]);
-  const isSupport = error instanceof AnsweredError && error.isSupport;
+  const supportOf = error instanceof AnsweredError ? error.supportOf : undefined;
   useEffect(() => {
-    if (isSupport) onSupportToken();
-  }, [isSupport]);
-  if (isSupport) return null;
+    if (supportOf !== undefined) onSupportToken(supportOf);
+  }, [supportOf]);
+  if (supportOf !== undefined) return null;
   if (error instanceof AnsweredError && error.code === "MK_UNAUTHENTICATED")
     return <Login error={error} again={again} />;
   if (error instanceof AnsweredError && error.standby !== undefined) return <Standby error={error} />;

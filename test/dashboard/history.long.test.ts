@@ -39,7 +39,7 @@ test("the timeline follows an order across nodes, for support and on the key's p
   await browser.visit(shopUrl);
   await shows(/needs its token/);
   await submit({ token: tokens.shop.supportToken });
-  await shows(/Support.*A key/s);
+  await shows(/Support of shop.*A key/s);
   assert.doesNotMatch(seen, /Overview|Dead letters/);
   await submit({ key: "carts/1" });
   await shows(/`history`|history:/);
@@ -75,6 +75,14 @@ test("the timeline follows an order across nodes, for support and on the key's p
   await browser.evaluate(`location.hash = "#data?key=orders.--1"`);
   await shows(/orders\/1.*History.*Waiting for an event.*reserve.*Fields/s);
   assert.doesNotMatch(seen, /Last turns/);
+
+  // The overview reports a run after it has waited for 30 seconds.
+  trouble.isBankDown = true;
+  await order("3").place("boots", 13);
+  await click("nav a", "Overview");
+  await shows(/orders\/3 waits.*Show its timeline/s);
+  await click("a", "Show its timeline");
+  await shows(/orders\/3.*History.*Waiting for charge at billing\/accounts\/ann/s);
   assert.deepEqual(
     browser.errors.filter((error) => !/status of 40[01]|"level":"verbose"/.test(error)),
     [],

@@ -57,11 +57,15 @@ function checkedToken(given: string, what: string): string {
   throw new MaceKenError("MK_USAGE", `${what} ${problem}`, { remedy: "Make one with `openssl rand -hex 16`." });
 }
 
-/** Returns the reason why a request of the dashboard is refused; undefined if it is allowed. */
+/**
+ * Returns the reason why a request of the dashboard is refused; undefined if it is allowed. Only a client with the
+ * support token is told `nodeName`, for the heading of its page.
+ */
 export function refusalOf(
   headers: IncomingHttpHeaders,
   access: AdminAccess,
   route: QuestionRoute = "/ask",
+  nodeName = "",
 ): MaceKenError | undefined {
   if (isFromElsewhere(headers) && !(route !== "/ask" && allowsOrigin(headers, access)))
     return refused("a page of another site may not use the dashboard", "Open the dashboard itself.");
@@ -86,7 +90,7 @@ export function refusalOf(
     if (route === "/history") return undefined;
     return new MaceKenError("MK_UNAUTHENTICATED", "the support token opens only histories", {
       remedy: "Use the token that the node has as MACEKEN_ADMIN_TOKEN.",
-      details: { isSupport: true },
+      details: { supportOf: nodeName },
     });
   }
   const orSupport = access.supportToken === undefined ? "" : " Its support token opens the histories.";

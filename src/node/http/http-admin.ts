@@ -140,7 +140,7 @@ export class AdminPages {
       send(errorAnswer(error, isBadQuery ? { ...errorFormat, status: 400 } : errorFormat));
     };
     try {
-      const refusal = refusalOf(exchange.allHeaders(), access, route);
+      const refusal = refusalOf(exchange.allHeaders(), access, route, this.#options.name);
       if (refusal !== undefined) throw refusal;
       bodyFormat(exchange.headers);
     } catch (error) {
