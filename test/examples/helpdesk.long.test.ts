@@ -197,7 +197,8 @@ test("the page returns to the first tickets when a deployment changes their orde
   const { shows, click, submit, signUp } = await openPage(t, url);
   await signUp("Acme", "help@acme.test");
   for (let id = 1; id <= 12; id++) {
-    await submit("open", { subject: "No sound" });
+    // The answer to the last ticket may still come, and clears the form if it has the same subject.
+    await submit("open", { subject: `No sound in room ${id}` });
     await shows(new RegExp(`Open ${id} `));
   }
   await click("#older");
