@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LoadedObjects } from "#maceken/heap/loading/loaded-objects.js";
 import { ReachableObjects } from "#maceken/heap/loading/reachable-objects.js";
+import { enoughMemory } from "#maceken/kernel/contract/kernel-options.js";
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { StandbyReads } from "#maceken/kernel/standby-reads.js";
@@ -159,6 +160,21 @@ test("a start answers before it has queued a large backlog of effects, which kee
   call(3, "flood", 1);
   node.finishEffects();
   assert.deepEqual([node.tries.map(({ args }) => args[0]), node.kernel.state.effects.size], [[0, 1, 0], 0]);
+});
+
+test("a start that is short of memory queues all effects before other work takes the rest", () => {
+  const memory = {
+    checkEveryBytes: Infinity,
+    check: () => enoughMemory,
+    hasRoomFor: () => true,
+    loaded() {},
+    freeCacheBytes: () => 500_000,
+  };
+  const node = new KernelOnFiles(programWith()["default"], { audit: "off", memory });
+  node.call("stalls.--1.flood", [8_000]);
+  node.restart(undefined, { settles: false });
+  const last = [...node.kernel.state.effects.values()].at(-1)!;
+  assert.notEqual(node.kernel.effects.placeOf(last), undefined);
 });
 
 test("a dry run counts no dropped objects among those that get a new field", () => {

@@ -40,6 +40,8 @@ const maxReleasesInRow = 256;
 const maxSeeksInRow = 64;
 /** A start queues this many of the effects that it has found in each step, so that requests need not wait for a large backlog. */
 const restoredPerStep = 1_024;
+/** About this much memory is needed for a run and its entry in the table. */
+const runBytes = 150;
 /** The backoff during an outage can be short, because only effects that have a slot retry. */
 const maxOutageBackoffMs = 1_000;
 /** This many sleeping effects keep their asynchronous context in memory. Further ones run without it. */
@@ -143,9 +145,16 @@ export class EffectQueues implements QueuedEffectsView {
     this.beginRates();
     this.#throttling.restore((name) => this.#queueOf(name));
     this.#unqueued = [...state.effects.keys()].reverse();
-    this.#queueFound(restoredPerStep);
+    this.#queueNextFound();
     for (const { name } of sleepingEffectTallies(state)) this.#queueOf(name).sleeping.searchAgain(false);
     this.#hasChanged = true;
+  }
+
+  /** Near a shortage, all effects are queued at once, because turns would otherwise use up the memory that their runs need. */
+  #queueNextFound(): void {
+    if (this.#unqueued.length === 0) return;
+    const freeBytes = this.#kernel.options.memory?.freeCacheBytes?.() ?? Infinity;
+    this.#queueFound(this.#unqueued.length * runBytes < freeBytes ? restoredPerStep : Infinity);
   }
 
   #queueFound(maxCount: number): void {
@@ -414,7 +423,7 @@ export class EffectQueues implements QueuedEffectsView {
       this.#budget.seeks = maxSeeksInRow;
     }
     this.#isReport = false;
-    this.#queueFound(restoredPerStep);
+    this.#queueNextFound();
     if (this.#loops.dueAt <= this.#kernel.clock.processMs)
       for (const run of this.#loops.takeDue()) this.#unsynced.push({ kind: "ask", turn: this.#kernel.executed, run });
     if (this.#unsynced.length > 0) this.#passDurable();

@@ -16,7 +16,7 @@ export interface EffectQueuePorts {
   readonly durable: number;
   readonly lastId: number;
   readonly clock: { readonly now: number; readonly skew: number; readonly processMs: number };
-  readonly options: Pick<KernelOptions, "app" | "crashNote" | "durable" | "part">;
+  readonly options: Pick<KernelOptions, "app" | "crashNote" | "durable" | "memory" | "part">;
   readonly limits: KernelLimits;
   readonly counters: KernelCounters;
   readonly ledger: RunLedger;

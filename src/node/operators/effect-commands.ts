@@ -130,14 +130,14 @@ export async function pauseEffects(
 ): Promise<PauseAnswer> {
   const isPause = action === "pause";
   const known = Object.keys(options.app.effects);
-  const waiting = new Set([...keys.effects.names(), ...Array.from(state.effects.values(), ({ name }) => name)]);
+  const isWaiting = (name: string): boolean => keys.effects.names().has(name) || hasAwakeEffect(state, name);
   const owners = typed === undefined ? [undefined] : requireOwners(state, typed);
   const pausedFor = (owner: string | undefined): ReadonlySet<string> =>
     (owner === undefined ? state.paused : state.pausedOwners?.get(owner)) ?? new Set();
   const paused = new Set(owners.flatMap((owner) => [...pausedFor(owner)]));
   // A node that does not run has no app.
   const unknown = names.find(
-    (name) => known.length > 0 && !known.includes(name) && !waiting.has(name) && !paused.has(name),
+    (name) => known.length > 0 && !known.includes(name) && !paused.has(name) && !isWaiting(name),
   );
   if (unknown !== undefined) throw unknownName(unknown, known);
   if (!isPause && typed === undefined && names.length > 0 && paused.has(anyEffectName))
@@ -157,6 +157,12 @@ export async function pauseEffects(
       .map((name): OperatorPause => ({ owner: owner && (typed ?? formatName(owner)), effect: name || null })),
   );
   return stillPaused.length === 0 ? { changed } : { changed, stillPaused };
+}
+
+/** It copies nothing, because operators pause effects when these have nearly filled the heap. */
+function hasAwakeEffect(state: NodeState, name: string): boolean {
+  for (const effect of state.effects.values()) if (effect.name === name) return true;
+  return false;
 }
 
 /** The stored names of the owner that an operator has typed. Errors: MK_USAGE. */
