@@ -2,6 +2,7 @@
 const fs = require("node:fs");
 const { syncBuiltinESMExports } = require("node:module");
 const { resolve } = require("node:path");
+const threads = require("node:worker_threads");
 
 const trace = fs.openSync(process.env.FILE_TRACE, "a");
 const paths = new Map();
@@ -43,5 +44,13 @@ fs.fsyncSync = (fd) => {
     throw error;
   }
   noteSync(fd, null);
+};
+
+// MaceKen's threads run no preloaded modules, so the archive's thread gets this one explicitly.
+threads.Worker = class extends threads.Worker {
+  constructor(program, options) {
+    const isArchive = options?.name === "maceken-archive";
+    super(program, isArchive ? { ...options, execArgv: [...options.execArgv, `--require=${__filename}`] } : options);
+  }
 };
 syncBuiltinESMExports();
