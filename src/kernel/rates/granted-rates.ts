@@ -7,7 +7,7 @@ import type { NodePart } from "../../base/part.ts";
 import { Queue } from "../../base/queue.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import type { Rate } from "../../service/effect.ts";
-import { sleepingEffectTallies } from "../../turn/sorted/effect-entries.ts";
+import { hasPendingEffect } from "../../turn/sorted/effect-entries.ts";
 import type { NodeState, StoredRate } from "../../turn/state/node-state.ts";
 import type { KernelEffect } from "../contract/kernel-effect.ts";
 import type { KernelOptions } from "../contract/kernel-options.ts";
@@ -168,7 +168,7 @@ export class GrantedRates {
 
 /** Release 0.6.0 uses its slices without a reservation. It is taken to have used the last one if it has left calls of the effect. */
 function firstStateOf(state: NodeState, effect: string): StoredRate {
-  const hasCalls = [...state.effects.values(), ...sleepingEffectTallies(state)].some(({ name }) => name === effect);
+  const hasCalls = hasPendingEffect(state, effect);
   return { promisedUntil: -Infinity, sliceStartAt: -Infinity, isSliceReserved: hasCalls, grants: [] };
 }
 

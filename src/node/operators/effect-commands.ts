@@ -7,6 +7,7 @@ import { nearestName } from "../../base/near-names.ts";
 import { delay } from "../../base/timers-node.ts";
 import { type EffectReport, effectReport, effectsByStep, type FoundEffect } from "../../observe/state/effects.ts";
 import { storedOwnersOf } from "../../observe/format/typed-keys.ts";
+import { hasPendingEffect } from "../../turn/sorted/effect-entries.ts";
 import type { EffectState, NodeState } from "../../turn/state/node-state.ts";
 import { storedKinds } from "../../keys/view/key-view.ts";
 import type { NodeReader, NodeWriter } from "./command-row.ts";
@@ -124,20 +125,19 @@ export async function operateOnEffects(
  * all. Errors: MK_USAGE for an effect that the app does not have; then nothing is done.
  */
 export async function pauseEffects(
-  { kernel: { state, options, keys }, operate }: NodeWriter,
+  { kernel: { state, options }, operate }: NodeWriter,
   action: "pause" | "resume",
   { names, owner: typed }: PauseChoice,
 ): Promise<PauseAnswer> {
   const isPause = action === "pause";
   const known = Object.keys(options.app.effects);
-  const isWaiting = (name: string): boolean => keys.effects.names().has(name) || hasAwakeEffect(state, name);
   const owners = typed === undefined ? [undefined] : requireOwners(state, typed);
   const pausedFor = (owner: string | undefined): ReadonlySet<string> =>
     (owner === undefined ? state.paused : state.pausedOwners?.get(owner)) ?? new Set();
   const paused = new Set(owners.flatMap((owner) => [...pausedFor(owner)]));
   // A node that does not run has no app.
   const unknown = names.find(
-    (name) => known.length > 0 && !known.includes(name) && !paused.has(name) && !isWaiting(name),
+    (name) => known.length > 0 && !known.includes(name) && !paused.has(name) && !hasPendingEffect(state, name),
   );
   if (unknown !== undefined) throw unknownName(unknown, known);
   if (!isPause && typed === undefined && names.length > 0 && paused.has(anyEffectName))
@@ -157,12 +157,6 @@ export async function pauseEffects(
       .map((name): OperatorPause => ({ owner: owner && (typed ?? formatName(owner)), effect: name || null })),
   );
   return stillPaused.length === 0 ? { changed } : { changed, stillPaused };
-}
-
-/** It copies nothing, because operators pause effects when these have nearly filled the heap. */
-function hasAwakeEffect(state: NodeState, name: string): boolean {
-  for (const effect of state.effects.values()) if (effect.name === name) return true;
-  return false;
 }
 
 /** The stored names of the owner that an operator has typed. Errors: MK_USAGE. */

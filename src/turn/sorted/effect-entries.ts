@@ -188,6 +188,12 @@ export function sleepingEffectTallies({ sleep }: Pick<NodeState, "sleep">): Slee
   return tallies;
 }
 
+/** Whether a call of this effect is pending, awake or asleep. It reads no file, and does not copy the table, which may fill the heap. */
+export function hasPendingEffect(state: Pick<NodeState, "effects" | "sleep">, name: string): boolean {
+  for (const effect of state.effects.values()) if (effect.name === name) return true;
+  return sleepingEffectTallies(state).some((tally) => tally.name === name);
+}
+
 /** The tag that counts the effects of forgotten keys. With " NAME" behind it, it counts those of one name. */
 export const forgottenEffectTag = "-effect";
 
