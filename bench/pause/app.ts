@@ -114,6 +114,6 @@ export class Depot extends Service {
   }
 }
 
-export default app({ version, defaults: "0.8" })
+export default app({ version, defaults: "0.9" })
   .keyed("depots/:depot", Depot)
   .keyed("depots/:depot/parcels/:id", Parcel);

@@ -84,6 +84,6 @@ export class Batch extends Service {
   }
 }
 
-export const batchesApp = app({ version: 1, defaults: "0.8" })
+export const batchesApp = app({ version: 1, defaults: "0.9" })
   .keyed("batches/:batch", Batch)
   .keyed("batches/:batch/stores/:id", Store);

@@ -70,6 +70,6 @@ export class Reports extends Service {
   }
 }
 
-export const shop = app({ version: 1, defaults: "0.8" })
+export const shop = app({ version: 1, defaults: "0.9" })
   .service("reports", () => new Reports())
   .keyed("orders/:id", Order);

@@ -151,13 +151,13 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
 /**
  * What `app` needs to know about the program.
  * @example
- * app({ version: 3, defaults: "0.8", removed: ["newsletter"], failure: "hold" });
+ * app({ version: 3, defaults: "0.9", removed: ["newsletter"], failure: "hold" });
  */
 export interface AppOptions {
   /** A positive integer. Raise it whenever the meaning of the stored state changes. A node does not start with a lower version than its data have. */
   readonly version: number;
   /**
-   * `"0.8"` gives the app the behaviour that this version of MaceKen recommends. Write it in every new app. Owners are then served round robin, a key
+   * `"0.9"` gives the app the behaviour that this version of MaceKen recommends. Write it in every new app. Owners are then served round robin, a key
    * needs its owner, effects have a timeout and outlast an outage, and unknown options are refused. An explicit option always wins.
    * docs/guide/older-programs.md has the whole list, and `maceken upgrade --dry-run` shows what the setting changes for an app with data.
    *
@@ -441,7 +441,7 @@ export class AppDefinition {
  * Creates an app, to which `service` adds services. Export it as the default export of a module for `maceken run`, or pass it to `startNode`.
  * Throws MK_APP_INVALID if an option is invalid.
  * @example
- * export default app({ version: 1, defaults: "0.8" }).service("bank", () => new Bank());
+ * export default app({ version: 1, defaults: "0.9" }).service("bank", () => new Bank());
  */
 export function app<_Read = never, Use extends unknown = null>(
   options: OptionsParameter<AppOptions, "failure" | "fair" | "parts", Use>,
@@ -449,7 +449,7 @@ export function app<_Read = never, Use extends unknown = null>(
   const given = options as AppOptions;
   const defaults = defaultsFor(given?.defaults);
   if (defaults === firstDefaults && resemblesVersion(given?.defaults))
-    warnOfIgnored("the app", "defaults", 'a string such as "0.8"');
+    warnOfIgnored("the app", "defaults", 'a string such as "0.9"');
   const screened = screenOptions("the app", given, appOptionTypes, defaults.refusesUnknownOptions && "MK_APP_INVALID");
   validateAppOptions(screened);
   const { version, removed, missingMethods, retired = [], failure, fair: givenFair, parts } = screened;

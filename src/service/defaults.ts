@@ -6,7 +6,7 @@ import { MaceKenError } from "../base/error.ts";
 import { formatGiven } from "../base/visible-text.ts";
 
 /** The values of the setting, the oldest first. A released one never changes its meaning. */
-export const defaultsVersions = ["0.6", "0.7", "0.8"] as const;
+export const defaultsVersions = ["0.6", "0.7", "0.8", "0.9"] as const;
 
 export type DefaultsVersion = (typeof defaultsVersions)[number];
 

@@ -18,7 +18,7 @@ export class Cards extends Service {
   }
 }
 
-export default app({ version: 1, defaults: "0.8" }).service(
+export default app({ version: 1, defaults: "0.9" }).service(
   "cards",
   () => new Cards(),
 );

@@ -17,7 +17,7 @@ import { unusedExpirySteps } from "./unused.ts";
  *     if (model === "user" && before === undefined) this.signUps++;
  *   }
  * }
- * export default app({ version: 1, defaults: "0.8" })
+ * export default app({ version: 1, defaults: "0.9" })
  *   .keyed("logins/:realm", Accounts)
  *   .keyed("logins/:realm/loginRows/:id", LoginRow);
  */

@@ -45,6 +45,12 @@ const released: Record<string, Record<string, [before: unknown, after: unknown]>
     overridesKeepAlive: [false, true],
     samplesFewKeys: [false, true],
   },
+  "0.8": {
+    holdsRefusals: [false, true],
+    warnsOfBrokenCalls: [false, true],
+    mergesEqualMatches: [false, true],
+    searchVersion: [1, 2],
+  },
 };
 
 test("the value of each release is pinned", () => {

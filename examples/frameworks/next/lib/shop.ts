@@ -46,7 +46,7 @@ export class Orders extends Service<{}, string> {
   }
 }
 
-export default app({ version: 1, defaults: "0.8" }).service(
+export default app({ version: 1, defaults: "0.9" }).service(
   "orders",
   () => new Orders(),
 );
