@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, type Deferred, type Messages, Service } from "#maceken/index.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
 const napMs = 5_000;
@@ -175,7 +176,7 @@ class Worker extends Service {
   }
 }
 
-const shop = app({ version: 1 })
+const shop = app({ version: 1, defaults: newestDefaults })
   .service("named", () => new Worker())
   .keyed(() => new Worker());
 

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, effect, type MaceKenError, type Messages, Service } from "#maceken/index.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { TestWorld } from "../lib/test-world.ts";
 
 const effects = {
@@ -188,7 +189,7 @@ const journals = {
 
 type Job = keyof typeof journals | "onlyReturnsHelper";
 
-const workerApp = app({ version: 1 })
+const workerApp = app({ version: 1, defaults: newestDefaults })
   .service("worker", () => new Worker())
   .outside(effects);
 

@@ -8,6 +8,7 @@ import type { BetterAuthOptions } from "better-auth";
 import { app, type Messages, ref, Rejection, Service } from "maceken";
 import { LoginRow, macekenAdapter, tenantLogin, TenantLogins, type TenantMember } from "maceken/better-auth";
 import { startSystem } from "maceken/testing";
+import { newestDefaults } from "../lib/defaults.ts";
 import { idsOf, insert, insertUser, where } from "./tables.ts";
 
 /** Its messages take a minute, so that a crash can fall into them. */
@@ -49,7 +50,7 @@ class Accounts extends TenantLogins {
   }
 }
 
-const product = app({ version: 1, defaults: "0.8", failure: "hold" })
+const product = app({ version: 1, defaults: newestDefaults, failure: "hold" })
   .keyed("logins/:realm", Accounts)
   .keyed("logins/:realm/loginRows/:id", LoginRow)
   .keyed("orgs/:org", Org)

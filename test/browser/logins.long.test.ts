@@ -5,10 +5,12 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
+import { noDefaults } from "../lib/defaults.ts";
 import { Installation } from "../lib/installation.ts";
 import { Release } from "../fixtures/releases.ts";
 import { findBrowser } from "../lib/browser.ts";
 import { repository } from "../lib/consumer-project.ts";
+import { moduleTextWith } from "../lib/module-text.ts";
 import { desks } from "./desk.ts";
 import { dataFolder, run } from "./live-harness.ts";
 import { sitesIn } from "./logins.ts";
@@ -20,8 +22,8 @@ describe("the calls of a page in Chromium", { skip: program === undefined }, () 
   const open = sitesIn(program!);
   const released = new Installation(new Release("08c2b026"), "0.2.0");
   const releasedScript = readFileSync(join(released.directory, "node_modules/maceken/dist/bundle/browser.js"), "utf8");
-  const source = readFileSync(join(repository, "test/browser/desk.ts"), "utf8");
-  writeFileSync(join(released.directory, "desk.ts"), source.replace("#maceken/index.js", "maceken"));
+  const source = moduleTextWith(join(repository, "test/browser/desk.ts"), noDefaults);
+  writeFileSync(join(released.directory, "desk.ts"), source);
 
   test("a page of 0.3.0 calls and listens, and its call does not run for two users", async (t) => {
     const site = await open(t, (await run(desks)).url);

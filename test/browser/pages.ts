@@ -15,6 +15,7 @@ import { call, Folder, type Started } from "../lib/harness.ts";
 import type { Browser } from "../lib/browser.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { moduleText } from "../lib/module-text.ts";
 import { UnrulyProxy } from "../lib/unruly-proxy.ts";
 import { until } from "../lib/until.ts";
 
@@ -37,7 +38,7 @@ type AnyBrowser = Pick<Browser, "visit" | "evaluate" | "freeze" | "close">;
 /** `waits`: also the tests that wait for the page's time limits. */
 export function testPages(startBrowser: () => Promise<AnyBrowser>, { waits }: { readonly waits: boolean }): void {
   const folder = new Folder();
-  const shop = readFileSync(join(repository, "test/browser/shop.ts"), "utf8").replace("#maceken/index.js", "maceken");
+  const shop = moduleText(join(repository, "test/browser/shop.ts"));
   folder.write("shop.ts", shop);
   for (const version of [1, 2])
     folder.write(

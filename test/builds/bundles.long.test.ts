@@ -8,6 +8,7 @@ import { cpSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { removeDirectory, writeFiles } from "../lib/consumer-project.ts";
+import { newestDefaults } from "../lib/defaults.ts";
 import { buildProject, run, writeRelease } from "./build-project.ts";
 import { built, esbuild, register, rolldown } from "./bundlers.ts";
 import { expectState, runThroughReleases } from "./releases.ts";
@@ -75,7 +76,7 @@ describe("data that an earlier MaceKen stored under the names", () => {
             async sell() { await this.turn.sleep(3_600_000); this.things = []; }
             look() { return this.things.map((each) => [each instanceof Pen, ...Object.values(each)]); }
           };
-          const desk = app({ version: 1 }).service("desk", () => new Desk());
+          const desk = app({ version: 1, defaults: "${newestDefaults}" }).service("desk", () => new Desk());
           startNode({ app: desk, name: "desk", data: process.argv[2]! }).then(async (node) => {
             node.client("desk").sell().catch(() => {});
             console.log(JSON.stringify(await node.client("desk").look()));

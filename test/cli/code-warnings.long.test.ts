@@ -1,6 +1,7 @@
 /** Goal: `compile` and the dry run show what the compiler warns of, what `resume` matches, and which calls keep their arguments. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { call, Folder } from "../lib/harness.ts";
 
@@ -15,7 +16,7 @@ export class Shop extends Service {
   }
   ${members}
 }
-export default app({ version: 1 }).service("shop", () => new Shop());
+export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop());
 `;
 
 test("warnings about code, entries of resume and changed arguments", async () => {

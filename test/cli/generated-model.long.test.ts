@@ -9,7 +9,9 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { moduleOf, twins } from "../check/racy-apps.ts";
+import { newestDefaults } from "../lib/defaults.ts";
 import { type Ended, Folder } from "../lib/harness.ts";
+import { moduleText } from "../lib/module-text.ts";
 
 const inProject = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 const folder = new Folder();
@@ -31,7 +33,7 @@ function write(texts: Readonly<Record<string, string>>): string[] {
 const twin = (modules: Readonly<Record<string, string>>, which: "racy" | "corrected"): string[] =>
   write(Object.fromEntries(Object.entries(modules).map(([node, text]) => [node, moduleOf(node, text, which)])));
 const copies = (place: string, ...names: string[]): string[] =>
-  write(Object.fromEntries(names.map((name) => [name, readFileSync(inProject(`${place}/${name}.ts`), "utf8")])));
+  write(Object.fromEntries(names.map((name) => [name, moduleText(inProject(`${place}/${name}.ts`))])));
 /** The two apps of a new project. The third file is a module that one of them imports. */
 const template = (): string[] => copies("create-maceken/template", "orders", "stock", "order").slice(0, 2);
 
@@ -57,7 +59,7 @@ class Desk extends Service {
   readonly bills = new Map<string, { cents: number }>();
   total(who: string) { return this.bills.get(who)!.cents; }
 }
-export default app({ version: 1 }).service("desk", () => new Desk());`,
+export default app({ version: 1, defaults: "${newestDefaults}" }).service("desk", () => new Desk());`,
   });
   assertEnds(await check(...apps, "--trace", "throws.json"), exitCode.violated, /no handler throws[^]*TypeError/);
   assertEnds(await folder.run("replay", "throws.json"), exitCode.ok, /every step did what was recorded/);

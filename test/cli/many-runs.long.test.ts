@@ -3,12 +3,12 @@
  * not, in parts, and on a stopped node. Method: the real commands on one small shop in each of these states.
  */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { call, Folder } from "../lib/harness.ts";
+import { moduleText } from "../lib/module-text.ts";
 import { until } from "../lib/until.ts";
 
-const source = readFileSync(new URL("./waiting-shop.ts", import.meta.url), "utf8");
+const source = moduleText(new URL("./waiting-shop.ts", import.meta.url));
 const orgs = ["a", "ab", "c@d.org"];
 
 for (const { sleeps, parts, isStopped } of [

@@ -1,10 +1,11 @@
 /** A program with keyed and named services that has something for each of an operator's lists, and processes that run its parts. */
 import assert from "node:assert/strict";
 import { partOf } from "#maceken/index.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { post } from "../lib/post.ts";
 import { Processes } from "../lib/processes.ts";
 import { until } from "../lib/until.ts";
-import { callOnceStarted, Folder, servicesModule, Started } from "../lib/harness.ts";
+import { callOnceStarted, Folder, servicesModule, type Started } from "../lib/harness.ts";
 
 const cartsApp = `import { app, effect, Service, type Messages } from "maceken";
 import { Counter } from "./services.ts";
@@ -23,7 +24,7 @@ class Cart extends Service<typeof effects> {
   async wait(why: string) { await this.turn.outside("mail"); return why; }
   private fail(why: string) { throw new Error(why); }
 }
-export default app({ version: 1 })
+export default app({ version: 1, defaults: "${newestDefaults}" })
   .service("totals", () => new Counter())
   .keyed(() => new Cart())
   .outside(effects)

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { releases, type Release } from "../fixtures/releases.ts";
 import { repository } from "../lib/consumer-project.ts";
+import { newestDefaults } from "../lib/defaults.ts";
 import { Folder, servicesModule } from "../lib/harness.ts";
 import { post as postTo } from "../lib/post.ts";
 
@@ -47,7 +48,7 @@ export class Shop extends Service {
     try { throw new Rejection("mine"); } catch (error) { return isRefusal(error); }
   }
 }
-export default app({ version: 1 }).service("shop", () => new Shop()).service("stock", () => new Counter()).outside({ fax });
+export default app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop()).service("stock", () => new Counter()).outside({ fax });
 `;
 const run = ["run", "shop.js", "--name", "a", "--data", "data", "--http", "0"];
 
@@ -151,7 +152,7 @@ test("a program with another copy than the loader's is told so at the start", as
     "node_modules/prices/main.js",
     `import { app, Service, startNode } from "maceken";
 class Shop extends Service {}
-await startNode({ app: app({ version: 1 }).service("shop", () => new Shop()), name: "a", data: "data" });`,
+await startNode({ app: app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop()), name: "a", data: "data" });`,
   );
   const args = ["--import", "maceken/register", "node_modules/prices/main.js"];
   const { stderr } = spawnSync(process.execPath, args, { cwd: folder.path, encoding: "utf8" });

@@ -8,6 +8,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { firstScript } from "../lib/services.ts";
 import { call, Folder, type Started, servicesModule } from "../lib/harness.ts";
 
@@ -24,7 +25,7 @@ export class Bank extends Service {
   private onRing() { this.rung++; }
 }
 export class Old extends Service { static readonly messages: Messages<Old> = {}; kept = "long ago"; }
-export default app({ version: 1 }).service("bank", () => new Bank()).service("old", () => new Old());
+export default app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new Bank()).service("old", () => new Old());
 `;
 
 const v2 = `import { app, Service, type Messages } from "maceken";
@@ -48,7 +49,7 @@ export class Bank extends Service {
   private onRing() { this.rung++; }
 }
 script(({ kept }) => kept);
-export default app({ version: 2, removed: ["old"] }).service("bank", () => new Bank()).service("audit", ({ bank }) => new Scripted(bank.total));
+export default app({ version: 2, defaults: "${newestDefaults}", removed: ["old"] }).service("bank", () => new Bank()).service("audit", ({ bank }) => new Scripted(bank.total));
 `;
 const accounts2 = `export class Account {
   balance = 0; #moves = 0; limit = this.balance * 10;
@@ -237,7 +238,7 @@ test("after a version was taken back, the dry run ends with a warning that `upgr
       "sum.ts",
       `import { app, Service } from "maceken";
       class Bank extends Service { sum = 5; upgraded() { this.sum *= 100; } }
-      export default app({ version: ${version} }).service("bank", () => new Bank());`,
+      export default app({ version: ${version}, defaults: "${newestDefaults}" }).service("bank", () => new Bank());`,
     );
     return "sum.ts";
   };

@@ -1,5 +1,6 @@
 /** For the tests of actions on many runs: jobs, failures and schedules, in keys and in a named service. */
 import { app, type Messages, ref, Service } from "maceken";
+import { newestDefaults } from "../lib/defaults.ts";
 
 export class Org extends Service {
   static readonly messages: Messages<Org> = { open: true, read: { readOnly: true } };
@@ -78,7 +79,7 @@ export class Desk extends Service {
   private bill() {}
 }
 
-export default app({ version: 1 })
+export default app({ version: 1, defaults: newestDefaults })
   .service("desk", () => new Desk())
   .keyed("orgs/:org", Org)
   .keyed("orgs/:org/tickets/:id", Ticket);

@@ -10,7 +10,7 @@ import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { servicesModule } from "../lib/harness.ts";
+import { olderServicesModule } from "../lib/harness.ts";
 import { releases, releasesToRun } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
@@ -23,7 +23,7 @@ const older = releasesToRun(version).map((release) => ({ release, installed: new
 const data = scratchDirectory("hand-overs");
 
 const counter = (number: number) => ({
-  "services.ts": servicesModule,
+  "services.ts": olderServicesModule,
   "counter.ts": `import { appOf, Counter } from "./services.ts";\nexport default appOf({ counter: Counter }, ${number});\n`,
 });
 writeFiles(newest.directory, counter(2));

@@ -10,7 +10,7 @@ import { writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { firstScript } from "../lib/services.ts";
-import { servicesModule, withoutSlowTurns } from "../lib/harness.ts";
+import { olderServicesModule, withoutSlowTurns } from "../lib/harness.ts";
 import { releases, releasesToRun } from "../fixtures/releases.ts";
 import { eventually, Installation, type HttpAnswer, type RunningNode } from "../lib/installation.ts";
 
@@ -158,7 +158,7 @@ test("a program that runs a node of its own says the same", async () => {
 test("releases start on data that name constants of the program, and read at least their content", async () => {
   const data = scratchDirectory("constants");
   const look = async (build: Installation, { fill = false } = {}): Promise<unknown> => {
-    writeFiles(build.directory, { "services.ts": servicesModule, "desk.ts": desk });
+    writeFiles(build.directory, { "services.ts": olderServicesModule, "desk.ts": desk });
     const node = await build.node("desk.ts", "desk", data);
     const { body } = await node.post("desk/run", [firstScript, fill]);
     await node.kill();

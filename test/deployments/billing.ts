@@ -1,6 +1,7 @@
 /** A key with one named timer, on a kernel whose deployments change the timer's schedule. */
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, type Messages, type Schedule, Service } from "#maceken/index.js";
+import { newestDefaults, type TestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 /** When the key learns of an edit: when its old timer fires, in a read right after the deployment, in `upgraded`, or without a deployment. */
@@ -38,11 +39,11 @@ const key = nameOfPath(["plans", "a"]);
 
 export class Billing {
   readonly node: KernelOnFiles;
-  readonly #defaults: "0.6" | "0.7";
+  readonly #defaults: TestDefaults;
   #version = 1;
   #now: number;
 
-  constructor(start: number, schedule: Schedule, sleeps: boolean, defaults: "0.6" | "0.7" = "0.7") {
+  constructor(start: number, schedule: Schedule, sleeps: boolean, defaults: TestDefaults = newestDefaults) {
     deployed = { schedule, way: "idle" };
     this.#defaults = defaults;
     this.node = new KernelOnFiles(this.#app(), { sleepsNow: () => sleeps });

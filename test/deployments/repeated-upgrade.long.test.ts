@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
+import { newestDefaults } from "../lib/defaults.ts";
 import { Installation, type RunningNode } from "../lib/installation.ts";
 import { releasesSince } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
@@ -23,7 +24,7 @@ function install(build: ConstructorParameters<typeof Installation>[0], options: 
       grant() { this.credit += 50; }
       ${hook}
     }
-    export default app({ version: ${version}, ${options} }).keyed(() => new Account());`;
+    export default app({ version: ${version}, defaults: "${newestDefaults}", ${options} }).keyed(() => new Account());`;
   const installation = new Installation(build, "0.1.0");
   writeFiles(installation.directory, {
     "1.ts": source(1, ""),
@@ -45,7 +46,7 @@ async function assertRefused(started: Started): Promise<string[]> {
   return /--repeat-upgrade \d\S+/.exec(stderr)![0].split(" ");
 }
 
-const newest = install("newest", 'defaults: "0.7"');
+const newest = install("newest", `defaults: "${newestDefaults}"`);
 
 for (const parts of [[], ["--parts", "2"]])
   test(`take-overs in a directory ${parts.join(" ")}`, async () => {

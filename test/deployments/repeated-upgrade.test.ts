@@ -10,7 +10,7 @@ const toCents = "if (from < 2) this.price *= 100;";
 
 function release(version: number, steps?: string, more: Version = {}): Version {
   const hook = steps === undefined ? "" : `upgraded(from) { ${steps} }`;
-  return { version, order: `price = 12; grant() { this.price++; } ${hook}`, options: 'defaults: "0.7"', ...more };
+  return { version, order: `price = 12; grant() { this.price++; } ${hook}`, ...more };
 }
 
 const back = (version: number, steps?: string): Version => release(version, steps, { takesBack: true });

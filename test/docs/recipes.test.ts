@@ -17,6 +17,7 @@ import { startSystem } from "maceken/testing";
 import { selfSignedCertificate } from "#maceken/transport/certificate-node.js";
 import sameOrder from "../../examples/same-order/maceken.ts";
 import { repository, writeFiles } from "../lib/consumer-project.ts";
+import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
@@ -148,7 +149,7 @@ test("an order without goods is refunded once, also where no answer came, and on
     paid.push(`${what} ${id}`);
     return `of ${id}`;
   };
-  const warehouse = app({ version: 1 }).service("stock", () => new Stock());
+  const warehouse = app({ version: 1, defaults: newestDefaults }).service("stock", () => new Stock());
   await using system = await startSystem({ home: await appOf("undo/shop"), warehouse }, { effects: { home: { pay } } });
   const shop = system.client("home/shop");
   assert.equal(await shop.buy("1", "ann", 5), "sold");
@@ -304,7 +305,7 @@ async function startQueuePatterns(): Promise<Anything> {
   const { Run } = await moduleOf("from-a-queue/run");
   const { Queue } = await moduleOf("from-a-queue/queue");
   const { Report } = await moduleOf("from-a-queue/report");
-  const a = (app({ version: 1, defaults: "0.8", failure: "hold" }) as Anything)
+  const a = (app({ version: 1, defaults: newestDefaults, failure: "hold" }) as Anything)
     .keyed("drafts/:id", Draft)
     .keyed("runs/:id", Run)
     .service("queue", () => new Queue())

@@ -15,6 +15,7 @@ import { collectGarbage } from "#maceken/node/process/engine-heap.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { countKeyOf, isRowKey } from "#maceken/lists/rows/row-entries.js";
 import { groupOfRow } from "#maceken/lists/rows/row-format.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { firstSeedOf } from "../lib/seed.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
@@ -108,7 +109,8 @@ class Booth extends Service<typeof effects> {
   }
 }
 
-const hallsOf = (version: number) => app({ version, missingMethods: "dead-letters" }).keyed("halls/:hall", Hall);
+const hallsOf = (version: number) =>
+  app({ version, defaults: newestDefaults, missingMethods: "dead-letters" }).keyed("halls/:hall", Hall);
 const fairOf = (version: number) => hallsOf(version).keyed("halls/:hall/booths/:id", Booth).outside(effects);
 const halls = ["halls.--east", "halls.--west"];
 const booths = halls.flatMap((hall) => ["1", "2", "3", "4", "5", "a.-40b"].map((id) => `${hall}.--booths.--${id}`));

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { programMetrics } from "#maceken/observe/state/program-metrics.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { programExports } from "../lib/program-version.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
@@ -29,7 +30,7 @@ const base = `const { app, direct, effect, list, Service, volatile } = require("
     lift() { this.report(); }
     report() { exports.seen.push(this.look()); }
   }
-  exports.default = app({ version: 1, defaults: "0.7", parts: false }).keyed("crates/:id", Crate)
+  exports.default = app({ version: 1, defaults: "${newestDefaults}", parts: false }).keyed("crates/:id", Crate)
     .outside({ weigh: effect(async () => null) }).metrics({ items: (all) => all["crates.--3"].count });`;
 
 type Edit = readonly [string, string];
@@ -127,7 +128,7 @@ test("a function that throws costs only the messages of its key, and is tried ag
 });
 
 for (const [name, edit] of Object.entries<Edit>({
-  "older defaults": ['"0.7"', '"0.6"'],
+  "older defaults": [`"${newestDefaults}"`, '"0.6"'],
   "keys that never sleep": [':id", Crate', ':id", Crate, { sleep: false }'],
   "computed fields inside a key": ["/* members */", "label = new Label();"],
 }))

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { app, type Messages, Service, startNode } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { Folder } from "../lib/harness.ts";
 import { until } from "../lib/until.ts";
 
@@ -34,7 +35,7 @@ class Pin extends Service {
   }
 }
 
-const office = app({ version: 1 })
+const office = app({ version: 1, defaults: newestDefaults })
   .service("board", () => new Board())
   .keyed("pins/:id", Pin);
 const folder = new Folder();

@@ -1,6 +1,7 @@
 /** Keys whose loops count for ever, while their effects fail at random. Each notes any value that is missing, doubled or out of order. */
 import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, type EffectContext, type Messages, Service } from "maceken";
+import { newestDefaults } from "../lib/defaults.ts";
 
 const effects = {
   count: effect(
@@ -43,6 +44,6 @@ class Loop extends Service<typeof effects> {
   }
 }
 
-export default app({ version: 1 })
+export default app({ version: 1, defaults: newestDefaults })
   .keyed(() => new Loop())
   .outside(effects);

@@ -3,12 +3,12 @@
  * count in real processes, which are killed or taken over at random instants: with a directory, in parts, and with the log in PostgreSQL.
  */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { EffectReport } from "#maceken/observe/state/effects.js";
 import { call, Folder, type Started } from "../lib/harness.ts";
 import { freePort } from "../lib/free-ports.ts";
+import { moduleText } from "../lib/module-text.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { Random } from "../lib/random.ts";
 import { seed } from "../lib/seed.ts";
@@ -17,7 +17,7 @@ import type { Counted } from "./counting-app.ts";
 
 const rounds = 6 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const loops = Array.from({ length: 12 }, (_, at) => at);
-const program = readFileSync(new URL("counting-app.ts", import.meta.url), "utf8");
+const program = moduleText(new URL("counting-app.ts", import.meta.url));
 
 /** The node `a` of the counting app, whose loops have begun. */
 async function countingNode(options: readonly string[]) {

@@ -5,6 +5,7 @@ import { app, effect, type EffectContext, type Messages, Rejection, Service } fr
 import { check } from "maceken/check";
 import { always, call, eventually, simulate, sometimes, world, type WorldOptions, type WorldView } from "maceken/sim";
 import { startSystem } from "maceken/testing";
+import { newestDefaults } from "../lib/defaults.ts";
 
 const effects = {
   think: effect(async function* (): AsyncGenerator<string> {}),
@@ -32,7 +33,7 @@ class Chat extends Service<typeof effects> {
 }
 
 const nodes = {
-  a: app({ version: 1 })
+  a: app({ version: 1, defaults: newestDefaults })
     .service("chat", () => new Chat())
     .outside(effects),
 };

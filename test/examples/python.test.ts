@@ -13,7 +13,7 @@ import { isDeepStrictEqual } from "node:util";
 import { typedArrayNumber, viewLength } from "#maceken/codec/built-in.js";
 import { refAddress } from "#maceken/codec/ref-value.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
-import { call, Folder, Started, withoutSlowTurns } from "../lib/harness.ts";
+import { call, Folder, type Started, withoutSlowTurns } from "../lib/harness.ts";
 import { eventually } from "../lib/installation.ts";
 import "../fixtures/everything-app.ts";
 import { releases, unpackData } from "../fixtures/releases.ts";

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { canRetry } from "#maceken/turn/work/letter-view.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { codeOf, type TestNode, TestWorld } from "../lib/test-world.ts";
 import { type Modules, programVersion } from "../lib/program-version.ts";
 
@@ -20,7 +21,7 @@ const program = (order: string, more = ""): string => `
     ${more}
     async order(item, price, who) {${order}}
   }
-  exports.default = app({ version: 1 }).service("shop", () => new Shop());`;
+  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).service("shop", () => new Shop());`;
 
 const workflow = `
   const { fee, parts } = await this.reserve(item);
@@ -463,7 +464,7 @@ describe("when the text of a function changes", () => {
 
   it("a caller goes on although what it called cannot, and gets the error", () => {
     const outer = (body: string, inner: string, options = "{ version: 1 }"): string =>
-      program(body, `async inner(item) { ${inner} }`).replace("{ version: 1 }", options);
+      program(body, `async inner(item) { ${inner} }`).replace("version: 1", `...${options}`);
     const caller = 'try { return await this.inner(item); } catch (error) { return "old"; }';
     const changed = 'try { return await this.inner(item); } catch (error) { return "new " + error.code; }';
     const { answer } = answerOver(

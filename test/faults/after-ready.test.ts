@@ -12,7 +12,7 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { callControl } from "#maceken/node/operators/control-socket.js";
-import { call, Folder, Started } from "../lib/harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 import { Processes, startProgram } from "../lib/processes.ts";
 
 const main = fileURLToPath(new URL("../../dist/bundle/main.js", import.meta.url));

@@ -6,6 +6,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, ref, Service, type Deferred, type Messages, type Outcome, type Ref } from "#maceken/index.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import type { DiskCopy } from "../lib/kernel-world/simulated-node.ts";
 import { frameType, type Hello } from "#maceken/protocol/frame.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
@@ -54,7 +55,7 @@ class Desk extends Service {
   }
 }
 const desk = (node: string): Ref<Desk> => ref<Desk>(`${node}/desk` as "b/desk");
-const deskApp = () => app({ version: 1 }).service("desk", () => new Desk());
+const deskApp = () => app({ version: 1, defaults: newestDefaults }).service("desk", () => new Desk());
 
 interface Pair {
   readonly test: TestWorld;

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { Supervised } from "../lib/supervised.ts";
 
 const shop = `import { appOf, FaultyCounter } from "./services.ts";
@@ -104,7 +105,7 @@ export default app({ version: 1, defaults: process.env.DEFAULTS }).service("shop
 `;
 
 for (const [method, DEFAULTS, MACEKEN_FATAL_ASSERTIONS] of [
-  ["trip", "0.7", "0"],
+  ["trip", newestDefaults, "0"],
   ["tripLater", "0.6", "1"],
 ] as const)
   test(`F17: an input that trips an assertion ends the process until it is parked: ${method}`, async () => {

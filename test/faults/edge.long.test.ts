@@ -13,7 +13,7 @@ import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
-import { call, Folder, Started } from "../lib/harness.ts";
+import { call, Folder, type Started } from "../lib/harness.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { post } from "../lib/post.ts";
 import { Processes } from "../lib/processes.ts";

@@ -8,9 +8,10 @@ import { test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { exitCode } from "#maceken/cli/command/exit-codes.js";
 import { turnTooLongExitCode } from "#maceken/node/watching/watchdog.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { call, Folder, withoutSlowTurns, type Ended, type Started, runArgs } from "../lib/harness.ts";
 
-const app = (
+const shopText = (
   version: number,
   bornMs: number,
   restartedMs: number,
@@ -36,13 +37,13 @@ export class Shop extends Service {
   suspended() { console.error("suspended"); process.kill(process.pid, "SIGSTOP"); busy(300); return ++this.count; }
   guarded() {}
 }
-export default app({ version: ${version} }).service("shop", () => new Shop());
+export default app({ version: ${version}, defaults: "${newestDefaults}" }).service("shop", () => new Shop());
 `;
 const run = (...more: string[]): string[] => runArgs("shop.ts", "shop", "data", ...more);
 
 function folderWith(bornMs = 0): Folder {
   const folder = new Folder();
-  folder.write("shop.ts", app(1, bornMs, 0));
+  folder.write("shop.ts", shopText(1, bornMs, 0));
   return folder;
 }
 
@@ -190,7 +191,7 @@ test("F18: birth, restart and upgrade may be longer than a turn", async () => {
     [1, 900],
     [2, 900],
   ] as const) {
-    folder.write("shop.ts", app(version, 900, ms));
+    folder.write("shop.ts", shopText(version, 900, ms));
     const node = folder.start(run("--max-turn-ms", "300"));
     assert.equal((await ask(await urlOf(node), "/shop/add")).status, 200);
     assert.equal((await soon("SIGTERM", node.kill("SIGTERM"))).code, 0);

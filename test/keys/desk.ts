@@ -1,6 +1,7 @@
 /** A small help desk for the tests of kinds, lists and erasing: organisations with tickets, and a named service for reports. */
 import { app, type Bounds, type Deferred, effect, list, type Messages, ref, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { newestDefaults } from "../lib/defaults.ts";
 
 export const effects = { mail: effect(async (_, text: string) => text) };
 
@@ -173,7 +174,7 @@ export class Reports extends Service {
 }
 
 export const deskApp = (version = 1) =>
-  app({ version })
+  app({ version, defaults: newestDefaults })
     .service("reports", () => new Reports())
     .keyed("orgs/:org", Org)
     .keyed("orgs/:org/tickets/:id", Ticket)

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, list, type Messages, ref, Service } from "#maceken/index.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 type CardOrder = [string | number, ...(string | number)[]];
@@ -33,7 +34,9 @@ class Card extends Service {
 }
 
 const start = () =>
-  new KernelOnFiles(app({ version: 1, parts: false }).keyed("cards/:id", Card), { sleepsNow: () => true });
+  new KernelOnFiles(app({ version: 1, defaults: newestDefaults, parts: false }).keyed("cards/:id", Card), {
+    sleepsNow: () => true,
+  });
 
 test("the limit of an order counts what the program has written, and not its encoding", () => {
   const node = start();

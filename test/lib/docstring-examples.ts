@@ -8,9 +8,11 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Entry } from "../../scripts/reference/public-names.ts";
+import { newestDefaults } from "./defaults.ts";
 import { servicesModule } from "./harness.ts";
 import { repository } from "./consumer-project.ts";
 import { documents, modules, readDocument } from "./markdown.ts";
+import { moduleText } from "./module-text.ts";
 
 export interface Example {
   /** `src/service/app.ts`. */
@@ -22,7 +24,7 @@ export interface Example {
 
 /** The file that they share. */
 export const surroundings = "example-surroundings.ts";
-const around = readFileSync(join(repository, "test/lib", surroundings), "utf8");
+const around = moduleText(join(repository, "test/lib", surroundings));
 
 /** The text below each `@example` of the files that declare public names. */
 export function docstringExamples(entries: readonly Entry[]): Example[] {
@@ -131,7 +133,7 @@ function inHandler(body: string): string {
 ${body}
   }
 }
-export const example = app({ version: 1 }).keyed(() => new Example());
+export const example = app({ version: 1, defaults: "${newestDefaults}" }).keyed(() => new Example());
 export const passes = "1 d";`;
 }
 
@@ -154,7 +156,9 @@ function callerOf(body: string, name: string): string {
   const [, type] = /constructor\(\w+: (\w+)/.exec(body) ?? [];
   const layer = type?.replace(/^./, (letter) => letter.toLowerCase());
   const make = layer === undefined ? `() => new ${name}()` : `({ ${layer} }) => new ${name}(${layer})`;
-  const plainApp = /^const effects = /m.test(body) ? "app({ version: 1 }).outside(effects)" : "app({ version: 1 })";
+  const plainApp = /^const effects = /m.test(body)
+    ? `app({ version: 1, defaults: "${newestDefaults}" }).outside(effects)`
+    : `app({ version: 1, defaults: "${newestDefaults}" })`;
   return `class Example extends Service {
   static readonly messages: Messages<Example> = { handler: true, finish: true };
   readonly made: ${name};

@@ -2,12 +2,14 @@
  * A folder with an app in it and the command line run on it as its own process, as users do. The folder finds the package
  * through a link in its node_modules.
  */
-import { mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { fileURLToPath } from "node:url";
+import { newestDefaults, noDefaults } from "./defaults.ts";
+import { moduleText, moduleTextWith } from "./module-text.ts";
 import { postAndRead, type HttpAnswer } from "./post.ts";
 import { Processes } from "./processes.ts";
 import { type Ended, Started } from "./started.ts";
@@ -39,10 +41,10 @@ const asking = [
 ];
 
 /** test/lib/services.ts as a module of a program, which imports it as "./services.ts". */
-export const servicesModule = readFileSync(new URL("./services.ts", import.meta.url), "utf8").replace(
-  "#maceken/index.js",
-  "maceken",
-);
+export const servicesModule = moduleText(new URL("./services.ts", import.meta.url));
+
+/** The same without `defaults`, so that every release runs it. */
+export const olderServicesModule = moduleTextWith(new URL("./services.ts", import.meta.url), noDefaults);
 
 export const bankApp = `import { app, Rejection, Service, type Messages } from "maceken";
 export class Bank extends Service {
@@ -65,7 +67,7 @@ export class Bank extends Service {
   poison() { this.turn.send(this.swallow, "it"); }
   private swallow(what: string) { if (!this.healthy) throw new Error(\`cannot swallow \${what}\`); }
 }
-export default app({ version: 1 }).service("bank", () => new Bank());
+export default app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new Bank());
 `;
 
 export class Folder {

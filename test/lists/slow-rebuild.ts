@@ -6,6 +6,7 @@ import { ListPass } from "#maceken/keys/pass/list-pass.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
 import { limitBatches } from "../lib/batch-size.ts";
+import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles, type RequestOptions } from "../lib/kernel-on-files.ts";
 
 export interface Fields {
@@ -212,7 +213,7 @@ class Table extends Service {
 
 export function cardsApp(edition: Edition) {
   Card.lists = editions[edition] as typeof editions.plain;
-  return app({ version: outside.version })
+  return app({ version: outside.version, defaults: newestDefaults })
     .service("table", () => new Table())
     .keyed("decks/:deck", Deck)
     .keyed("decks/:deck/cards/:id", Card);

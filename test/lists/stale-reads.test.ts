@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { programVersion } from "../lib/program-version.ts";
 import { SlowNode } from "./slow-rebuild.ts";
 
@@ -55,7 +56,7 @@ function shop({ column = "", order = "id", name = "all", staleReads = true } = {
       asksClerk() { return direct(Clerk, this.name, "c").seen(); }
       decide(method, after) { return direct(Org, this.name)[method](after); }
     }
-    exports.default = app({ version: 1, defaults: "0.8" })
+    exports.default = app({ version: 1, defaults: "${newestDefaults}" })
       .keyed("orgs/:org", Org).keyed("orgs/:org/items/:id", Item).keyed("orgs/:org/clerks/:id", Clerk);`);
 }
 

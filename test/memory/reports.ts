@@ -1,5 +1,6 @@
 /** A program with large answers. Run by bursts.long.test.ts. */
 import { app, type Messages, Service } from "maceken";
+import { newestDefaults } from "../lib/defaults.ts";
 
 const text = (bytes: number): string => Buffer.alloc(bytes, "report ").toString();
 
@@ -44,6 +45,6 @@ class Reports extends Service {
   }
 }
 
-export default app({ version: 1 })
+export default app({ version: 1, defaults: newestDefaults })
   .service("reports", () => new Reports())
   .keyed(() => new Reports());

@@ -19,6 +19,7 @@ import {
   type Messages,
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { listening } from "../lib/listening.ts";
 import { anyPort, started } from "../lib/started-node.ts";
@@ -40,7 +41,7 @@ class Orders extends Service {
   }
 }
 
-const shop = app({ version: 1 })
+const shop = app({ version: 1, defaults: newestDefaults })
   .service("orders", () => new Orders())
   .http({ status: ({ message }) => (message === "later" ? 503 : 409) });
 const { node, data } = await started(shop, { name: "shop", http: anyPort });
@@ -122,7 +123,7 @@ test("a mistake in the server's own call has no status, and shows nothing", asyn
 });
 
 test("what a route passes on from its caller is the caller's mistake: a login, or a key", async () => {
-  const carts = app({ version: 1 })
+  const carts = app({ version: 1, defaults: newestDefaults })
     .keyed(() => new Orders())
     .http({ authenticate: () => undefined });
   const { node: keyed } = await started(carts, { name: "carts", http: anyPort });

@@ -6,7 +6,8 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { servicesModule } from "../lib/harness.ts";
+import { newestDefaults } from "../lib/defaults.ts";
+import { olderServicesModule } from "../lib/harness.ts";
 import { Installation } from "../lib/installation.ts";
 import { releases } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
@@ -18,9 +19,9 @@ const root = scratchDirectory("history");
 function withShop(installation: Installation, version = 1): Installation {
   const shop = `import { app } from "maceken";
 import { Store } from "./services.ts";
-export default app({ version: ${version} }).service("customers", () => new Store());`;
+export default app({ version: ${version}, defaults: "${newestDefaults}" }).service("customers", () => new Store());`;
   const keyed = shop.replace('service("customers", ', "keyed(");
-  writeFiles(installation.directory, { "services.ts": servicesModule, "shop.ts": shop, "keyed.ts": keyed });
+  writeFiles(installation.directory, { "services.ts": olderServicesModule, "shop.ts": shop, "keyed.ts": keyed });
   return installation;
 }
 

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { app, client, Rejection, Service, startNode, type Messages } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { listening } from "../lib/listening.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 
@@ -62,7 +63,7 @@ class Orders extends Service<{}, User> {
 }
 
 const notes: string[] = [];
-const shop = app({ version: 1 })
+const shop = app({ version: 1, defaults: newestDefaults })
   .service("orders", () => new Orders())
   .http({
     basePath: "/api",

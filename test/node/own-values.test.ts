@@ -15,6 +15,7 @@ import {
   type Outcome,
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
 
@@ -141,7 +142,7 @@ class Shop extends Service<typeof effects> {
   }
 }
 
-const shopApp = app({ version: 1 })
+const shopApp = app({ version: 1, defaults: newestDefaults })
   .service("shop", () => new Shop())
   .outside(effects);
 

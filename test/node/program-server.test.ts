@@ -34,6 +34,7 @@ import {
 import { quietPeriod } from "#maceken/node/handover/program-work.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { openIdentity } from "#maceken/transport/identity-node.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { appOf, Counter } from "../lib/services.ts";
@@ -233,7 +234,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
     const { keyPem: key, certificatePem: cert } = await openIdentity(mkdtempSync(join(root, "key-")), undefined);
     const makeAgent = (keepAlive = true): Agent => new https.Agent({ keepAlive, rejectUnauthorized: false });
     const server = https.createServer({ key, cert, keepAliveTimeout: 600_000 });
-    const old = await start(1, { server, defaults: "0.7" });
+    const old = await start(1, { server, defaults: newestDefaults });
     old.server.on("upgrade", (_, socket) =>
       socket.write("HTTP/1.1 101 OK\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n"),
     );
@@ -359,7 +360,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
   it("passes on the calls that come after the last connection has closed", async (t) => {
     const start = programs(t);
     for (const [round, options] of (
-      [{ defaults: "0.7" }, { onMoved() {} }, { takeOverGraceMs: "1 min" }] as const
+      [{ defaults: newestDefaults }, { onMoved() {} }, { takeOverGraceMs: "1 min" }] as const
     ).entries()) {
       const old = await start(1, options);
       const counter = old.node.client("counter");
@@ -415,7 +416,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
   it("replaces the server's own `keepAliveTimeout` only from the defaults 0.7 on, and otherwise says so", async (t) => {
     const start = programs(t);
     const results = [];
-    for (const defaults of [undefined, "0.6", "0.7"] as const) {
+    for (const defaults of [undefined, "0.6", newestDefaults] as const) {
       const server = createServer({ keepAliveTimeout: 72_000 });
       const { node, notes } = await start(1, { server, defaults, httpKeepAliveMs: 600_000 });
       results.push([server.keepAliveTimeout, /keeps its own `keepAliveTimeout`/.test(notes.join())]);
@@ -458,7 +459,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
   it("fails no request to a key of another part, while each part is taken over", async (t) => {
     const start = programs(t);
     const startPart = (index: number): Promise<Program> =>
-      start(1, { app: app({ version: 1 }).keyed(() => new Counter()), part: `${index}/2` });
+      start(1, { app: app({ version: 1, defaults: newestDefaults }).keyed(() => new Counter()), part: `${index}/2` });
     const old = [await startPart(0), await startPart(1)];
     const { port } = old[1 - partOf("counter", 2)]!;
     const finish = load(t, port);
@@ -516,7 +517,7 @@ describe("The option `server`", () => {
     const start = programs(t);
     const bound = createServer();
     await listening(t, bound);
-    const strict = app({ version: 1, defaults: "0.7" }).service("counter", () => new ReadCounter());
+    const strict = app({ version: 1, defaults: newestDefaults }).service("counter", () => new ReadCounter());
     const wrong: unknown[] = [
       () => {},
       { fetch() {} },
@@ -589,7 +590,8 @@ describe("The option `server`", () => {
       server,
       followEdits: true,
     };
-    const edit = () => sharedNode({ ...usual, app: app({ version: 1 }).keyed(() => new Counter()) });
+    const edit = () =>
+      sharedNode({ ...usual, app: app({ version: 1, defaults: newestDefaults }).keyed(() => new Counter()) });
     const node = edit();
     t.after(node.stop);
     server.on("request", node.middleware);

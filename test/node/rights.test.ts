@@ -9,6 +9,7 @@ import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { app, Service, type AskedMessage, type Messages } from "#maceken/index.js";
 import { missingArgumentNote } from "#maceken/node/http/authenticate-arguments.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { listening } from "../lib/listening.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { Raw } from "./http-harness.ts";
@@ -46,10 +47,10 @@ class Cart extends Service<{}, Seen> {
 }
 
 const authenticate = ({ url }: { url: string }, asked: AskedMessage): Seen => ({ id: "ann", url, asked });
-const shop = app({ version: 1 })
+const shop = app({ version: 1, defaults: newestDefaults })
   .service("orders", () => new Orders())
   .http({ authenticate, basePath: "/api" });
-const carts = app({ version: 1 })
+const carts = app({ version: 1, defaults: newestDefaults })
   .keyed((customer) => new Cart(customer))
   .http({ authenticate });
 
@@ -207,8 +208,8 @@ test("with a service for each key, `authenticate` learns the key and the service
 });
 
 test("the node warns at its start of an `authenticate` that reads a second argument, but gets none", async () => {
-  const withKeys = app({ version: 1 }).keyed("carts/:customer", Cart);
-  const withoutKeys = app({ version: 1 }).service("orders", () => new Orders());
+  const withKeys = app({ version: 1, defaults: newestDefaults }).keyed("carts/:customer", Cart);
+  const withoutKeys = app({ version: 1, defaults: newestDefaults }).service("orders", () => new Orders());
   const missing = [
     "(request, { params } = {}) => params",
     "async ({ headers } /* ) */, ...rest) => rest",
@@ -240,7 +241,7 @@ test("the node warns at its start of an `authenticate` that reads a second argum
 
 test("an `authenticate` of an earlier version whose second parameter has a default gets that", async () => {
   const authenticate = ({ url }: { url: string }, trusted: unknown = "as before") => ({ id: "ann", url, trusted });
-  const old = app({ version: 1 })
+  const old = app({ version: 1, defaults: newestDefaults })
     .service("orders", () => new Orders())
     .http({ authenticate } as never);
   const { node: other } = await started(old, { name: "old" });

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
 import { attentionOf } from "#maceken/node/operators/attention.js";
 import { FailingHandlers } from "#maceken/node/watching/turn-stopwatch.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 
 const effects = { listen: effect(async () => null) };
@@ -33,7 +34,7 @@ class Order extends Service<typeof effects> {
 
 for (const sleeps of [false, true])
   test(`jobs of ${sleeps ? "sleeping" : "awake"} keys that have long waited for an answer share one notice`, async () => {
-    const clinic = app({ version: 1, defaults: "0.8" }).service("lab", () => new Lab());
+    const clinic = app({ version: 1, defaults: newestDefaults }).service("lab", () => new Lab());
     const withOrders = clinic.keyed("orders/:id", Order, { history: "1 d" }).outside(effects);
     const node = new KernelOnFiles(withOrders, { sleepsNow: () => sleeps });
     for (const [id, how] of ["call", "call", "effect", "sleep"].entries()) node.call(`orders.--${id}.place`, [how]);

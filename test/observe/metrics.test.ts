@@ -12,6 +12,7 @@ import { metricsOf, metricsText } from "#maceken/observe/state/metrics.js";
 import { programMetrics } from "#maceken/observe/state/program-metrics.js";
 import type { MetricCounts } from "#maceken/service/metric-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { Counter, Store } from "../lib/services.ts";
 
 const sample = /^(?:maceken|process)_[a-z_]+(\{[a-z]+="(?:[^"\\\n]|\\.)*"\})? -?[0-9.e+]+$/;
@@ -79,7 +80,7 @@ test("times are histograms by handler and effect, and further handlers are count
 });
 
 test("the program's own metrics are read from the state; one that throws is left out and noted", () => {
-  const definition = app({ version: 1 })
+  const definition = app({ version: 1, defaults: newestDefaults })
     .service("shop", () => new Store())
     .metrics({
       shop_orders: ({ shop }) => shop.values.size,
@@ -104,11 +105,13 @@ test("the program's own metrics are read from the state; one that throws is left
     "the metric shop_text cannot be read: it returned no number",
   ]);
   for (const name of ["maceken_x", "a-b", ""])
-    assert.throws(() => app({ version: 1 }).metrics({ [name]: () => 1 }), { code: "MK_APP_INVALID" });
+    assert.throws(() => app({ version: 1, defaults: newestDefaults }).metrics({ [name]: () => 1 }), {
+      code: "MK_APP_INVALID",
+    });
 });
 
 test("metrics of keyed services find a service by its key, and list keys", () => {
-  const definition = app({ version: 1 })
+  const definition = app({ version: 1, defaults: newestDefaults })
     .keyed(() => new Counter())
     .metrics({
       ann: (carts) => carts["ann@example.org"]!.count,
@@ -127,7 +130,7 @@ test("metrics of keyed services find a service by its key, and list keys", () =>
 
 test("an optional second parameter is the metric's own, unless it is used as the counts", () => {
   const allKeys = (counts: MetricCounts | undefined): number => counts?.keys() ?? 0;
-  const definition = app({ version: 1 })
+  const definition = app({ version: 1, defaults: newestDefaults })
     .service("counter", () => new Counter())
     .metrics({
       text: (_: object, state?: string) => (state === undefined ? 1 : 0),
@@ -145,7 +148,7 @@ test("an optional second parameter is the metric's own, unless it is used as the
     [1, 2, 3, 4, 5, 5],
   );
   // @ts-expect-error: a required second parameter always gets the counts.
-  app({ version: 1 }).metrics({ wrong: (_: object, state: string) => state.length });
+  app({ version: 1, defaults: newestDefaults }).metrics({ wrong: (_: object, state: string) => state.length });
 });
 
 test("names are escaped, and ten thousand peers are a bounded page", () => {

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
 import type { DefaultsVersion } from "#maceken/service/defaults.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { org, range } from "./tenants.ts";
 
@@ -144,7 +145,7 @@ function inOutage(defaults: DefaultsVersion) {
   return { pass, start: (method: string, ...args: unknown[]) => node.call("starter.start", [method, ...args]) };
 }
 
-for (const defaults of ["0.6", "0.7", "0.8"] as const) {
+for (const defaults of ["0.6", "0.7", newestDefaults] as const) {
   for (const heartbeat of ["ping", "echo", "pingPeer"])
     test(`a timer that sends ${heartbeat} stops no timer of its tenant (${defaults})`, () => {
       const { start, pass } = inOutage(defaults);
@@ -179,14 +180,14 @@ test('before "0.7", even a timer whose messages come back as mails goes on', () 
 
 for (const detour of ["none", "effect", "sleep", "member"] as const)
   test(`a timer is paused if its messages come back as mails, with the detour ${detour}`, () => {
-    const { start, pass } = inOutage("0.7");
+    const { start, pass } = inOutage(newestDefaults);
     start("repeat", "page", 500, detour);
     pass(10);
     assert.ok(counts.beats >= 1 && counts.beats <= 2, `it has fired ${counts.beats} times`);
   });
 
 test("a timer sends no more messages to another node than its tenant could take back", () => {
-  const { start, pass } = inOutage("0.7");
+  const { start, pass } = inOutage(newestDefaults);
   start("repeat", "pageToPeer", 50);
   pass(10);
   assert.ok(counts.beats >= 8 && counts.beats <= 11, `it has sent ${20 * counts.beats} messages in 10 s`);

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
 import type { DefaultsVersion } from "#maceken/service/defaults.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { org, range } from "./tenants.ts";
 
@@ -107,7 +108,7 @@ class Tenant extends Mailbox {
 }
 
 /** Without `sleep`, the mails stay in memory, as they do while a try hangs and keeps their key awake. */
-const shop = (sleep: boolean, defaults: DefaultsVersion = "0.7") =>
+const shop = (sleep: boolean, defaults: DefaultsVersion = newestDefaults) =>
   app({ version: 1, defaults })
     .service("front", () => new Hub())
     .service("back", () => new Hub())
@@ -115,7 +116,7 @@ const shop = (sleep: boolean, defaults: DefaultsVersion = "0.7") =>
     .keyed("orgs/:org/members/:id", Member, { sleep })
     .outside(effects);
 
-function inOutage(chosen: Route, defaults: DefaultsVersion = "0.7"): KernelOnFiles {
+function inOutage(chosen: Route, defaults: DefaultsVersion = newestDefaults): KernelOnFiles {
   route = chosen;
   mailed = [];
   const node = new KernelOnFiles(shop(false, defaults), {
@@ -161,11 +162,16 @@ const routes: [title: string, route: Route, producers: string[], versions?: Defa
   ["a service that awaits each mail", { ...one, isAwaited: true }, ["loop"]],
   ["a service that passes the login on", onward, ["timers", "effectLoop"]],
   ["a service that passes the login on, to a member", { ...onward, isToMember: true }, ["loop", "selfMessages"]],
-  ["a service that passes the login on", onward, ["loop", "twoLoops", "selfMessages"], ["0.7"]],
-  ["a service that passes the login on, and awaits each mail", { ...onward, isAwaited: true }, ["loop"], ["0.7"]],
+  ["a service that passes the login on", onward, ["loop", "twoLoops", "selfMessages"], [newestDefaults]],
+  [
+    "a service that passes the login on, and awaits each mail",
+    { ...onward, isAwaited: true },
+    ["loop"],
+    [newestDefaults],
+  ],
 ];
 
-for (const [title, chosen, producers, versions = ["0.6", "0.7"] as const] of routes)
+for (const [title, chosen, producers, versions = ["0.6", newestDefaults] as const] of routes)
   for (const defaults of versions)
     for (const producer of producers.filter((each) => each !== "timers" || defaults !== "0.6"))
       test(`logins do not drive the producer ${producer} through ${title} (${defaults})`, () => {

@@ -9,6 +9,7 @@ import { TokenBucketQueue } from "#maceken/node/live/token-bucket-queue.js";
 import type { DefaultsVersion } from "#maceken/service/defaults.js";
 import { LiveRead } from "#maceken/turn/state/live-reads.js";
 import { events, hears, run } from "../browser/live-harness.ts";
+import { newestDefaults } from "../lib/defaults.ts";
 import { until } from "../lib/until.ts";
 import { KernelOnFiles, shown } from "../lib/kernel-on-files.ts";
 import { org, range, seat } from "./tenants.ts";
@@ -54,14 +55,18 @@ function enqueue(node: KernelOnFiles, service: string, label: string, mustRead?:
 }
 
 for (const [title, make, expected] of [
-  ['with "0.7", owners take turns', () => scanned("0.7"), "a1 b1 live named a2 b2 a3"],
+  ["owners take turns", () => scanned(newestDefaults), "a1 b1 live named a2 b2 a3"],
   [
     "an owner with `wasUnnamed` keeps one order with its keys",
-    () => scanned("0.7", true, true),
+    () => scanned(newestDefaults, true, true),
     "a1 b1 live named a2 b2 a3",
   ],
   ['with "0.6", only a live query overtakes requests', () => scanned("0.6"), "a1 live a2 a3 b1 b2 named"],
-  ["without `fair`, only a live query overtakes requests", () => scanned("0.7", false), "a1 live a2 a3 b1 b2 named"],
+  [
+    "without `fair`, only a live query overtakes requests",
+    () => scanned(newestDefaults, false),
+    "a1 live a2 a3 b1 b2 named",
+  ],
 ] as const)
   test(title, () => {
     const node = new KernelOnFiles(make(), { audit: "off" });
@@ -76,7 +81,7 @@ for (const [title, make, expected] of [
   });
 
 test("the limit of waiting requests refuses only the owner that has filled it, and a repetition runs once", () => {
-  const node = new KernelOnFiles(scanned("0.7"), {
+  const node = new KernelOnFiles(scanned(newestDefaults), {
     audit: "off",
     limits: { maxWaitingRequests: 200, turnsPerStep: 1 },
   });
@@ -93,7 +98,7 @@ test("the limit of waiting requests refuses only the owner that has filled it, a
 });
 
 test("the answer to a small tenant leaves before the next scan begins", async () => {
-  const { node } = await run(scanned("0.7"));
+  const { node } = await run(scanned(newestDefaults));
   const orgs = node.client("orgs");
   const scans = range(8).map(() => orgs("big").scan("big", 15));
   await scans[1];

@@ -8,6 +8,7 @@ import { app, effect, type Messages, ref, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { DefaultsVersion } from "#maceken/service/defaults.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import fc from "../lib/fast-check.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { KernelOnFiles, shown } from "../lib/kernel-on-files.ts";
@@ -77,7 +78,7 @@ class Member extends Actor {
 }
 
 const actors = (fair: boolean, setting: { defaults?: DefaultsVersion } = {}) =>
-  app({ version: 1, fair, ...setting })
+  app({ version: 1, defaults: newestDefaults, fair, ...setting })
     .service("audit", () => new Actor("audit"))
     .service("gateway", () => new Actor("gateway"))
     .keyed("orgs/:org", Tenant)
@@ -171,8 +172,8 @@ test("a loop through a shared service is slowed down, and stops in a shortage", 
 });
 
 for (const path of [["gateway"], ["gateway", "audit"]])
-  test(`a call through ${path.join(" and ")} overtakes the messages to the heavy owner only with "0.7"`, () => {
-    const counts = (["0.6", "0.7"] as const).map((defaults) => {
+  test(`a call through ${path.join(" and ")} overtakes the messages to the heavy owner only from "0.7" on`, () => {
+    const counts = (["0.6", newestDefaults] as const).map((defaults) => {
       const node = withHeavyOwner(true, false, { defaults });
       node.call("gateway.send", [toBig("mail")]);
       assert.equal(node.call(`${small}.ask`, [path]), "done");
@@ -189,7 +190,7 @@ test("large messages that wait for the heavy owner do not make their sender heav
   assert.equal(node.call("gateway.ask", [[]]), "done");
 });
 
-for (const defaults of ["0.6", "0.7"] as const)
+for (const defaults of ["0.6", newestDefaults] as const)
   test(`messages between light owners never wait, and all keep the order of "${defaults}"`, () => {
     const name = fc.constantFrom(big, seat("big", 1), small, "audit", "gateway");
     const requests = fc.array(fc.tuple(name, fc.array(name, { maxLength: 15, size: "max" }), fc.boolean()), {
@@ -215,7 +216,7 @@ for (const defaults of ["0.6", "0.7"] as const)
         const last = new Map<string, number>();
         for (const { to, text } of seen) {
           const [from, number] = text.split(" ");
-          const mayBePassed = defaults === "0.7" && to.startsWith("big");
+          const mayBePassed = defaults === newestDefaults && to.startsWith("big");
           for (const group of [mayBePassed ? `from ${from} to big` : `from ${from}`, `to ${to}`]) {
             assert.ok(Number(number) > (last.get(group) ?? -1), `${number} came late ${group}`);
             last.set(group, Number(number));

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, ref, Service } from "#maceken/index.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { Org, org, range } from "./tenants.ts";
 
@@ -26,7 +27,9 @@ class Plan extends Service {
   }
 }
 
-const plans = app({ version: 1, failure: "hold" }).keyed("orgs/:org", Org).keyed("orgs/:org/plans/:id", Plan);
+const plans = app({ version: 1, defaults: newestDefaults, failure: "hold" })
+  .keyed("orgs/:org", Org)
+  .keyed("orgs/:org/plans/:id", Plan);
 const plan = (of: string, id: number): string => `${org(of)}.--plans.--${id}`;
 
 test("above the limit of dead letters, only the owner that has filled them gets no more", () => {

@@ -1,5 +1,6 @@
 /** The first version of hall.ts, for tests of upgrades. */
 import { app, Service, type Messages } from "maceken";
+import { newestDefaults } from "../lib/defaults.ts";
 
 export class Hall extends Service {
   static readonly messages: Messages<Hall> = { sell: true };
@@ -8,5 +9,5 @@ export class Hall extends Service {
     return --this.seats;
   }
 }
-export default app({ version: 1 }).service("hall", () => new Hall());
-export const halls = app({ version: 1 }).keyed(() => new Hall());
+export default app({ version: 1, defaults: newestDefaults }).service("hall", () => new Hall());
+export const halls = app({ version: 1, defaults: newestDefaults }).keyed(() => new Hall());

@@ -9,6 +9,7 @@ import { describe, test } from "node:test";
 import { app, partOf, ref, Service, type Messages } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
+import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { Store } from "../lib/services.ts";
 import { started } from "../lib/started-node.ts";
@@ -73,12 +74,12 @@ class Shop extends Service {
 }
 
 const cartsOf = (version: number) =>
-  app({ version })
+  app({ version, defaults: newestDefaults })
     .keyed(() => new Cart())
     .service("list", () => new Store())
     .outside(effects);
 const carts = cartsOf(1);
-const shop = app({ version: 1 }).service("shop", () => new Shop());
+const shop = app({ version: 1, defaults: newestDefaults }).service("shop", () => new Shop());
 
 /** With two parts as with four, `near` is in the first and `far` in the second. */
 const names = Array.from({ length: 50 }, (_, at) => `k${at}`);

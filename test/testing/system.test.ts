@@ -9,6 +9,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { app, effect, startNode, type MaceKenError } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
+import { newestDefaults } from "../lib/defaults.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { started } from "../lib/started-node.ts";
 import { halls, hallWith } from "./hall.ts";
@@ -21,7 +22,7 @@ const breaks = script(() => {
   throw new TypeError("the spring is broken");
 });
 const clocksThat = (failure: "answer" | "hold") =>
-  app({ version: 1, failure })
+  app({ version: 1, defaults: newestDefaults, failure })
     .service("clock", () => new Clock())
     .service("watch", () => new Scripted());
 const clocks = clocksThat("answer");

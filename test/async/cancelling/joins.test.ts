@@ -7,6 +7,7 @@ import { describe, it } from "node:test";
 import { app, type Deferred, effect, type MaceKenError, type Messages, Service } from "#maceken/index.js";
 import { suspendedCallReports } from "#maceken/observe/state/suspended.js";
 import { callsOfKey } from "#maceken/keys/sleep/sleeper-operations.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { seed } from "../../lib/seed.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import { compareCancelledPlan } from "./compare-plan.ts";
@@ -214,7 +215,7 @@ class Crew extends Service<typeof effects> {
   }
 }
 
-const shop = app({ version: 1 }).keyed("crews/:id", Crew, { sleep: true }).outside(effects);
+const shop = app({ version: 1, defaults: newestDefaults }).keyed("crews/:id", Crew, { sleep: true }).outside(effects);
 
 function started(job: string, kind?: Kind, message = "start") {
   const setting = { sleeps: false };

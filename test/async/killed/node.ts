@@ -4,6 +4,7 @@
  */
 import { app, Service, startNode, type Messages } from "maceken";
 import { nodeInternals } from "../../lib/bundled-internals.ts";
+import { newestDefaults } from "../../lib/defaults.ts";
 
 const effects = { label: ([n]: [n: number]) => `label ${n}` };
 
@@ -53,7 +54,7 @@ const { data, steps } = JSON.parse(process.argv[2]!) as {
   readonly steps: number;
 };
 const node = await startNode({
-  app: app({ version: 1 })
+  app: app({ version: 1, defaults: newestDefaults })
     .service("thirty", () => new Thirty())
     .outside(effects),
   name: "n",

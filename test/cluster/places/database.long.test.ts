@@ -16,7 +16,7 @@ import type { Note } from "#maceken/kernel/contract/kernel-effect.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { ownAddresses } from "#maceken/node/discovery/own-addresses.js";
 import { claimPartsInDatabase, partsInDatabase } from "#maceken/node/discovery/parts-table.js";
-import { call, Folder, servicesModule } from "../../lib/harness.ts";
+import { call, Folder, olderServicesModule } from "../../lib/harness.ts";
 import { Installation } from "../../lib/installation.ts";
 import { releasesSince } from "../../fixtures/releases.ts";
 import { freePorts } from "../../lib/free-ports.ts";
@@ -257,7 +257,7 @@ describe("places in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed
 
   test("a node of 0.2.0 in the same tables reaches one that seeks it", async (t) => {
     const { start, log } = await site(t);
-    writeFileSync(join(older.directory, "services.ts"), servicesModule);
+    writeFileSync(join(older.directory, "services.ts"), olderServicesModule);
     const text = 'import { appOf, Talker } from "./services.ts"; export default appOf({ talker: Talker });';
     writeFileSync(join(older.directory, "talker.ts"), text);
     older.env["TMPDIR"] = temporary;

@@ -4,12 +4,13 @@
  * other in every possible way, or send each other numbered messages.
  */
 import assert from "node:assert/strict";
-import { cpSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, rmSync } from "node:fs";
 import { test } from "node:test";
 import { partOf, ref, startNode } from "maceken";
 import { manifestName, unfinishedName } from "#maceken/log/disk/manifest.js";
 import { call } from "../../lib/harness.ts";
 import { freePorts } from "../../lib/free-ports.ts";
+import { moduleText } from "../../lib/module-text.ts";
 import { post } from "../../lib/post.ts";
 import { findPostgres, PostgresServer } from "../../lib/postgres.ts";
 import { appOf, script, Scripted } from "../../lib/services.ts";
@@ -158,7 +159,7 @@ test("all parts share an archive, and are restored from it to one time", async (
 
 test("`upgrade --dry-run` and `verify` give one result for all parts", async (t) => {
   const site = new Site(t);
-  const text = readFileSync(new URL("accounts.ts", import.meta.url), "utf8");
+  const text = moduleText(new URL("accounts.ts", import.meta.url));
   site.folder.write("accounts.ts", text);
   const running = site.folder.start(["run", "accounts.ts", "--name", "accounts", "--data", "whole", "--http", "0"]);
   const url = await running.url();

@@ -5,15 +5,17 @@
  */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
-import { cpSync, readFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { app, finalCall, type Messages, partOf, type Reply, startNode } from "maceken";
 import { manifestName, unfinishedName } from "#maceken/log/disk/manifest.js";
 import { readDirectory } from "#maceken/observe/log/read-directory.js";
+import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import { Installation } from "../../lib/installation.ts";
 import { releases } from "../../fixtures/releases.ts";
 import { freePorts } from "../../lib/free-ports.ts";
+import { moduleTextWith } from "../../lib/module-text.ts";
 import { findPostgres, PostgresServer } from "../../lib/postgres.ts";
 import { until } from "../../lib/until.ts";
 import type { accountsApp } from "./accounts.ts";
@@ -61,9 +63,13 @@ class KeyedDesk extends Desk {
   }
 }
 
-const keyedDesks = app({ version: 1 }).keyed(() => new KeyedDesk()) as unknown as ReturnType<typeof accountsApp>;
+const keyedDesks = app({ version: 1, defaults: newestDefaults }).keyed(() => new KeyedDesk()) as unknown as ReturnType<
+  typeof accountsApp
+>;
 
-const sleepingDesks = app({ version: 1 }).keyed(() => new KeyedDesk(), { sleep: true }) as unknown as typeof keyedDesks;
+const sleepingDesks = app({ version: 1, defaults: newestDefaults }).keyed(() => new KeyedDesk(), {
+  sleep: true,
+}) as unknown as typeof keyedDesks;
 
 type Look = ReturnType<Desk["look"]>;
 
@@ -227,7 +233,7 @@ for (const release of releases())
   test(`a peer of version ${release.version} sees only a delay`, async (t) => {
     const site = new Site(t);
     const old = new Installation(release, "0.1.0");
-    cpSync(new URL("desk.ts", import.meta.url), join(old.directory, "desk.ts"));
+    writeFileSync(join(old.directory, "desk.ts"), moduleTextWith(new URL("desk.ts", import.meta.url), noDefaults));
     const startPeer: StartPeer = async (listen, accounts) => {
       const node = await old.node("desk.ts", "peer", "peer", "--listen", listen, "--peer", `accounts=${accounts}`);
       return { call: async (method, ...args) => (await node.post(`desk/${method}`, args)).body, stop: node.kill };

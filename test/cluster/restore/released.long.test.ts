@@ -3,14 +3,16 @@
  * parts refuses to open one. Method: the real release leaves work of every kind pending; the newest build finishes it in one piece and in parts.
  */
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { noDefaults } from "../../lib/defaults.ts";
 import { Installation } from "../../lib/installation.ts";
 import { releases, releasesSince, unpackData } from "../../fixtures/releases.ts";
+import { moduleTextWith } from "../../lib/module-text.ts";
 import { entries, keys } from "./restoring.ts";
 
-const accounts = readFileSync(new URL("accounts.ts", import.meta.url), "utf8");
+const accounts = moduleTextWith(new URL("accounts.ts", import.meta.url), noDefaults);
 
 /** `begin` and `finish` as in restoring.ts. A number instead: kills the process at that note. */
 const drive = `import { setTimeout as delay } from "node:timers/promises";

@@ -1,10 +1,10 @@
 /** Customers of the bank over HTTP. They repeat each request with its idempotency key until it is answered, and know what must come of it. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { Agent, request } from "node:http";
 import { after } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { Folder, type Started } from "../../lib/harness.ts";
+import { moduleText } from "../../lib/module-text.ts";
 import { Random } from "../../lib/random.ts";
 import { seed } from "../../lib/seed.ts";
 import { patienceMs, until } from "../../lib/until.ts";
@@ -20,7 +20,7 @@ const askEvery = 20;
 export class BankFolder extends Folder {
   constructor() {
     super();
-    this.write("bank.ts", readFileSync(new URL("bank.ts", import.meta.url), "utf8"));
+    this.write("bank.ts", moduleText(new URL("bank.ts", import.meta.url)));
   }
 
   /** Runs the bank in a heap of 64 MiB, of which the state can have about 16. */

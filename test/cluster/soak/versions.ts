@@ -1,10 +1,11 @@
 /** Installs versions of app.ts, each in a folder of its own, as a deployment does. */
-import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { moduleText } from "../../lib/module-text.ts";
 
 export const root = fileURLToPath(new URL("../../..", import.meta.url));
-const first = readFileSync(new URL("app.ts", import.meta.url), "utf8");
+const first = moduleText(new URL("app.ts", import.meta.url));
 
 export class Versions {
   /** The address of one key in each part. */

@@ -4,6 +4,7 @@ import { test, type TestContext } from "node:test";
 import { assert as assertInvariant, assertionPolicy } from "#maceken/base/assert.js";
 import { app, Service } from "#maceken/index.js";
 import { KeyedServices } from "#maceken/keys/life/keyed-services.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import { callee, type Code, hooks, numberOf, refuse, startKeys } from "./scripted-keys.ts";
 
@@ -47,7 +48,7 @@ for (const [name, handler] of Object.entries(handlers))
     );
     assert.deepEqual(older.entries("a"), []);
 
-    const newer = startKeys({ keys: "asleep", defaults: "0.7" });
+    const newer = startKeys({ keys: "asleep" });
     assert.throws(() => newer.call("a", writeAndTrip), failure);
     newer.node.restart();
     assert.deepEqual(newer.entries("a"), []);
@@ -94,7 +95,10 @@ test("it ends a start, even if a hook swallows it", (t) => {
       swallow(trip);
     }
   }
-  assert.throws(() => new KernelOnFiles(app({ version: 1 }).service("hasty", () => new Hasty())), failure);
+  assert.throws(
+    () => new KernelOnFiles(app({ version: 1, defaults: newestDefaults }).service("hasty", () => new Hasty())),
+    failure,
+  );
 });
 
 test("a guard that changes its answer is the program's mistake, and no failed assertion", () => {
@@ -109,7 +113,7 @@ test("a guard that changes its answer is the program's mistake, and no failed as
     }
     pass() {}
   }
-  const node = new KernelOnFiles(app({ version: 1, defaults: "0.7" }).service("gate", () => new Gate()));
+  const node = new KernelOnFiles(app({ version: 1, defaults: newestDefaults }).service("gate", () => new Gate()));
   const outcome = node.ask("gate.pass");
   node.call("gate.touch");
   node.pass(60_000);
@@ -117,7 +121,7 @@ test("a guard that changes its answer is the program's mistake, and no failed as
 });
 
 test("it ends the node while volatile fields are made again", () => {
-  const keys = startKeys({ keys: "recovered", defaults: "0.7" });
+  const keys = startKeys({ keys: "recovered" });
   hooks.restarted = (key) => key.entries.push(1);
   hooks.volatile = trip;
   assert.throws(() => keys.call("a", refuse), failure);

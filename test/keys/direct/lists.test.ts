@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { app, direct, list, type Messages, Service } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import fc from "../../lib/fast-check.ts";
 import { type Box, codeOf, Item, item, startBoxes } from "./boxes.ts";
 
@@ -96,7 +97,7 @@ class Site extends Service {
 }
 
 async function startSite(sleep = true) {
-  const made = app({ version: 1, parts: false })
+  const made = app({ version: 1, defaults: newestDefaults, parts: false })
     .keyed("posts/:id", Post, { sleep })
     .service("site", () => new Site());
   const system = await startSystem({ n: made });
@@ -182,6 +183,8 @@ test("a global unique list needs `parts: false`", () => {
       super();
     }
   }
-  assert.throws(() => app({ version: 1 }).keyed("users/:id", User), { code: "MK_APP_INVALID" });
-  assert.throws(() => app({ version: 1, defaults: "0.6", parts: 2 as never }), { code: "MK_APP_INVALID" });
+  assert.throws(() => app({ version: 1, defaults: newestDefaults }).keyed("users/:id", User), {
+    code: "MK_APP_INVALID",
+  });
+  assert.throws(() => app({ version: 1, defaults: newestDefaults, parts: 2 as never }), { code: "MK_APP_INVALID" });
 });

@@ -1,5 +1,6 @@
 /** Keys and a named service whose handlers and `restarted()` run what a test gives them, on one kernel with real sorted files. */
 import { app, direct, Rejection, Service, volatile } from "#maceken/index.js";
+import { newestDefaults, type TestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 export type Code = (key: any) => unknown;
@@ -78,13 +79,13 @@ export const callee = (id: string, code: Code, method = "run") =>
   (direct as any)(ScriptedKey, id)[method](numberOf(code));
 
 export interface Setting {
-  readonly defaults?: "0.6" | "0.7";
+  readonly defaults?: TestDefaults;
   /** Where the keys "a", "b" and "c" are. Default: awake, and started. */
   readonly keys?: "asleep" | "recovered";
   readonly sleep?: boolean;
 }
 
-export function startKeys({ defaults = "0.6", keys, sleep = true }: Setting = {}) {
+export function startKeys({ defaults = newestDefaults, keys, sleep = true }: Setting = {}) {
   hooks.restarted = undefined;
   hooks.volatile = undefined;
   let sleeps = keys === "asleep";

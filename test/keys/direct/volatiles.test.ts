@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { Rejection } from "#maceken/index.js";
 import { activeTurn } from "#maceken/turn/running/active-turn.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { callee, type Code, hooks, numberOf, refuse, type Setting, startKeys } from "./scripted-keys.ts";
 
 type Keys = ReturnType<typeof startKeys>;
@@ -60,7 +61,7 @@ function withRestart(setting: Setting, stores: Code = nothing): Keys {
 
 for (const [name, undo] of Object.entries(undos)) {
   test(`a restarted() that stores nothing counts as done after ${name}`, () => {
-    for (const defaults of ["0.6", "0.7"] as const)
+    for (const defaults of ["0.6", newestDefaults] as const)
       for (const where of ["asleep", "recovered"] as const) {
         const keys = withRestart({ defaults, keys: where });
         undo(keys);
@@ -71,10 +72,10 @@ for (const [name, undo] of Object.entries(undos)) {
   test(`a restarted() that stores runs again on new volatile fields after ${name}, or the node warns`, () => {
     const cases: [Setting, number[]][] = [
       [{ keys: "asleep" }, once],
-      [{ keys: "asleep", defaults: "0.7" }, once],
-      [{ keys: "recovered", defaults: "0.7" }, once],
+      [{ keys: "asleep" }, once],
+      [{ keys: "recovered" }, once],
       [{ keys: "recovered" }, twice],
-      [{ keys: "recovered", defaults: "0.7", sleep: false }, twice],
+      [{ keys: "recovered", sleep: false }, twice],
     ];
     for (const [setting, counts] of cases) {
       const keys = withRestart(setting, (key) => key.entries.push("restarted"));
@@ -96,7 +97,7 @@ test("no write and no work of a restarted() is mistaken for a change of volatile
     [(key) => void key.after(0, store), (key) => key.entries.length],
   ];
   for (const [change, read] of changes) {
-    const keys = withRestart({ keys: "recovered", defaults: "0.7" }, change);
+    const keys = withRestart({ keys: "recovered" }, change);
     keys.call("a", refuse);
     keys.wait("a", "run", nothing);
     assert.deepEqual([keys.call("a", read), keys.counts("a")], [1, once], String(change));
@@ -104,7 +105,7 @@ test("no write and no work of a restarted() is mistaken for a change of volatile
 });
 
 test("a restarted() that has thrown runs again on new volatile fields", () => {
-  for (const setting of [{ keys: "asleep" }, { keys: "recovered", defaults: "0.7" }] as const)
+  for (const setting of [{ keys: "asleep" }, { keys: "recovered" }] as const)
     for (const [id, code] of [
       ["a", nothing],
       ["desk", () => ignoringErrors(() => callee("a", nothing))],
@@ -140,7 +141,7 @@ for (const [name, repeat] of Object.entries(repetitions))
   test(`a handler runs on new volatile fields after ${name}, or the node warns`, () => {
     for (const where of ["asleep", "recovered"] as const)
       for (const [defaults, expected] of [
-        ["0.7", [once, 0]],
+        [newestDefaults, [once, 0]],
         ["0.6", [twice, 1]],
       ] as const) {
         const keys = startKeys({ defaults, keys: where });
@@ -150,7 +151,7 @@ for (const [name, repeat] of Object.entries(repetitions))
   });
 
 test("a named service keeps its volatile fields, and gets one warning", () => {
-  const keys = startKeys({ defaults: "0.7" });
+  const keys = startKeys();
   for (const _ of [1, 2]) keys.wait("desk", "run", addAnd(atFirst(wait)));
   assert.deepEqual(keys.counts("desk"), [4, 4, 4]);
   assert.match(
@@ -164,7 +165,7 @@ test("a named service keeps its volatile fields, and gets one warning", () => {
 
 test("the volatile changes of a handler that is not repeated stay", () => {
   for (const where of ["asleep", "recovered"] as const) {
-    const keys = withRestart({ defaults: "0.7", keys: where });
+    const keys = withRestart({ keys: where });
     for (const method of ["run", "later"]) for (const end of [refuse, bug]) keys.wait("a", method, addAnd(end));
     keys.call("b", () => ignoringErrors(() => callee("a", addAnd(refuse))));
     assert.deepEqual([keys.counts("a"), keys.warnings()], [[6, 6, 6], []]);
@@ -173,7 +174,7 @@ test("the volatile changes of a handler that is not repeated stay", () => {
 
 test("a deferred message waits again if its guard has read a volatile field that is new now", () => {
   for (const undo of [wait, bug, runAgain]) {
-    const keys = startKeys({ defaults: "0.7" });
+    const keys = startKeys();
     const undoOnce = atFirst(undo);
     keys.call("a", (key) => (undoOnce(key), key.entries.push("ran")), "whenOpen");
     for (const expected of [[], ["ran"]]) {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { always, call, check, sometimes, world } from "#maceken/check/check.js";
 import { app, direct, isRejection, list, type Messages, partOf, Rejection, Service, volatile } from "#maceken/index.js";
 import { simulate } from "#maceken/sim/sim.js";
+import { newestDefaults, type TestDefaults } from "../../lib/defaults.ts";
 
 class Account extends Service {
   static readonly messages: Messages<Account> = { open: { creates: true }, add: true };
@@ -69,7 +70,7 @@ const audit = call<Audit>("n/audit");
 const banks = world({
   nodes: {
     n: {
-      app: app({ version: 1 })
+      app: app({ version: 1, defaults: newestDefaults })
         .keyed("banks/:bank", Bank)
         .keyed("banks/:bank/accounts/:id", Account)
         .service("audit", () => new Audit()),
@@ -129,7 +130,7 @@ class Purse extends Service {
   }
 }
 
-function purses(defaults: "0.6" | "0.7") {
+function purses(defaults: TestDefaults) {
   const purse = call<typeof Purse>("n/purses")("a");
   return world({
     nodes: { n: app({ version: 1, defaults }).keyed("purses/:id", Purse) },
@@ -144,6 +145,7 @@ function purses(defaults: "0.6" | "0.7") {
 
 test("the checker and the simulator renew volatile fields as a node does", async () => {
   assert.match(JSON.stringify((await check(purses("0.6"))).violation), /no purse is overdrawn/);
-  assert.equal((await check(purses("0.7"))).violation, undefined);
-  for (let seed = 1; seed <= 4; seed++) assert.equal((await simulate(purses("0.7"), { seed })).violation, undefined);
+  assert.equal((await check(purses(newestDefaults))).violation, undefined);
+  for (let seed = 1; seed <= 4; seed++)
+    assert.equal((await simulate(purses(newestDefaults), { seed })).violation, undefined);
 });

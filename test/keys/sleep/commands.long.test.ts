@@ -3,17 +3,18 @@
  * keys are awake, and again after a restart in development mode has put them to sleep; running and stopped, in parts and in a database.
  */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { callControl } from "#maceken/node/operators/control-socket.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { call, Folder, type Started } from "../../lib/harness.ts";
 import { freePorts } from "../../lib/free-ports.ts";
+import { moduleText } from "../../lib/module-text.ts";
 import { findPostgres, PostgresServer } from "../../lib/postgres.ts";
 import { until } from "../../lib/until.ts";
 
 const folder = new Folder();
-folder.write("shop.ts", readFileSync(new URL("./operated-app.ts", import.meta.url), "utf8"));
+folder.write("shop.ts", moduleText(new URL("./operated-app.ts", import.meta.url)));
 const orderCount = 12;
 const keyCount = orderCount + 1;
 
@@ -219,7 +220,7 @@ test("the log shows the erasure of a sleeping key with timers and calls", async 
         void this.ask();
       }
     }
-    export default app({ version: 1 })
+    export default app({ version: 1, defaults: "${newestDefaults}" })
       .service("gate", () => new Gate())
       .keyed("orgs/:org", Org)
       .keyed("orgs/:org/items/:id", Item);`,

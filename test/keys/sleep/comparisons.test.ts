@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { bill, type Edit, newHelper, oldDefaults, sleepingFirms, upgraded } from "./firms.ts";
 
 const nextVersion: Edit = ["version: 1", "version: 2"];
@@ -71,12 +72,12 @@ test("a change of a package or of unrelated code neither enlarges the sample nor
   }
 });
 
-for (const defaults of ["0.6", "0.7"])
+for (const defaults of ["0.6", newestDefaults])
   test(`with the defaults ${defaults}, a sign-up does not wait for an \`upgraded\` that leaves its list alone`, (t) => {
     const { deploy, call, states } = sleepingFirms(
       t,
       { a: 60 },
-      ['"0.7"', `"${defaults}"`],
+      [`"${newestDefaults}"`, `"${defaults}"`],
       ["group: [codeOf(bill)]", "group: [codeOf({ code: bill.code })]"],
     );
     deploy(...upgraded("this.spare = 1;"));
@@ -86,20 +87,25 @@ for (const defaults of ["0.6", "0.7"])
 
 for (const [defaults, state] of [
   ["0.6", "rebuilt"],
-  ["0.7", "compared"],
+  [newestDefaults, "compared"],
 ])
   test(`with the defaults ${defaults}, a helper that visibly changes beside \`upgraded\` admits no duplicate`, (t) => {
-    const { deploy, call, states } = sleepingFirms(t, { a: 60 }, ['"0.7"', `"${defaults}"`], stampedHelper);
+    const { deploy, call, states } = sleepingFirms(
+      t,
+      { a: 60 },
+      [`"${newestDefaults}"`, `"${defaults}"`],
+      stampedHelper,
+    );
     deploy(newHelper, ...upgraded(""));
     assert.deepEqual([states()[0], call(`${bill(200)}.set`, 1)], [state, "MK_NOT_UNIQUE"]);
   });
 
 for (const [defaults, outcome] of [
   ["0.6", undefined],
-  ["0.7", "MK_NOT_UNIQUE"],
+  [newestDefaults, "MK_NOT_UNIQUE"],
 ])
   test(`with the defaults ${defaults}, a sign-up after a change of an imported helper and of the version gets ${outcome}`, (t) => {
-    const { setting, deploy, call } = sleepingFirms(t, { a: 60 }, ['"0.7"', `"${defaults}"`]);
+    const { setting, deploy, call } = sleepingFirms(t, { a: 60 }, [`"${newestDefaults}"`, `"${defaults}"`]);
     setting.helpersHash = "new";
     deploy(newHelper, ...upgraded(""));
     assert.equal(call(`${bill(200)}.set`, 1), outcome);

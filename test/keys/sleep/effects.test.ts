@@ -15,6 +15,7 @@ import type { NodeReader, NodeWriter } from "#maceken/node/operators/command-row
 import { commandTable } from "#maceken/node/operators/command-table.js";
 import { operateOnEffects } from "#maceken/node/operators/effect-commands.js";
 import { KeyView } from "#maceken/keys/view/key-view.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 const effectsWith = (options: EffectOptions) => ({ charge: effect(async (_, id: string) => id, options) });
@@ -58,7 +59,10 @@ class Plan extends Service<ReturnType<typeof effectsWith>> {
 }
 
 const shopOf = (effects: ReturnType<typeof effectsWith>) =>
-  app({ version: 1 }).keyed("orgs/:org", Org).keyed("orgs/:org/plans/:id", Plan).outside(effects);
+  app({ version: 1, defaults: newestDefaults })
+    .keyed("orgs/:org", Org)
+    .keyed("orgs/:org/plans/:id", Plan)
+    .outside(effects);
 const nameOf = (id: string): string => nameOfPath(["orgs", id[0]!, "plans", id.slice(1)]);
 
 /** `renew("a1 a2")` has two plans of the owner a ask for the effect. */

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, type Messages, Service } from "#maceken/index.js";
 import { sleepFigures } from "#maceken/observe/state/sleep-figures.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 
 class Owner extends Service {
@@ -29,9 +30,9 @@ class Note extends Service {
 
 class Draft extends Note {}
 
-const owners = app({ version: 1 }).keyed("owners/:owner", Owner);
+const owners = app({ version: 1, defaults: newestDefaults }).keyed("owners/:owner", Owner);
 const notesFirst = owners.keyed("owners/:owner/notes/:id", Note).keyed("owners/:owner/drafts/:id", Draft);
-const draftsFirst = app({ version: 2 })
+const draftsFirst = app({ version: 2, defaults: newestDefaults })
   .keyed("owners/:owner", Owner)
   .keyed("owners/:owner/drafts/:id", Draft)
   .keyed("owners/:owner/notes/:id", Note);

@@ -4,6 +4,7 @@ import { nameOfPath } from "#maceken/base/service-key.js";
 import { keyFigures } from "#maceken/observe/state/key-figures.js";
 import { sampleSizes } from "#maceken/lists/rebuild/list-samples.js";
 import { limitBatches } from "../../lib/batch-size.ts";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { programVersion } from "../../lib/program-version.ts";
 import { KernelOnFiles, type KernelSetting, shown } from "../../lib/kernel-on-files.ts";
 
@@ -28,7 +29,7 @@ const base = `const { app, direct, list, Service } = require("maceken");
     decide() { return this.first(); }
     lowest(group) { return Bill.lists.plain(group).page({ limit: 1 }).rows; }
   }
-  exports.default = app({ version: 1, defaults: "0.7" }).keyed("firms/:firm", Firm).keyed("firms/:firm/bills/:id", Bill);`;
+  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).keyed("firms/:firm", Firm).keyed("firms/:firm/bills/:id", Bill);`;
 
 export type Edit = readonly [from: string, to: string];
 
@@ -38,7 +39,7 @@ export const upgraded = (code: string): Edit[] => [
 ];
 export const newHelper: Edit = ["=> bill.code;", "=> (bill.code === 159 ? 1 : bill.code);"];
 const usualSizes = { ...sampleSizes };
-export const oldDefaults: Edit = ['"0.7"', '"0.6"'];
+export const oldDefaults: Edit = [`"${newestDefaults}"`, '"0.6"'];
 export const bill = (id: number): string => nameOfPath(["firms", "a", "bills", `${id}`]);
 
 export function sleepingFirms(t: TestContext, sizes: Record<string, number> = { a: 60 }, ...always: Edit[]) {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, Service, type Timer } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { watchKernels } from "./watched-kernels.ts";
 
 class Page extends Service {
@@ -33,7 +34,7 @@ class Page extends Service {
   }
 }
 
-const wiki = app({ version: 1 }).keyed("pages/:id", Page);
+const wiki = app({ version: 1, defaults: newestDefaults }).keyed("pages/:id", Page);
 
 test("waking and restarting leave no events in the index of replies, and an event still resumes its waiter", async (t) => {
   const kernels = watchKernels(t);
@@ -51,7 +52,9 @@ test("waking and restarting leave no events in the index of replies, and an even
 
 test("cancelled timers leave the queue long before they are due, and the last one fires once", async (t) => {
   const kernels = watchKernels(t);
-  await using system = await startSystem({ wiki: app({ version: 1 }).keyed("pages/:id", Page, { sleep: false }) });
+  await using system = await startSystem({
+    wiki: app({ version: 1, defaults: newestDefaults }).keyed("pages/:id", Page, { sleep: false }),
+  });
   const page = system.client("wiki/pages")("home");
   for (let i = 0; i < 20; i++) await page.remind();
   assert.ok(kernels.get("wiki")!.queue.timers.length <= 2);

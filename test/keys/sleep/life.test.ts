@@ -16,6 +16,7 @@ import {
   volatile,
 } from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { watchKernels } from "./watched-kernels.ts";
 
 persistent(URL, { encode: (url) => url.href, decode: (href) => new URL(href) });
@@ -195,7 +196,7 @@ class Child extends Thing {
 
 class Awake extends Thing {}
 
-const shop = app({ version: 1 })
+const shop = app({ version: 1, defaults: newestDefaults })
   .service("journal", () => new Journal())
   .keyed("things/:id", Thing)
   .keyed("things/:id/children/:child", Child)

@@ -1,5 +1,6 @@
 /** For the tests of operators' commands: orders that can sleep with every kind of waiting work, and notes of `keyed(make)`. */
 import { app, type Deferred, list, type Messages, ref, Service } from "maceken";
+import { newestDefaults } from "../../lib/defaults.ts";
 
 /** Sleeping keys cannot share a buffer. */
 const tariff = new ArrayBuffer(8);
@@ -127,7 +128,7 @@ export class Note extends Service {
 }
 
 export function shopOfVersion(version: number) {
-  return app({ version })
+  return app({ version, defaults: newestDefaults })
     .service("gate", () => new Gate())
     .keyed("orders/:id", Order)
     .keyed(() => new Note(), { sleep: true });

@@ -13,6 +13,7 @@ import {
   volatile,
 } from "#maceken/index.js";
 import { always, eventuallyAlways, world, type WorldDefinition } from "#maceken/sim/sim.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 
 const ordersPerShop = 6;
 const effects = { ship: effect(async () => true) };
@@ -162,13 +163,13 @@ class Customer extends Service {
   }
 }
 
-const market = app({ version: 1 })
+const market = app({ version: 1, defaults: newestDefaults })
   .keyed("shops/:shop", Shop)
   .keyed("shops/:shop/orders/:id", Order)
   .keyed("shops/:shop/tallies/:id", Tally)
   .keyed("shops/:shop/audits/:id", Audit)
   .outside(effects);
-const bank = app({ version: 1 })
+const bank = app({ version: 1, defaults: newestDefaults })
   .service("teller", () => new Teller())
   .service("customer", () => new Customer());
 type Market = typeof market;

@@ -14,6 +14,7 @@ import {
   type OverlayApi,
   type PastryOptions,
 } from "maceken/services";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { ringNames } from "./chord-world.ts";
 import { Finder, type Answer } from "./finder.ts";
 import { script, Scripted } from "../../lib/services.ts";
@@ -130,7 +131,7 @@ export function pastryWorld({
     nodes: Object.fromEntries(
       names.map((name) => [
         name,
-        app({ version: 1 })
+        app({ version: 1, defaults: newestDefaults })
           .service("overlay", () => make({ founders: founding, ...options }))
           .service("verdicts", ({ overlay }) => new Scripted(overlay))
           .service("finder", ({ overlay }) => new Finder(overlay)),

@@ -24,6 +24,7 @@ import {
   type OverlayApi,
   type PastryOptions,
 } from "maceken/services";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { Finder, type Answer } from "./finder.ts";
 
 export interface OverlayKind {
@@ -137,7 +138,7 @@ export function ringWorld(
     nodes: Object.fromEntries(
       names.map((name) => [
         name,
-        app({ version: 1 })
+        app({ version: 1, defaults: newestDefaults })
           .service("overlay", () => kind.make(founding))
           .service("finder", ({ overlay }) => new Finder(overlay)),
       ]),

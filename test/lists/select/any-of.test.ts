@@ -12,7 +12,7 @@ const line = (tag: string, row: number, text = ""): Entry => ({ group: [tag], or
 
 test("each match appears once in sums and in pages of any size and direction", () => {
   const random = new Random(firstSeedOf(1));
-  const shelf = new Shelf({}, "0.8");
+  const shelf = new Shelf();
   for (let round = 0; round < 40; round++) {
     // The digits of a row are its order, its key and its amount.
     const bills = [0, 1, 2].map((id) =>
@@ -59,7 +59,7 @@ test("each match appears once in sums and in pages of any size and direction", (
 });
 
 test("a merged match ranks by the best of its texts", () => {
-  const shelf = new Shelf({}, "0.8");
+  const shelf = new Shelf();
   shelf.run(() => [note(0).set([line("a", 0, "cars")]), note(1).set([line("a", 1, "carpet"), line("b", 1, "car")])]);
   assert.deepEqual(
     shelf.run(() => select(anyTag(), { search: "car" }).best()),

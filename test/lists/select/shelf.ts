@@ -1,6 +1,7 @@
 /** An app whose notes return whatever rows a test gives them, and whose owner runs the test's functions as handlers. */
 import { nameOfPath } from "#maceken/base/service-key.js";
 import { app, direct, list, type Listed, type Messages, Service } from "#maceken/index.js";
+import { newestDefaults, type TestDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles, type KernelSetting, type RequestOptions } from "../../lib/kernel-on-files.ts";
 
 export type Entry = Listed<[string], number, any>;
@@ -44,12 +45,12 @@ export const { byTag } = Note.lists;
 export const note = (id: number) => direct(Note, "a", `${id}`);
 export const noteName = (id: number): string => nameOfPath(["owners", "a", "notes", `${id}`]);
 
-export function shelfApp(defaults?: "0.7" | "0.8") {
+export function shelfApp(defaults: TestDefaults = newestDefaults) {
   return app({ version: 1, defaults }).keyed("owners/:owner", Owner).keyed("owners/:owner/notes/:id", Note);
 }
 
 export class Shelf extends KernelOnFiles {
-  constructor(setting: KernelSetting = {}, defaults?: "0.7" | "0.8") {
+  constructor(setting: KernelSetting = {}, defaults: TestDefaults = newestDefaults) {
     super(shelfApp(defaults), { audit: "off", ...setting });
     this.run((owner) => {
       owner.kept = null;

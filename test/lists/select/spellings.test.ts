@@ -7,6 +7,7 @@ import { foldedWords } from "#maceken/service/words.js";
 import type { ScannedRow } from "#maceken/lists/scan/scanned-row.js";
 import { SearchTerm } from "#maceken/lists/scan/search-term.js";
 import { signatureOfWords } from "#maceken/lists/scan/word-signature.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { firstSeedOf } from "../../lib/seed.ts";
 import { byTag, Shelf, shelfApp } from "./shelf.ts";
@@ -14,7 +15,7 @@ import { byTag, Shelf, shelfApp } from "./shelf.ts";
 const count = (shelf: Shelf, search: string): number => shelf.run(() => select(byTag("t"), { search }).count());
 
 test("the spellings of a word find each other", () => {
-  const shelf = new Shelf({}, "0.8");
+  const shelf = new Shelf();
   const spellings = [
     ["OBrien", ...[..."'’‘`´\u02bb\u02bc\u02b9′＇"].map((mark) => `O${mark}Brien`)],
     ["\u02bbohana", "'ohana", "ohana"],
@@ -38,7 +39,7 @@ test("the spellings of a word find each other", () => {
 });
 
 test("a text is found at each keystroke, by its pieces, and not by other numbers", () => {
-  const shelf = new Shelf({}, "0.8");
+  const shelf = new Shelf();
   const cases: [text: string, found: string[], missed: string[]][] = [
     ["Conan O'Brien's", ["brien", "o brien", '"conan obrien"', '"o brien"'], ["rien", "conanobrien"]],
     ["INV0042 10kg", ["42", "0042", "004", "kg", '"10 kg"'], ["2", "420", "0004", '"4"']],
@@ -83,7 +84,7 @@ test("whole words rank above beginnings, however long their text is", () => {
   const texts = ["INV-40 Acme", "INV-41 Acme", `INV-4 Acme ${"paid late ".repeat(20)}`].map((text) => ({ text }));
   for (const [defaults, first] of [
     ["0.7", 0],
-    ["0.8", 2],
+    [newestDefaults, 2],
   ] as const) {
     const shelf = new Shelf({}, defaults).fill(texts);
     for (const filter of [{ search: "inv-4" }, { search: "ac inv-4" }, { search: "inv-4 none", anyTerm: true }])
@@ -102,10 +103,10 @@ test("another setting folds the stored words again, even outside of the sample, 
   for (const others of [{ text: "plain" }, {}]) {
     const shelf = new Shelf({}, "0.7");
     shelf.fill(Array.from({ length: 9 }, (_, id) => (id === 7 ? { text: "O'Brien" } : { ...others, group: ["u"] })));
-    for (const defaults of ["0.8", "0.7", "0.8"] as const) {
+    for (const defaults of [newestDefaults, "0.7", newestDefaults] as const) {
       shelf.restart(shelfApp(defaults));
       shelf.pass(1_000);
-      assert.deepEqual([count(shelf, "brien"), count(shelf, "obrien")], [1, Number(defaults === "0.8")]);
+      assert.deepEqual([count(shelf, "brien"), count(shelf, "obrien")], [1, Number(defaults === newestDefaults)]);
     }
     assert.equal(
       shelf.notes.some(({ message }) => message.includes("is rebuilt")),

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { transformSync } from "esbuild";
 import { nameOfPart } from "#maceken/base/part.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { KernelWorld } from "../../lib/kernel-world/world.ts";
 import { programExports, programVersion } from "../../lib/program-version.ts";
 import { KernelOnFiles, shown } from "../../lib/kernel-on-files.ts";
@@ -24,7 +25,7 @@ const base = `const { app, list, Service } = require("maceken");
     fill() { for (const slot of [1, 2, 3, 4]) ref(Order, "" + slot).make(slot); }
     day(number) { return Order.lists.byDay(number).page().rows.join(); }
   }
-  exports.default = app({ version: 1 }).keyed("orders/:id", Order).service("desk", () => new Desk());`;
+  exports.default = app({ version: 1, defaults: "${newestDefaults}" }).keyed("orders/:id", Order).service("desk", () => new Desk());`;
 
 type Edit = readonly [from: string | RegExp, to: string];
 
@@ -37,7 +38,7 @@ const newOrder: Edit = ["order.slot", "-order.slot"];
 const newHelper: Edit = ["=> day;", "=> day + 1;"];
 const noSleep: Edit = ["await this.turn.sleep(1e9);", ""];
 const unique: Edit = [", {})", ", { unique: true })"];
-const undivided: Edit = ["app({", "app({ parts: false,"];
+const undivided: Edit = ["defaults:", "parts: false, defaults:"];
 
 function appWith(edits: readonly Edit[], changed?: (code: string) => string): any {
   return programVersion(edited(base, edits), changed);
@@ -88,7 +89,7 @@ const renamedField = [
 const cases: [title: string, edits: readonly Edit[], outdated: string, rows: string][] = [
   ["a renamed variable", [renamedVariable], "nothing", "n1,n2"],
   ["a resumed call", [noSleep, resume], "nothing", "resumed,n2"],
-  ["a parked call", [noSleep, ["app({", "app({ missingMethods: 'dead-letters',"]], "nothing", "lost,n2"],
+  ["a parked call", [noSleep, ["defaults:", "missingMethods: 'dead-letters', defaults:"]], "nothing", "lost,n2"],
   ["a renamed field", [...renamedField, member("static renamedFields = { slot: 'place' };")], "nothing", "n1,n2"],
   ["a replaced field", renamedField, "order", "n1,n2"],
   ["an unrelated upgrade", upgraded("this.cents *= 100"), "nothing", "n1,n2"],

@@ -7,6 +7,7 @@ import { check } from "maceken/check";
 import { always, call, simulate, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { z } from "zod";
+import { newestDefaults } from "../../lib/defaults.ts";
 
 const sources = {
   global: () => crypto.randomUUID(),
@@ -32,7 +33,7 @@ class Tokens extends Service {
   }
 }
 
-const shop = app({ version: 1, defaults: "0.6" }).service("tokens", () => new Tokens());
+const shop = app({ version: 1, defaults: newestDefaults }).service("tokens", () => new Tokens());
 const tokensWorld = world({
   nodes: { shop },
   clients: { ann: [call<Tokens>("shop/tokens").draw(), call<Tokens>("shop/tokens").draw()] },
@@ -72,7 +73,7 @@ test("a simulation repeats the values in its run without failures", async () => 
 });
 
 test("a callback, an app without `defaults` and the checker are refused", async () => {
-  const old = app({ version: 1 }).service("tokens", () => new Tokens());
+  const old = app({ version: 1, defaults: newestDefaults }).service("tokens", () => new Tokens());
   await using system = await startSystem({ shop, old });
   await assert.rejects(system.client("shop/tokens").later(), /crypto\.randomBytes/);
   await assert.rejects(system.client("old/tokens").draw(), { remedy: /defaults: "0.6"/ });

@@ -9,6 +9,7 @@ import { check } from "maceken/check";
 import { simulate, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { policyOf } from "#maceken/service/effect.js";
+import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import { scratchDirectory } from "../../lib/scratch.ts";
 import { shopWith } from "./shop.ts";
 
@@ -16,7 +17,7 @@ const root = scratchDirectory("options");
 
 const ignored: string[] = [];
 process.emitWarning = (warning: string | Error) => void ignored.push(/`(.*?)`/.exec(String(warning))![1]!);
-const strict = app({ version: 1, defaults: "0.6" });
+const strict = app({ version: 1, defaults: newestDefaults });
 
 test("only a string like 0.N is the setting", () => {
   const own = { version: 1, unknown: true, kinds: ["tea"], madeAt: "noon" };
@@ -32,7 +33,7 @@ test("an app and an effect ignore a value of another type with a warning, and re
   const own = { version: 1, failure: 3, fair: "trade", parts: 4 };
   app(own);
   assert.deepEqual(ignored.splice(0), ["failure", "fair", "parts"]);
-  assert.throws(() => app({ ...own, defaults: "0.6" }), { code: "MK_APP_INVALID" });
+  assert.throws(() => app({ ...own, defaults: newestDefaults }), { code: "MK_APP_INVALID" });
   const perKey = { key: String, concurrency: 2, rate: 10 };
   for (const given of [
     { rate: 10 },
@@ -48,7 +49,7 @@ test("an app and an effect ignore a value of another type with a warning, and re
     const { tries, rate, perKeyRate, markStarts } = policyOf(mail);
     assert.deepEqual([tries, rate, perKeyRate, markStarts], [8, undefined, undefined, undefined]);
     assert.throws(() => strict.outside({ mail }), { code: "MK_USAGE", message: /of the effect mail must be/ });
-    app({ version: 1 }).outside({ mail });
+    app({ version: 1, defaults: newestDefaults }).outside({ mail });
   }
   assert.deepEqual(ignored.splice(0), ["rate", "markStarts", "perKey", "perKey.rate"]);
 });
@@ -74,9 +75,12 @@ test("so do nodes, pages, tests, the simulator and the checker", async () => {
 
 test("digits in a string are no number", async () => {
   const digits = { parts: "4" };
-  app({ version: 1, ...digits });
+  app({ version: 1, defaults: noDefaults, ...digits });
   const options = { ...digits, name: "shop", data: join(root, "digits") };
-  await assert.rejects(startNode({ ...options, app: shopWith("0.6") }), /`parts` of the node must be a number/);
+  await assert.rejects(
+    startNode({ ...options, app: shopWith(newestDefaults) }),
+    /`parts` of the node must be a number/,
+  );
   await using _ = await startNode({ ...options, app: shopWith(undefined) });
   assert.equal(existsSync(join(options.data, "part-0")), false);
 });
@@ -91,12 +95,14 @@ class Misspelt extends Service {
 
 test("with the setting, unknown options are refused", async () => {
   const make = () => new Misspelt("1");
-  assert.throws(() => app({ version: 1, defaults: "0.6", ...{ faire: true } }), /did you mean fair\?/);
+  assert.throws(() => app({ version: 1, defaults: newestDefaults, ...{ faire: true } }), /did you mean fair\?/);
   assert.throws(() => strict.keyed(make, { sleeps: true } as {}), /did you mean sleep\?/);
   assert.throws(() => strict.outside({ mail: effect(() => 1, { ...{ timeout: 5 } }) }), /no option "timeout"/);
   assert.throws(() => strict.keyed("things/:id", Misspelt), /did you mean readOnly\?/);
   await assert.rejects(startSystem({ shop: strict.service("thing", make) }), /did you mean readOnly\?/);
-  await using system = await startSystem({ shop: app({ version: 1 }).service("thing", make) });
+  await using system = await startSystem({
+    shop: app({ version: 1, defaults: newestDefaults }).service("thing", make),
+  });
   await assert.rejects(system.upgrade("shop", strict.service("thing", make)), /did you mean readOnly\?/);
   await assert.rejects(
     startNode({ app: strict, name: "shop", data: root, ...{ takeover: true } }),
