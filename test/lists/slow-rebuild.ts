@@ -6,7 +6,7 @@ import { ListPass } from "#maceken/keys/pass/list-pass.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { waitFor } from "#maceken/turn/running/needs.js";
 import { limitBatches } from "../lib/batch-size.ts";
-import { newestDefaults } from "../lib/defaults.ts";
+import { newestDefaults, type TestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles, type RequestOptions } from "../lib/kernel-on-files.ts";
 
 export interface Fields {
@@ -33,7 +33,13 @@ export interface Query {
 export type Step = Query | { readonly id: string; readonly fields: Fields | null; readonly undone?: boolean };
 
 /** What the program reads and writes outside of its state. */
-export const outside = { version: 1, restarts: 0, brokenTitle: "", oddRank: 0 };
+export const outside = {
+  version: 1,
+  restarts: 0,
+  brokenTitle: "",
+  oddRank: 0,
+  defaults: newestDefaults as TestDefaults,
+};
 
 /** The rows of the tag "still" have the same order in all versions. */
 function signOf(tag: string): number {
@@ -47,11 +53,6 @@ function rankOf(rank: number): number {
 function loud(title: string): string {
   if (title === outside.brokenTitle) throw new Error("no such row");
   return `${title}!`;
-}
-
-function upgradedTitle(title: string, from: number): string {
-  if (title === outside.brokenTitle) throw new Error("no such upgrade");
-  return title + "'".repeat(outside.version - from);
 }
 
 const plainCode = list((c: Card) => ({ group: [c.code], row: c.title }), { unique: true });
@@ -141,7 +142,8 @@ class Card extends Service {
     outside.restarts++;
   }
   upgraded(from: number) {
-    this.title = upgradedTitle(this.title, from);
+    if (this.title === outside.brokenTitle) throw new Error("no such upgrade");
+    this.title += "'".repeat(outside.version - from);
   }
 }
 
@@ -213,10 +215,10 @@ class Table extends Service {
 
 export function cardsApp(edition: Edition) {
   Card.lists = editions[edition] as typeof editions.plain;
-  return app({ version: outside.version, defaults: newestDefaults })
+  return app({ version: outside.version, defaults: outside.defaults })
     .service("table", () => new Table())
     .keyed("decks/:deck", Deck)
-    .keyed("decks/:deck/cards/:id", Card);
+    .keyed("decks/:deck/cards/:id", Card, { needsOwner: false });
 }
 
 export const deck = (name: string): string => nameOfPath(["decks", name]);
@@ -230,8 +232,8 @@ export class SlowNode {
   #batches = 0;
 
   /** A batch that may not run waits as if for the disk. The upgrades of sleepers wait behind it. */
-  constructor(t: TestContext, program?: AppDefinition) {
-    Object.assign(outside, { version: 1, restarts: 0, brokenTitle: "", oddRank: 0 });
+  constructor(t: TestContext, { program, ...setting }: { program?: AppDefinition; defaults?: TestDefaults } = {}) {
+    Object.assign(outside, { version: 1, restarts: 0, brokenTitle: "", oddRank: 0, defaults: newestDefaults }, setting);
     const mayRun = (): boolean => this.#batches-- > 0;
     ListPass.prototype.step = function (turn) {
       if (!mayRun()) throw waitFor(turn, { kind: "disk" }, "the test has paused the rebuild");

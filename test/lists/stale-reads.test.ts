@@ -65,7 +65,7 @@ const b = nameOfPath(["orgs", "b"]);
 const column = 'unit: "EUR"';
 
 function deployed(t: TestContext, edit: Parameters<typeof shop>[0]): SlowNode {
-  const slow = new SlowNode(t, shop({ staleReads: false }));
+  const slow = new SlowNode(t, { program: shop({ staleReads: false }) });
   slow.sleeps = true;
   for (const org of [a, b]) slow.call(`${org}.fill`);
   slow.node.restart(shop(edit));

@@ -127,7 +127,7 @@ export function endComparison({ state, outputs }: ActiveTurn, { id }: DeclaredLi
   outputs.signal("list", sampleTopic(id));
 }
 
-function hasBegun({ after, ahead }: PassCursor): boolean {
+export function hasBegun({ after, ahead }: PassCursor): boolean {
   return after !== "" || [...ahead.values()].some((name) => name !== "");
 }
 

@@ -27,7 +27,7 @@ import {
   searchVersionOf,
   stampToStore,
 } from "./list-identity.ts";
-import { firstOf, type ListPasses, pendingSlice, type Doubt, upgradedChangesRows } from "./list-passes.ts";
+import { firstOf, hasBegun, type ListPasses, pendingSlice, type Doubt, upgradedChangesRows } from "./list-passes.ts";
 import { checkSample, findSharingFields } from "./list-samples.ts";
 
 const otherWords = "`defaults` has other rules for the words of `text`";
@@ -193,8 +193,7 @@ function findDoubt(
   const { rebuildsOnSuspicion } = turn.keys!.defaults;
   // An object that `upgraded` changes in place may also be in a field that the list reads.
   const suspected = mutated.length > 0 ? "group" : firstSliceReading(list, byUpgraded ?? []);
-  const isGuarded = stored.comparison?.holds === "writers" || pendingSlice(stored) === "group";
-  if (suspected !== undefined && !rebuildsOnSuspicion && (isNewVersion || !isGuarded))
+  if (suspected !== undefined && !rebuildsOnSuspicion && !isGuarded(stored, suspected, isNewVersion))
     return { reason: "`upgraded` may change its rows", holds: "writers", suspected };
   const ownChange = findOwnChange(list, change, changes);
   const doubt = ownChange === undefined ? findChangeOfProgram(turn, list, change, changes) : { reason: ownChange };
@@ -203,6 +202,15 @@ function findDoubt(
   // `upgraded` leaves the list alone, so only other new code can put a key into a group that seems to be free.
   const hasNewCode = (ownChange !== undefined && meetsUpgrade(change, changes)) || hasOtherHelpers(turn, change);
   return hasNewCode ? { ...doubt!, holds: "entrants" } : doubt;
+}
+
+/** Whether a pass that the list has already keeps its readers from the rows whose slice `upgraded` might change. */
+function isGuarded(stored: StoredList, suspected: Slice, isNewVersion: boolean): boolean {
+  const pending = pendingSlice(stored);
+  const isRebuilt = firstOf([suspected, pending]) === pending;
+  // The keys that a pass has done already must run `upgraded` again for a new version.
+  if (isNewVersion) return isRebuilt && stored.rebuild !== undefined && !hasBegun(stored.rebuild);
+  return isRebuilt || stored.comparison?.holds === "writers";
 }
 
 /** Releases before 0.8.0 have stored only the hash of the whole program. */

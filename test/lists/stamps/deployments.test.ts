@@ -38,6 +38,7 @@ const newOrder: Edit = ["order.slot", "-order.slot"];
 const newHelper: Edit = ["=> day;", "=> day + 1;"];
 const noSleep: Edit = ["await this.turn.sleep(1e9);", ""];
 const unique: Edit = [", {})", ", { unique: true })"];
+const olderSetting: Edit = [`"${newestDefaults}"`, '"0.6"'];
 const undivided: Edit = ["defaults:", "parts: false, defaults:"];
 
 function appWith(edits: readonly Edit[], changed?: (code: string) => string): any {
@@ -106,7 +107,13 @@ const cases: [title: string, edits: readonly Edit[], outdated: string, rows: str
     "",
   ],
   ["an upgrade of the row", upgraded("this.name += from"), "row", "n11,n21"],
-  ["an upgrade that ends a key", upgraded("if (this.slot === 2) this.turn.end()"), "group", "n1"],
+  ["an upgrade that ends a key", upgraded("if (this.slot === 2) this.turn.end()"), "nothing", "n1"],
+  [
+    'an upgrade that ends a key before "0.7"',
+    [olderSetting, ...upgraded("if (this.slot === 2) this.turn.end()")],
+    "group",
+    "n1",
+  ],
   ["a new row, and an upgrade of the order", [newRow, ...upgraded("this.slot *= -1")], "order", "n2!,n1!"],
   ["a new row and helper", [newRow, newHelper], "group", ""],
   ["a new helper, and an unrelated upgrade", [newHelper, ...upgraded("this.cents++")], "group", ""],
@@ -202,8 +209,13 @@ test("the rows of sleepers are not trusted if `upgraded` changes an object that 
   ] as const;
   for (const [fields, row, hook, outdated, rows] of sharing) {
     const edits: Edit[] = [member(fields), ["order.name", row], ["class Order", `${cart} class Order`]];
+    const older = new Shop(true, appWith([...edits, olderSetting]));
+    assert.equal(older.deploy([...edits, olderSetting, ...upgraded(hook)]), outdated, hook);
+    assert.equal(older.rows, rows);
+
     const shop = new Shop(true, appWith(edits));
-    assert.equal(shop.deploy([...edits, ...upgraded(hook)]), outdated, hook);
+    assert.equal(shop.deploy([...edits, ...upgraded(hook)]), "nothing", hook);
+    assert.equal(shop.kernel.state.lists!.get("orders.byDay")!.comparison?.awaitsSample, true, hook);
     assert.equal(shop.rows, rows);
   }
 });
@@ -241,13 +253,18 @@ test("a function from another module has a stamp", () => {
 
 test("a minified function is recognised, also without a stored stamp and under other names", () => {
   const withOtherLetters = (code: string): string => minified(`${unstamped(code)}; exports.x = "${"qz".repeat(999)}"`);
-  const shop = new Shop(true, appWith([], withOtherLetters));
-  const { source, stamp } = shop.kernel.state.lists!.get("orders.byDay")!;
-  assert.equal(stamp, undefined);
-  assert.equal(shop.deploy([], minified), "nothing");
-  assert.notEqual(shop.kernel.state.lists!.get("orders.byDay")!.source, source);
-  assert.equal(shop.deploy([]), "nothing");
-  assert.equal(shop.deploy([renamedVariable], minified), "nothing");
+  for (const [setting, expected] of [
+    [[olderSetting], undefined],
+    [[], '{"searchVersion":2}'],
+  ] as const) {
+    const shop = new Shop(true, appWith(setting, withOtherLetters));
+    const { source, stamp } = shop.kernel.state.lists!.get("orders.byDay")!;
+    assert.equal(stamp, expected);
+    assert.equal(shop.deploy(setting, minified), "nothing");
+    assert.notEqual(shop.kernel.state.lists!.get("orders.byDay")!.source, source);
+    assert.equal(shop.deploy(setting), "nothing");
+    assert.equal(shop.deploy([...setting, renamedVariable], minified), "nothing");
+  }
 });
 
 test("the search for former names changes nothing that the author has written", () => {
