@@ -36,6 +36,8 @@ export interface KernelView {
   readonly counters: Readonly<KernelCounters>;
   readonly ledger: LedgerView;
 
+  /** Whether a turn could run now, and the node time at which the next one comes due. */
+  readonly queue: { readonly hasReady: boolean; readonly nextDueAt: number };
   /** The number of requests from outside whose turns have not run. */
   readonly waitingRequests: number;
   /** `hadAny` says whether the last step has ended with large answers. */

@@ -10,6 +10,7 @@ import type { Note } from "../kernel/contract/kernel-effect.ts";
 import type { Peering } from "../kernel/contract/kernel-options.ts";
 import { Kernel } from "../kernel/kernel.ts";
 import { defaultSnapshotPolicy } from "../log/writing/snapshot-policy.ts";
+import { AdaptiveSyncPolicy, type SyncPolicy } from "../log/writing/sync-policy.ts";
 import { describeLetter, type DeadLetterReport } from "../node/operators/dead-letters.ts";
 import { LazyHttp } from "../node/running/lazy-http.ts";
 import type { SubmittedRequest } from "../node/http/http-edge.ts";
@@ -138,6 +139,7 @@ export class PartUnderTest {
       hasDisk: true,
       isLogRead: true,
       log,
+      makeSyncPolicy: () => this.#makeSyncPolicy(),
       snapshots: defaultSnapshotPolicy,
       roundMs: moment.round,
       // The clocks of this machine are right, and it is never suspended.
@@ -197,6 +199,19 @@ export class PartUnderTest {
     };
     this.machine = new SimulatedMachine(Object.assign(ports, system.overrides?.(ports)));
     this.calls = new OutsideCalls(this.machine, timeline);
+  }
+
+  /** The end of a blocking sync runs the next turn within the same event, so `waitUntil` would miss the state between the two. */
+  #makeSyncPolicy(): SyncPolicy {
+    const usual = new AdaptiveSyncPolicy();
+    const wouldHideTurn = (): boolean => {
+      const { queue, clock } = this.machine.kernel!.view;
+      return this.#system.progress.watchesTurns && (queue.hasReady || queue.nextDueAt <= clock.now);
+    };
+    return {
+      chooseBlocking: (bytes) => usual.chooseBlocking(bytes) && !wouldHideTurn(),
+      observe: (tookMs, idleMs) => usual.observe(tookMs, idleMs),
+    };
   }
 
   #noted({ code, message, mistake }: Note): void {

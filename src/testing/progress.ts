@@ -77,6 +77,11 @@ export class Progress {
     return this.#atMs;
   }
 
+  /** Whether the test waits for a condition, which has to be evaluated after each turn. */
+  get watchesTurns(): boolean {
+    return this.#tasks[0]?.goal.kind === "state";
+  }
+
   /** Goes on until the goal is reached. Goals are reached one after the other. */
   reach(goal: Goal): Promise<void> {
     return new Promise((resolve, reject) => {

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, mock, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { app, effect, startNode, type MaceKenError } from "maceken";
+import { app, effect, Service, startNode, type MaceKenError } from "maceken";
 import { always, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { newestDefaults } from "../lib/defaults.ts";
@@ -317,6 +317,32 @@ describe("a mistake is named", () => {
         remedy: /^No time that passes changes this/,
       },
     );
+  });
+
+  test("`waitUntil` sees the state after each turn, also in later calls", async () => {
+    class Tally extends Service {
+      static readonly messages = { send: true, schedule: true, chain: true, add: true } as const;
+      count = 0;
+      send() {
+        for (let left = 4; left > 0; left--) void this.turn.send(this.add);
+      }
+      schedule() {
+        for (let left = 4; left > 0; left--) this.turn.schedule(this.add, 0);
+      }
+      async chain() {
+        for (let left = 4; left > 0; left--) await this.turn.send(this.add);
+      }
+      add() {
+        this.count++;
+      }
+    }
+    await using system = await startSystem({ node: appOf({ tally: Tally }) });
+    for (const [round, method] of (["send", "send", "schedule", "chain"] as const).entries()) {
+      const call = system.client("node/tally")[method]();
+      for (const step of [1, 2, 3, 4])
+        await system.waitUntil(() => system.read("node/tally").count === 4 * round + step);
+      await call;
+    }
   });
 
   test("a machine that stands still for a moment has not waited for the test", async () => {

@@ -18,6 +18,7 @@ import { Kernel } from "../../kernel/kernel.ts";
 import type { KnownSegments } from "../../log/format/scan.ts";
 import { SortedFiles } from "../../log/sorted/sorted-files.ts";
 import type { SnapshotPolicy } from "../../log/writing/snapshot-policy.ts";
+import type { SyncPolicy } from "../../log/writing/sync-policy.ts";
 import type { TurnLog } from "../../log/writing/turn-log.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { HostPort } from "../../transport/transport.ts";
@@ -55,6 +56,8 @@ export interface SimulatedNode {
   /** Without a disk, turns are durable at once, and nothing is left when the process ends. */
   readonly hasDisk: boolean;
   readonly log: LogSizes;
+  /** Makes the sync policy of each process's log. Default: the policy of production. */
+  readonly makeSyncPolicy?: () => SyncPolicy;
   readonly snapshots: SnapshotPolicy;
   /** The time until the next round of the event loop. Default 0.005. */
   readonly roundMs?: number;
@@ -306,11 +309,13 @@ export class SimulatedProcess implements EventOwner, TransportOwner {
   }
 
   #findLog(known?: KnownSegments): FoundLog {
+    const { makeSyncPolicy } = this.#ports;
     return findLog(
       this.#log?.disk ?? this.#ports.disk,
       { path: dataPath, name: this.name, salt: () => this.#ports.timeline.choices.choose(2 ** 31 - 1, "salt") },
       {
         ...this.#ports.log,
+        ...(makeSyncPolicy && { syncPolicy: makeSyncPolicy() }),
         known,
         onDurable: (turn) => {
           this.#ports.becameDurable(turn);
