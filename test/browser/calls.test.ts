@@ -139,15 +139,15 @@ test("the key of a page runs for one user, also after a restart; keys that progr
   const data = dataFolder();
   const first = await run(desks, data);
   const chosen = ["order-1", "2026-12-24-1", "1700000000-1-2-3", "0b8c9a3e-52f1-4a7b-9d10-7c1e2f3a4b5c"];
-  for (const key of [pageKey, ...chosen]) await post(`${first.url}/desk/place`, "ann1", key);
-  const refused = await post(`${first.url}/desk/place`, "bob1", pageKey);
+  for (const key of [pageKey, ...chosen]) await post(`${first.url}/api/desk/place`, "ann1", key);
+  const refused = await post(`${first.url}/api/desk/place`, "bob1", pageKey);
   assert.deepEqual([refused.status, refused.headers.get("maceken-certainly-did-not-run")], [422, "false"]);
   await first.node.stop();
   const { url } = await run(desks, data);
-  assert.equal((await post(`${url}/desk/place`, "bob1", pageKey)).status, 422);
-  assert.equal(await (await post(`${url}/desk/place`, "ann2", pageKey)).json(), 1);
+  assert.equal((await post(`${url}/api/desk/place`, "bob1", pageKey)).status, 422);
+  assert.equal(await (await post(`${url}/api/desk/place`, "ann2", pageKey)).json(), 1);
   for (const [at, key] of chosen.entries())
-    assert.equal(await (await post(`${url}/desk/place`, "bob1", key)).json(), 6 + at);
+    assert.equal(await (await post(`${url}/api/desk/place`, "bob1", key)).json(), 6 + at);
 });
 
 test("a page's key is free again when the node has forgotten it, however many there were", () => {
@@ -168,7 +168,7 @@ test("a repetition is judged by the part that has its key", async () => {
   const start = async (index: number) =>
     (await started(desks, { name: "desks", part: `${index}/2`, data, http: anyPort })).node;
   const [front, back] = [await start(0), await start(1)];
-  const url = `http://127.0.0.1:${front.address.http!.port}/${keyIn(1, 2)}`;
+  const url = `http://127.0.0.1:${front.address.http!.port}/api/${keyIn(1, 2)}`;
   let tag: string | null = null;
   await until("the parts are connected", async () => {
     const answer = await post(`${url}/place`, "ann1", pageKey);

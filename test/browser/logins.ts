@@ -49,7 +49,7 @@ export function sitesIn(program: string): (t: TestContext, nodeUrl: string) => P
       },
       placeFailing: (fault, item) => front.failing(fault, () => run(`void place("${item}")`)),
       async hasPlaced(...items) {
-        const answer = await post(`http://127.0.0.1:${front.port}/desk/take`, [], { "x-login": "clerk1" });
+        const answer = await post(`http://127.0.0.1:${front.port}/api/desk/take`, [], { "x-login": "clerk1" });
         assert.deepEqual(await answer.json(), items);
       },
     };

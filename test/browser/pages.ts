@@ -60,7 +60,7 @@ export function testPages(startBrowser: () => Promise<AnyBrowser>, { waits }: { 
     await node.url();
   };
   const ask = async (message: string, ...args: unknown[]): Promise<unknown> =>
-    (await call(`http://127.0.0.1:${port}`, `/orders/${message}`, ...args)).body;
+    (await call(`http://127.0.0.1:${port}`, `/api/orders/${message}`, ...args)).body;
   const becomes = (expression: string, expected: string): Promise<void> => {
     let last: unknown;
     const holds = async (): Promise<boolean> => (last = await browser.evaluate(`String(${expression})`)) === expected;

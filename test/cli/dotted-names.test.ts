@@ -15,7 +15,7 @@ before(async () => {
     await desk.fill(org, 1, "foreign title, about orgs.--acme.open");
     await desk.post(`/orgs/${org}/tickets/1/close`, [], `closes in ${org}`);
   }
-  await desk.post("/orgs/acme/count", [], "only counts");
+  await desk.post("/orgs/acme/signUp", [], "changes nothing");
   await desk.post("/ann/write", ["own note"]);
   await desk.post("/ann.text/write", ["foreign note"]);
   await desk.down();
@@ -24,7 +24,7 @@ before(async () => {
 test("the log of a service has its own turns, and none of a service with a longer name", async () => {
   const ofAcme = await desk.text("log", "data", "--service", "orgs/acme");
   assert.match(ofAcme, /orgs\/acme\.last: 0 -> 1/);
-  assert.match(ofAcme, /request orgs\/acme\.count with idempotency key "only counts"/);
+  assert.match(ofAcme, /request orgs\/acme\.signUp with idempotency key "changes nothing"/);
   assert.doesNotMatch(ofAcme, /foreign|acme\.com|closes in|acme\.last[./]/);
   const ofAnn = await desk.text("log", "data", "--service", "ann");
   assert.match(ofAnn, /own note/);

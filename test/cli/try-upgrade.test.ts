@@ -68,7 +68,9 @@ test("an upgrade and the way back are told beforehand, with the values that the 
   const again = (): number | undefined =>
     tryUpgrade(data, programVersion(cents) as never, { takesBack: false }).upgradedBefore;
   assert.deepEqual([up.upgradedBefore, back.upgradedBefore, again()], [undefined, undefined, 2]);
-  await run(cents);
+  const refusal: any = await run(cents).catch((error) => error);
+  assert.equal(refusal.code, "MK_UPGRADE_REPEATED");
+  await run(cents, { repeatUpgrade: refusal.details.repeatUpgrade });
   assert.equal(again(), undefined);
 });
 

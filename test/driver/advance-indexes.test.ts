@@ -111,7 +111,8 @@ class Booth extends Service<typeof effects> {
 
 const hallsOf = (version: number) =>
   app({ version, defaults: newestDefaults, missingMethods: "dead-letters" }).keyed("halls/:hall", Hall);
-const fairOf = (version: number) => hallsOf(version).keyed("halls/:hall/booths/:id", Booth).outside(effects);
+const fairOf = (version: number) =>
+  hallsOf(version).keyed("halls/:hall/booths/:id", Booth, { needsOwner: false }).outside(effects);
 const halls = ["halls.--east", "halls.--west"];
 const booths = halls.flatMap((hall) => ["1", "2", "3", "4", "5", "a.-40b"].map((id) => `${hall}.--booths.--${id}`));
 const workTables = ["timers", "calls", "suspended", "effects", "deferred", "local", "dead", "ended"] as const;

@@ -37,28 +37,38 @@ async function poll(url: string, path: string, service: unknown, method: string,
   return (await post(`${url}/-/live?poll`, [[service, method, [], ticket]], listening)).text();
 }
 
-test("every client reaches the same key, whatever its parameters contain", async () => {
-  const { node, url } = await run(deskApp());
-  const api = browserClient<Desk>(url);
-  const inUrls = ["a/tickets/b", "100% ?#&", "Müller 株式会社 🎫", "a.b...", "x.--tickets.--y", "-", "語".repeat(512)];
-  for (const text of [...inUrls, ".", "..", "half \ud800"]) {
-    await api.tickets(text, text).create("by the page");
-    const { title, self } = await node.client("tickets")(text, text).get();
-    assert.deepEqual([title, self.params], ["by the page", { org: text, id: text }]);
-    assert.equal((await client<Ticket>(`${url}/${self.service}`).get()).title, title);
-    assert.equal((await client<Ticket>(keyUrl(`${url}/`, "orgs", text, "tickets", text)).get()).title, title);
-    assert.equal((await fetch(`${keyUrl(url, "tickets", text, text)}/get`)).status, 200);
-    if (!inUrls.includes(text)) continue;
-    const encoded = encodeURIComponent(text);
-    assert.equal((await client<Ticket>(`${url}/orgs/${encoded}/tickets/${encoded}`).get()).title, title);
-  }
-});
+for (const exactPaths of [true, false])
+  test(`every client reaches the same key, whatever its parameters contain, with exactPaths: ${exactPaths}`, async () => {
+    const { node, url } = await run(deskApp().http({ exactPaths }));
+    const api = browserClient<Desk>(url);
+    const inUrls = [
+      "a/tickets/b",
+      "100% ?#&",
+      "Müller 株式会社 🎫",
+      "a.b...",
+      "x.--tickets.--y",
+      "-",
+      "語".repeat(512),
+    ];
+    for (const text of exactPaths ? inUrls : [...inUrls, ".", "..", "half \ud800"]) {
+      await api.orgs(text).signUp();
+      await api.tickets(text, text).create("by the page");
+      const { title, self } = await node.client("tickets")(text, text).get();
+      assert.deepEqual([title, self.params], ["by the page", { org: text, id: text }]);
+      if (!exactPaths) assert.equal((await client<Ticket>(`${url}/${self.service}`).get()).title, title);
+      assert.equal((await client<Ticket>(keyUrl(`${url}/`, "orgs", text, "tickets", text)).get()).title, title);
+      assert.equal((await fetch(`${keyUrl(url, "tickets", text, text)}/get`)).status, exactPaths ? 404 : 200);
+      if (!inUrls.includes(text)) continue;
+      const encoded = encodeURIComponent(text);
+      assert.equal((await client<Ticket>(`${url}/orgs/${encoded}/tickets/${encoded}`).get()).title, title);
+    }
+  });
 
 test("a URL with a slash at its end reaches a key that has the name of a kind", async () => {
   const { node, url } = await run(deskApp());
   for (const name of ["orgs", "tickets"]) {
-    await node.client("tickets")(name, name).create(name);
     await client<{ signUp(): void }>(`${url}/orgs/${name}/`).signUp();
+    await node.client("tickets")(name, name).create(name);
     assert.equal((await client<Ticket>(`${url}/orgs/${name}/tickets/${name}/`).get()).title, name);
     await assert.rejects(client<Ticket>(`${url}/orgs/./${name}/`).get(), { code: "MK_ADDRESS_INVALID" });
   }
@@ -155,7 +165,7 @@ test("`authenticate` gets the same message and URL for every spelling of a key, 
     seen.push([new URL(request.url).pathname, asked]);
     return request.headers.get("x-org") === asked.key ? asked.key : undefined;
   };
-  const { url } = await startDesk({ authenticate, basePath: "/api" });
+  const { url } = await startDesk({ authenticate, basePath: "/api", exactPaths: false });
   const entries = [["tickets", "acme", "1"], "tickets.--acme.--1", "orgs.--acme.--tickets.--1"];
   for (const [index, spelling] of spellings.entries())
     for (const base of [`${url}/api`, url]) {
@@ -181,7 +191,7 @@ test("the ticket for a customer's own key does not let it listen to another's", 
 });
 
 test("an Idempotency-Key knows its request in every spelling", async () => {
-  const { node, url } = await startDesk();
+  const { node, url } = await startDesk({ exactPaths: false });
   for (const path of ["/orgs/acme", "/orgs.--acme"])
     assert.equal(await (await post(`${url}${path}/open`, ["once"], { "idempotency-key": "k" })).json(), "2");
   assert.equal(await node.client("orgs", { idempotencyKey: "k" })("acme").open("once"), "2");
@@ -211,7 +221,7 @@ test("a key of a kind with `wasUnnamed` keeps its route, and cannot pose as a na
     return "ann";
   };
   const { node, url } = await run(
-    deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true }).http({ authenticate }),
+    deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true }).http({ authenticate, exactPaths: false }),
   );
   await node.client("orgs")("acme").signUp();
   const paths = {
@@ -251,18 +261,21 @@ test("a page that gives no key reaches no key, also where the name of the kind c
 });
 
 for (const [where, connect] of Object.entries({ "in Node": client, "in a page": pageClient as typeof client }))
-  test(`\`client\` ${where} reaches no other service if a parameter vanishes from its URL`, async () => {
-    const { node, url } = await run(deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true }));
-    await node.client("orgs")("acme").signUp();
-    const before = node.turn;
-    for (const id of ["..", ".", "%2e%2E", ".%2e", "../", "..?a", ".. ", ".\n.", "1\\..\\.."])
-      assert.throws(() => connect(`${url}/orgs/acme/tickets/${id}`), { code: "MK_ADDRESS_INVALID" }, id);
-    for (const path of ["/carts/", "/tickets/../17", "/tickets/%2E%2E/reports"])
-      await assert.rejects(connect<Cart>(url + path).note("tea"), { code: "MK_ADDRESS_INVALID" }, path);
-    assert.equal(node.turn, before);
-    for (const path of ["/ann/", "/carts/ann/", "/old/../ann", "/./ann"])
-      assert.equal(await connect<Cart>(url + path).name(), "cart of ann", path);
-  });
+  for (const exactPaths of [true, false])
+    test(`\`client\` ${where} reaches no other service if a parameter vanishes from its URL, with exactPaths: ${exactPaths}`, async () => {
+      const { node, url } = await run(
+        deskApp().keyed("carts/:customer", Cart, { wasUnnamed: true }).http({ exactPaths }),
+      );
+      await node.client("orgs")("acme").signUp();
+      const before = node.turn;
+      for (const id of ["..", ".", "%2e%2E", ".%2e", "../", "..?a", ".. ", ".\n.", "1\\..\\.."])
+        assert.throws(() => connect(`${url}/orgs/acme/tickets/${id}`), { code: "MK_ADDRESS_INVALID" }, id);
+      for (const path of ["/carts/", "/tickets/../17", "/tickets/%2E%2E/reports"])
+        await assert.rejects(connect<Cart>(url + path).note("tea"), { code: "MK_ADDRESS_INVALID" }, path);
+      assert.equal(node.turn, before);
+      for (const path of exactPaths ? ["/carts/ann/"] : ["/ann/", "/carts/ann/", "/old/../ann", "/./ann"])
+        assert.equal(await connect<Cart>(url + path).name(), "cart of ann", path);
+    });
 
 test("a service or a key without a kind still answers a page after React has called it", async (t) => {
   const { url } = await run(deskApp().keyed((key) => new Cart(key)));
@@ -277,7 +290,7 @@ test("beside kinds, a key of `keyed(make)` looks to `authenticate` as it always 
   const seen: AskedMessage[] = [];
   const authenticate = (_: Request, asked: AskedMessage) => `${seen.push(asked)}`;
   const mixed = deskApp().keyed((key) => new Cart(key));
-  const { url } = await run(mixed.http({ authenticate }));
+  const { url } = await run(mixed.http({ authenticate, exactPaths: false }));
   for (const path of ["/a%40b/name", "/%23keys/name", "/reports/orgs", "/orgs.--acme/signUp"])
     assert.equal((await post(url + path)).status, 200);
   assert.deepEqual(seen, [

@@ -44,7 +44,9 @@ class Door extends Service {
 }
 
 const town = (version: number) =>
-  app({ version, defaults: newestDefaults }).keyed("houses/:house", House).keyed("houses/:house/doors/:id", Door);
+  app({ version, defaults: newestDefaults })
+    .keyed("houses/:house", House)
+    .keyed("houses/:house/doors/:id", Door, { needsOwner: false });
 
 test("a write asks only the guards of its own key's deferred messages", async () => {
   await using system = await startSystem({ town: town(1) });

@@ -222,7 +222,7 @@ test("after end() of the owner, the keys below it go on, but none is created, al
 });
 
 test("keys that were created without an owner before the option go on, until an owner of that name is erased", async () => {
-  await using node = await start(clubs({}));
+  await using node = await start(clubs({ needsOwner: false }));
   const { club, member } = node;
   await member("chess", "old").join();
   await node.system.upgrade("town", withOffice(clubs()));

@@ -85,15 +85,21 @@ test("a renamed kind keeps its keys, cursors and idempotency keys, and its refus
     /was: \["orgs\/:org", "teams\/:org"\]/,
   );
 
-  const { url } = await run(appOf("groups", "people", { was: ["orgs/:org", "teams/:org"] }, inner), data);
+  const { url } = await run(
+    appOf("groups", "people", { was: ["orgs/:org", "teams/:org"] }, inner).http({ exactPaths: false }),
+    data,
+  );
   for (const owner of ["orgs", "teams", "groups"]) assert.equal(await post(`${url}/${owner}/acme/people/1/get`), 2);
   await post(`${url}/teams/acme/leave`);
+  assert.equal(await post(`${url}/groups/acme/people/1/get`), 404);
+  await post(`${url}/teams/acme/hire`, ["2"]);
   assert.equal(await post(`${url}/groups/acme/people/1/get`), 0);
 });
 
 test("`authenticate` sees the present path of a key, however the caller spells it", async () => {
   const seen = new Set<string>();
   const guarded = renamed().http({
+    exactPaths: false,
     authenticate(request, { kind, params }) {
       seen.add(`${new URL(request.url).pathname} ${kind} ${JSON.stringify(params)}`);
       return new Response("no", { status: 403 });

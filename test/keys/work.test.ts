@@ -155,7 +155,7 @@ async function start() {
   const jobs = app({ version: 1, defaults: newestDefaults })
     .service("caller", () => new Caller())
     .keyed("teams/:team", Team)
-    .keyed("teams/:team/jobs/:id", Job)
+    .keyed("teams/:team/jobs/:id", Job, { needsOwner: false })
     .outside(effects);
   const fakes = {
     ran: (what: string) => `${ran.push(what)}`,

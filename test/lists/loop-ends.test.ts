@@ -60,18 +60,19 @@ function deal(sleeps: boolean, ...args: Parameters<Dealer["deal"]>): { ids: stri
 for (const sleeps of [false, true])
   test(`a fixed end stops a loop that moves its rows, also after a restart, with keys ${sleeps ? "asleep" : "awake"}`, () => {
     assert.deepEqual(deal(sleeps, "move", { fixedEnd: true }), { ids: ["1", "2", "3", "4", "5"], warnings: [] });
+    assert.deepEqual(deal(sleeps, "move", {}), { ids: ["1", "2", "3", "4", "5"], warnings: [] });
     assert.deepEqual(deal(sleeps, "move", { fixedEnd: true, reverse: true }).ids, ["5", "4", "3", "2", "1"]);
     assert.deepEqual(deal(sleeps, "move", { fixedEnd: true, from: 2, below: 5 }).ids, ["2", "3", "4"]);
   });
 
 test("a loop that follows its own rows is reported once", () => {
-  const { ids, warnings } = deal(true, "move", {});
+  const { ids, warnings } = deal(true, "move", { fixedEnd: false });
   assert.deepEqual([ids.length, warnings.length], [maxVisits, 1]);
   assert.match(warnings[0]!, /the list cards\.all has seen 16 rows in a group of 5.*fixedEnd: true/);
 });
 
-test("a loop visits the rows that are added ahead of it, and is not reported if its group grows or shrinks", () => {
-  const growing = deal(false, "add", {});
+test("without a fixed end, a loop visits the rows that are added ahead of it, and is not reported if its group grows or shrinks", () => {
+  const growing = deal(false, "add", { fixedEnd: false });
   assert.deepEqual([new Set(growing.ids).size, growing.warnings], [maxVisits, []]);
-  assert.deepEqual(deal(false, "remove", {}), { ids: ["1", "2", "3", "4", "5"], warnings: [] });
+  assert.deepEqual(deal(false, "remove", { fixedEnd: false }), { ids: ["1", "2", "3", "4", "5"], warnings: [] });
 });

@@ -101,7 +101,7 @@ function version(number: number) {
   return app({ version: number, defaults: newestDefaults })
     .service("reports", () => new Reports())
     .keyed("owners/:owner", Owner)
-    .keyed("owners/:owner/items/:id", Item);
+    .keyed("owners/:owner/items/:id", Item, { needsOwner: false });
 }
 
 const typeRank = (value: Order): number =>

@@ -78,7 +78,7 @@ function library(version: number, entry: Entry, upgraded?: (this: Book) => void,
   return app({ version, defaults: newestDefaults })
     .service("catalogue", () => new Reader())
     .keyed("shelves/:shelf", Shelf)
-    .keyed("shelves/:shelf/books/:id", Book);
+    .keyed("shelves/:shelf/books/:id", Book, { needsOwner: false });
 }
 
 function negateInA(this: Book): void {

@@ -49,7 +49,9 @@ function users(version: number, hasUpgrade = false) {
   User.lists = { login: version === 1 ? byName : byHandle };
   Reflect.deleteProperty(User.prototype, "upgraded");
   if (hasUpgrade) Object.defineProperty(User.prototype, "upgraded", { value() {}, configurable: true });
-  return app({ version, defaults: newestDefaults }).keyed("orgs/:org", Org).keyed("orgs/:org/users/:id", User);
+  return app({ version, defaults: newestDefaults })
+    .keyed("orgs/:org", Org)
+    .keyed("orgs/:org/users/:id", User, { needsOwner: false });
 }
 
 const org = nameOfPath(["orgs", "z"]);

@@ -84,7 +84,7 @@ class Admin extends Service {
 const shop = app({ version: 1, defaults: newestDefaults })
   .service("admin", () => new Admin())
   .keyed("orgs/:org", Org)
-  .keyed("orgs/:org/tickets/:id", Ticket);
+  .keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: false });
 
 for (const change of Object.keys(changes) as (keyof typeof changes)[])
   test(`the rows that ${change} changes arrive together`, async () => {

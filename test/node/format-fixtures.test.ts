@@ -123,17 +123,18 @@ for (const release of releases()) {
     );
     assert.equal([...state.timers.values()][0], service.handles[0]);
     assert.equal([...state.timers.values()][0]!.args[1], service.values.cycle);
+    const noContext = release.isBefore("0.8.0") ? [] : null;
     assert.deepEqual(
       [...state.calls.values()].map(({ method, context, what }) => [method, context, what]),
       [
         ["onPut", ["context"], "peer/shelf.put"],
         ["onEffect", [], "outside never"],
         // Awaited.
-        ["", [], "outside never"],
-        ["", [], "outside never"],
-        ["", [], "outside never"],
-        ["", [], "peer/shelf.put"],
-        ["", [], "peer/shelf.put"],
+        ["", noContext, "outside never"],
+        ["", noContext, "outside never"],
+        ["", noContext, "outside never"],
+        ["", noContext, "peer/shelf.put"],
+        ["", noContext, "peer/shelf.put"],
       ],
     );
     assert.deepEqual(

@@ -63,41 +63,51 @@ class Orders extends Service<{}, User> {
 }
 
 const notes: string[] = [];
-const shop = app({ version: 1, defaults: newestDefaults })
-  .service("orders", () => new Orders())
-  .http({
-    basePath: "/api",
-    async authenticate(request, { native }) {
-      const token = request.headers.get("authorization");
-      if (token === "framework") return native?.user;
-      if (token === null) return undefined;
-      if (token === "old") return Response.json({ renew: "your token" }, { status: 403, headers: { "x-a": "b" } });
-      if (token === "broken") throw new Error("the table of users is at 10.0.0.7");
-      const { pathname, search } = new URL(request.url);
-      assert.match(pathname, /^\/api\//);
-      // However the path is written, this is what a program can compare.
-      if (pathname === "/api/orders/all" && search === "?refused") return new Response("no", { status: 403 });
-      return { id: token, role: "customer" };
-    },
-    status: ({ message }) => (message === "FORBIDDEN" ? 403 : message === "WRONG" ? 7 : 409),
-  });
+const shopWith = (exactPaths?: false) =>
+  app({ version: 1, defaults: newestDefaults })
+    .service("orders", () => new Orders())
+    .http({
+      basePath: "/api",
+      exactPaths,
+      async authenticate(request, { native }) {
+        const token = request.headers.get("authorization");
+        if (token === "framework") return native?.user;
+        if (token === null) return undefined;
+        if (token === "old") return Response.json({ renew: "your token" }, { status: 403, headers: { "x-a": "b" } });
+        if (token === "broken") throw new Error("the table of users is at 10.0.0.7");
+        const { pathname, search } = new URL(request.url);
+        assert.match(pathname, /^\/api\//);
+        // However the path is written, this is what a program can compare.
+        if (pathname === "/api/orders/all" && search === "?refused") return new Response("no", { status: 403 });
+        return { id: token, role: "customer" };
+      },
+      status: ({ message }) => (message === "FORBIDDEN" ? 403 : message === "WRONG" ? 7 : 409),
+    });
+
+const shop = shopWith();
 
 const onNote = ({ message }: { message: string }): number => notes.push(message);
 const { node, data } = await started(shop, { name: "shop", http: anyPort, admin: anyPort, keepAnswers: "7 d", onNote });
-const framework = createServer((request, response) => {
-  // As Express does for `use("/api", …)`.
-  Object.assign(request, { originalUrl: request.url, url: request.url!.replace(/^\/api/, "") });
-  node.middleware(request, response, () => response.writeHead(404).end("a page of the framework"));
-});
-
-await listening(framework);
 
 type Way = (path: string, init?: RequestInit) => Promise<Response>;
-const ways: Readonly<Record<string, Way>> = {
-  "its own port": (path, init) => fetch(`http://127.0.0.1:${node.address.http!.port}${path}`, init),
-  "the middleware": (path, init) => fetch(`http://127.0.0.1:${(framework.address() as AddressInfo).port}${path}`, init),
-  "the Web's Request": (path, init) => node.fetch(new Request(`http://shop.example${path}`, init)),
-};
+
+async function waysTo(mounted: typeof node): Promise<Readonly<Record<string, Way>>> {
+  const framework = createServer((request, response) => {
+    // As Express does for `use("/api", …)`.
+    Object.assign(request, { originalUrl: request.url, url: request.url!.replace(/^\/api/, "") });
+    mounted.middleware(request, response, () => response.writeHead(404).end("a page of the framework"));
+  });
+  await listening(framework);
+  return {
+    "its own port": (path, init) => fetch(`http://127.0.0.1:${mounted.address.http!.port}${path}`, init),
+    "the middleware": (path, init) =>
+      fetch(`http://127.0.0.1:${(framework.address() as AddressInfo).port}${path}`, init),
+    "the Web's Request": (path, init) => mounted.fetch(new Request(`http://shop.example${path}`, init)),
+  };
+}
+
+const ways = await waysTo(node);
+const lenientWays = await waysTo((await started(shopWith(false), { name: "lenient", http: anyPort })).node);
 
 const post = (way: Way, path: string, args: unknown, headers: Record<string, string> = {}): Promise<Response> =>
   way(path, {
@@ -140,8 +150,10 @@ for (const [name, way] of Object.entries(ways)) {
   });
 
   test(`${name}: the program sees the path as the node understands it`, async () => {
-    for (const path of ["orders/all", "orders/%61ll", "%6Frders/all"])
-      assert.equal((await post(way, `/api/${path}?refused`, ["x"])).status, 403);
+    for (const path of ["orders/all", "orders/%61ll", "%6Frders/all"]) {
+      assert.equal((await post(lenientWays[name]!, `/api/${path}?refused`, ["x"])).status, 403);
+      assert.equal((await post(way, `/api/${path}?refused`, ["x"])).status, path === "orders/all" ? 403 : 404);
+    }
   });
 
   test(`${name}: a key belongs to its user`, async () => {

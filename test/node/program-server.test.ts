@@ -34,10 +34,10 @@ import {
 import { quietPeriod } from "#maceken/node/handover/program-work.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { openIdentity } from "#maceken/transport/identity-node.js";
-import { newestDefaults } from "../lib/defaults.ts";
+import { newestDefaults, noDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
-import { appOf, Counter } from "../lib/services.ts";
+import { Counter } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 import { UpgradedCounter, upgrade } from "./upgraded-counter.ts";
 
@@ -88,7 +88,7 @@ type Options = Partial<NodeOptions<any>> &
 function programs(t: TestContext, Class: new () => Counter = ReadCounter) {
   const data = mkdtempSync(join(root, "data-"));
   return async (version: number, options: Options = {}): Promise<Program> => {
-    const { server = createServer(), hasRoutes = true, defaults, ...others } = options;
+    const { server = createServer(), hasRoutes = true, defaults, ...others } = { defaults: newestDefaults, ...options };
     let onTakenOver!: () => void;
     const taken = new Promise<void>((resolve) => (onTakenOver = resolve));
     const authenticate = async (): Promise<string> => typeof (await node.client("counter").add(0));
@@ -234,7 +234,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
     const { keyPem: key, certificatePem: cert } = await openIdentity(mkdtempSync(join(root, "key-")), undefined);
     const makeAgent = (keepAlive = true): Agent => new https.Agent({ keepAlive, rejectUnauthorized: false });
     const server = https.createServer({ key, cert, keepAliveTimeout: 600_000 });
-    const old = await start(1, { server, defaults: newestDefaults });
+    const old = await start(1, { server });
     old.server.on("upgrade", (_, socket) =>
       socket.write("HTTP/1.1 101 OK\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n"),
     );
@@ -360,7 +360,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
   it("passes on the calls that come after the last connection has closed", async (t) => {
     const start = programs(t);
     for (const [round, options] of (
-      [{ defaults: newestDefaults }, { onMoved() {} }, { takeOverGraceMs: "1 min" }] as const
+      [{}, { defaults: noDefaults, onMoved() {} }, { defaults: noDefaults, takeOverGraceMs: "1 min" }] as const
     ).entries()) {
       const old = await start(1, options);
       const counter = old.node.client("counter");
@@ -372,7 +372,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
     }
   });
 
-  for (const defaults of [undefined, "0.6"] as const) {
+  for (const defaults of [noDefaults, "0.6"] as const) {
     it(`ends at once although the program goes on calling, with the defaults ${defaults}`, async (t) => {
       const start = programs(t);
       const old = await start(1, { defaults });
@@ -416,7 +416,7 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
   it("replaces the server's own `keepAliveTimeout` only from the defaults 0.7 on, and otherwise says so", async (t) => {
     const start = programs(t);
     const results = [];
-    for (const defaults of [undefined, "0.6", newestDefaults] as const) {
+    for (const defaults of [noDefaults, "0.6", newestDefaults] as const) {
       const server = createServer({ keepAliveTimeout: 72_000 });
       const { node, notes } = await start(1, { server, defaults, httpKeepAliveMs: 600_000 });
       results.push([server.keepAliveTimeout, /keeps its own `keepAliveTimeout`/.test(notes.join())]);
@@ -491,12 +491,13 @@ describe("A take-over in the program's server", { skip: process.platform === "wi
 });
 
 describe("The option `server`", () => {
-  it("is ignored unless it is a server that does not listen, and programs may give it another type", async (t) => {
+  it("without `defaults`, is ignored unless it is a server that does not listen, and programs may give it another type", async (t) => {
     interface Named extends NodeOptions<{ counter: Counter }> {
       readonly server: string;
     }
     interface Combined extends NodeOptions<{ counter: Counter }>, Record<"server", { listening: boolean }> {}
-    const usual = { app: appOf({ counter: Counter }), name: "shop", data: join(root, "ignored"), http: "127.0.0.1:0" };
+    const older = app({ version: 1, defaults: noDefaults }).service("counter", () => new Counter());
+    const usual = { app: older, name: "shop", data: join(root, "ignored"), http: "127.0.0.1:0" };
     const bound = createServer();
     t.after(() => void bound.close());
     const options = [
@@ -517,7 +518,6 @@ describe("The option `server`", () => {
     const start = programs(t);
     const bound = createServer();
     await listening(t, bound);
-    const strict = app({ version: 1, defaults: newestDefaults }).service("counter", () => new ReadCounter());
     const wrong: unknown[] = [
       () => {},
       { fetch() {} },
@@ -526,8 +526,8 @@ describe("The option `server`", () => {
       bound,
     ];
     for (const server of [...wrong, "eu-1", { port: 80, tls: {} }] as Server[]) {
-      await assert.rejects(start(1, { server, app: strict }), { code: "MK_USAGE", message: /`server`/ });
-      const { node, notes } = await start(1, { server, hasRoutes: false, takeOver: false });
+      await assert.rejects(start(1, { server }), { code: "MK_USAGE", message: /`server`/ });
+      const { node, notes } = await start(1, { server, defaults: noDefaults, hasRoutes: false, takeOver: false });
       assert.equal(/`server` is ignored.*login/.test(notes.join()), wrong.includes(server));
       await node.stop();
     }

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { app, Service, type AskedMessage, type Messages } from "#maceken/index.js";
 import { missingArgumentNote } from "#maceken/node/http/authenticate-arguments.js";
-import { newestDefaults } from "../lib/defaults.ts";
+import { newestDefaults, noDefaults } from "../lib/defaults.ts";
 import { listening } from "../lib/listening.ts";
 import { anyPort, started } from "../lib/started-node.ts";
 import { Raw } from "./http-harness.ts";
@@ -47,9 +47,10 @@ class Cart extends Service<{}, Seen> {
 }
 
 const authenticate = ({ url }: { url: string }, asked: AskedMessage): Seen => ({ id: "ann", url, asked });
+// With `exactPaths`, most of the spellings below would not reach `authenticate`.
 const shop = app({ version: 1, defaults: newestDefaults })
   .service("orders", () => new Orders())
-  .http({ authenticate, basePath: "/api" });
+  .http({ authenticate, basePath: "/api", exactPaths: false });
 const carts = app({ version: 1, defaults: newestDefaults })
   .keyed((customer) => new Cart(customer))
   .http({ authenticate });
@@ -207,9 +208,9 @@ test("with a service for each key, `authenticate` learns the key and the service
   assert.equal((await send(port, `/${"x".repeat(513)}/add`, "Host: a\r\n"))[0], 400);
 });
 
-test("the node warns at its start of an `authenticate` that reads a second argument, but gets none", async () => {
-  const withKeys = app({ version: 1, defaults: newestDefaults }).keyed("carts/:customer", Cart);
-  const withoutKeys = app({ version: 1, defaults: newestDefaults }).service("orders", () => new Orders());
+test("without `defaults`, the node warns at its start of an `authenticate` that reads a second argument, but gets none", async () => {
+  const withKeys = app({ version: 1, defaults: noDefaults }).keyed("carts/:customer", Cart);
+  const withoutKeys = app({ version: 1, defaults: noDefaults }).service("orders", () => new Orders());
   const missing = [
     "(request, { params } = {}) => params",
     "async ({ headers } /* ) */, ...rest) => rest",
@@ -229,6 +230,8 @@ test("the node warns at its start of an `authenticate` that reads a second argum
   for (const source of complete) assert.equal(noteFor(withKeys, source), undefined, source);
   assert.ok(noteFor(withoutKeys, "(request, { message } = {}) => message"));
   assert.equal(noteFor(withoutKeys, "(request, secret = 1) => secret"), undefined);
+  const newest = app({ version: 1, defaults: newestDefaults }).keyed("carts/:customer", Cart);
+  for (const source of missing) assert.equal(noteFor(newest, source), undefined, source);
 
   const warnings: string[] = [];
   const { node: warns } = await started(withKeys.http({ authenticate: runInNewContext(missing[0]!) }), {
@@ -239,17 +242,21 @@ test("the node warns at its start of an `authenticate` that reads a second argum
   assert.equal(warnings.filter((message) => message.startsWith("`authenticate` gets only the request")).length, 1);
 });
 
-test("an `authenticate` of an earlier version whose second parameter has a default gets that", async () => {
-  const authenticate = ({ url }: { url: string }, trusted: unknown = "as before") => ({ id: "ann", url, trusted });
-  const old = app({ version: 1, defaults: newestDefaults })
-    .service("orders", () => new Orders())
-    .http({ authenticate } as never);
-  const { node: other } = await started(old, { name: "old" });
-  const request = new Request("http://h/orders/place", {
-    method: "POST",
-    headers: { "content-type": "application/json" },
-    body: "[]",
+for (const [defaults, second] of [
+  [noDefaults, "as before"],
+  [newestDefaults, { service: "orders", message: "place" }],
+] as const)
+  test(`the second parameter of \`authenticate\` keeps its default only without \`defaults\` (${defaults})`, async () => {
+    const authenticate = ({ url }: { url: string }, trusted: unknown = "as before") => ({ id: "ann", url, trusted });
+    const program = app({ version: 1, defaults })
+      .service("orders", () => new Orders())
+      .http({ authenticate } as never);
+    const { node: other } = await started(program, { name: "other" });
+    const request = new Request("http://h/orders/place", {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: "[]",
+    });
+    const [, user] = (await (await other.fetch(request)).json()) as [string, { trusted: string }];
+    assert.deepEqual(user.trusted, second);
   });
-  const [, user] = (await (await other.fetch(request)).json()) as [string, { trusted: string }];
-  assert.equal(user.trusted, "as before");
-});

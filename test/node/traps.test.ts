@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { browserClient } from "#maceken/browser/browser.js";
-import { app, type Deferred, list, type Messages, Service, watch } from "#maceken/index.js";
+import { app, type Deferred, list, type Messages, type MetricCounts, Service, watch } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import { remainingJobsNote } from "#maceken/observe/state/remaining-jobs.js";
 import { newestDefaults } from "../lib/defaults.ts";
@@ -86,7 +86,7 @@ const desk = (version = 1) =>
   app({ version, defaults: newestDefaults })
     .service("inbox", () => new Inbox("", ""))
     .keyed("orgs/:org", Org)
-    .keyed("orgs/:org/tickets/:id", Ticket);
+    .keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: false });
 type DeskApp = ReturnType<typeof desk>;
 
 async function start(program: DeskApp, more: object = {}) {
@@ -125,7 +125,7 @@ test("metrics count sleeping keys and their rows, and one that lists keys gets o
     tickets: (_, counts) => counts.keys("tickets"),
     asking: (_, counts) => counts.rows("tickets.asking"),
     listed: (services) => Object.keys(services).length,
-    own: (_, factor: unknown = 7) => factor as number,
+    optional: (_, counts?: MetricCounts) => counts?.keys("tickets") ?? 7,
   });
   const { node, warnings, sleep, url } = await start(program);
   const metrics = async (): Promise<string> => (await fetch(`${url}/metrics`)).text();
@@ -133,7 +133,11 @@ test("metrics count sleeping keys and their rows, and one that lists keys gets o
   await node.client("tickets")("rival", "2").tag();
   await sleep();
   await metrics();
-  assert.deepEqual((await metrics()).match(/^(tickets|asking|own) \d+/gm), ["tickets 2", "asking 1", "own 7"]);
+  assert.deepEqual((await metrics()).match(/^(tickets|asking|optional) \d+/gm), [
+    "tickets 2",
+    "asking 1",
+    "optional 2",
+  ]);
   assert.equal(warnings.filter((text) => text.startsWith("the metric")).length, 1);
   assert.match(warnings.at(-1)!, /^the metric listed reads keys/);
 });

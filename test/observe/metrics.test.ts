@@ -12,7 +12,7 @@ import { metricsOf, metricsText } from "#maceken/observe/state/metrics.js";
 import { programMetrics } from "#maceken/observe/state/program-metrics.js";
 import type { MetricCounts } from "#maceken/service/metric-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
-import { newestDefaults } from "../lib/defaults.ts";
+import { newestDefaults, noDefaults } from "../lib/defaults.ts";
 import { Counter, Store } from "../lib/services.ts";
 
 const sample = /^(?:maceken|process)_[a-z_]+(\{[a-z]+="(?:[^"\\\n]|\\.)*"\})? -?[0-9.e+]+$/;
@@ -128,9 +128,9 @@ test("metrics of keyed services find a service by its key, and list keys", () =>
   assert.deepEqual(Object.fromEntries(values), { ann: 2, carts: 2, items: 4 });
 });
 
-test("an optional second parameter is the metric's own, unless it is used as the counts", () => {
+test("without `defaults`, an optional second parameter is the metric's own, unless it is used as the counts", () => {
   const allKeys = (counts: MetricCounts | undefined): number => counts?.keys() ?? 0;
-  const definition = app({ version: 1, defaults: newestDefaults })
+  const definition = app({ version: 1, defaults: noDefaults })
     .service("counter", () => new Counter())
     .metrics({
       text: (_: object, state?: string) => (state === undefined ? 1 : 0),
@@ -149,6 +149,16 @@ test("an optional second parameter is the metric's own, unless it is used as the
   );
   // @ts-expect-error: a required second parameter always gets the counts.
   app({ version: 1, defaults: newestDefaults }).metrics({ wrong: (_: object, state: string) => state.length });
+});
+
+test("an optional second parameter gets the counts", () => {
+  const definition = app({ version: 1, defaults: newestDefaults }).metrics({
+    optional: (_, counts?: MetricCounts) => counts?.keys() ?? 0,
+    defaulted: (_, counts = { keys: () => 0 } as MetricCounts) => counts.keys(),
+  }) as unknown as AppDefinition;
+  const view = { state: { services: new Map() }, keys: { count: () => ({ awake: 2, asleep: 3 }) } };
+  const values = programMetrics(definition, view as never, ({ message }) => assert.fail(message));
+  assert.deepEqual(Object.fromEntries(values), { optional: 5, defaulted: 5 });
 });
 
 test("names are escaped, and ten thousand peers are a bounded page", () => {

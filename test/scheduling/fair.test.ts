@@ -45,7 +45,11 @@ describe("messages", () => {
         const node = new Tenants(true, { turnsPerStep: 1 });
         node.control.sleeps = () => sleeps;
         let count = 0;
-        for (const [from, targets] of requests)
+        // Requests go round robin among owners. In this order they also run, so that the numbers rise as the messages are sent.
+        const roundOf = (request: (typeof requests)[number]): number =>
+          requests.filter(([from]) => from === request[0]).indexOf(request);
+        const rankOf = ([owner]: (typeof requests)[number]): number => requests.findIndex(([from]) => from === owner);
+        for (const [from, targets] of requests.toSorted((a, b) => roundOf(a) - roundOf(b) || rankOf(a) - rankOf(b)))
           node.ask(`${org(from)}.send`, [targets.map(([to, id]) => [to, id, `${from} ${count++}`])]);
         node.settle();
         const last = new Map<string, number>();

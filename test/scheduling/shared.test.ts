@@ -107,15 +107,17 @@ function withHeavyOwner(fair = true, sleeps = false, setting: { defaults?: Defau
 describe("a light owner is answered at once", () => {
   for (const shared of ["audit", org("common")])
     for (const sleeps of [false, true])
-      test(`by ${shared}, for which the heavy owner has a message${sleeps ? ", while keys sleep" : ""}`, () => {
-        const node = withHeavyOwner(true, sleeps);
-        node.call(`${big}.send`, [[...toBig("mail"), [shared, "note"], ...toBig("mail")]]);
-        assert.equal(seen.length, 5);
-        assert.equal(node.call(`${small}.ask`, [["gateway", shared]]), "done");
-        assert.equal(seen.length, 101, "only the messages in the way have run");
-        node.pass(6_000);
-        assert.equal(seen.length, 201);
-      });
+      for (const defaults of ["0.6", newestDefaults] as const)
+        test(`by ${shared}, for which the heavy owner has a message${sleeps ? ", while keys sleep" : ""} (${defaults})`, () => {
+          const node = withHeavyOwner(true, sleeps, { defaults });
+          node.call(`${big}.send`, [[...toBig("mail"), [shared, "note"], ...toBig("mail")]]);
+          assert.equal(seen.length, 5);
+          assert.equal(node.call(`${small}.ask`, [["gateway", shared]]), "done");
+          // Before "0.7", the note cannot overtake the mails that were sent before it.
+          assert.equal(seen.length, defaults === "0.6" ? 101 : 6, "only the messages in the way have run");
+          node.pass(defaults === "0.6" ? 6_000 : 12_000);
+          assert.equal(seen.length, 201);
+        });
 
   for (const path of [["gateway"], ["gateway", "audit"], [seat("big", 3)]])
     test(`through ${path.join(" and ")}, while the gateway's messages to the heavy owner wait`, () => {
@@ -140,8 +142,20 @@ describe("a light owner is answered at once", () => {
     });
 });
 
-test("in a shortage, the messages in the way run unless they add waiting work", () => {
+test("in a shortage, a call passes the messages to the heavy owner, and none of them runs", () => {
   const node = withHeavyOwner();
+  node.setMemory(shortage);
+  for (const method of ["note", "mail"] as const) {
+    node.call("gateway.send", [toBig(method)]);
+    assert.deepEqual([node.call(`${small}.ask`, [["gateway"]]), seen.length], ["done", 0]);
+  }
+  node.setMemory({ shortage: undefined, isPaused: false });
+  node.pass(20_000);
+  assert.equal(seen.length, 200);
+});
+
+test('in a shortage before "0.7", the messages in the way run unless they add waiting work', () => {
+  const node = withHeavyOwner(true, false, { defaults: "0.6" });
   node.setMemory(shortage);
   node.call("gateway.send", [toBig("note")]);
   assert.equal(seen.length, 0);

@@ -29,7 +29,7 @@ class Plan extends Service {
 
 const plans = app({ version: 1, defaults: newestDefaults, failure: "hold" })
   .keyed("orgs/:org", Org)
-  .keyed("orgs/:org/plans/:id", Plan);
+  .keyed("orgs/:org/plans/:id", Plan, { needsOwner: false });
 const plan = (of: string, id: number): string => `${org(of)}.--plans.--${id}`;
 
 test("above the limit of dead letters, only the owner that has filled them gets no more", () => {

@@ -141,7 +141,7 @@ export const tenants = (fair: boolean, version = 1) =>
   app({ version, defaults: newestDefaults, fair })
     .service("desk", () => new Desk())
     .keyed("orgs/:org", Org)
-    .keyed("orgs/:org/seats/:id", Seat)
+    .keyed("orgs/:org/seats/:id", Seat, { needsOwner: false })
     .outside(effects);
 
 export const org = (id: string): string => `orgs.--${id}`;

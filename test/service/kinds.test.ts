@@ -60,6 +60,7 @@ test("wrong declarations are refused with their cause", () => {
 
 test("self has the parameters, and wrong ones are refused", async () => {
   await using desk = await startDesk();
+  await desk.org("a@b").signUp();
   await desk.ticket("a@b", "東").create("title");
   const service = "orgs.--a.-40b.--tickets.--.-u6771";
   assert.deepEqual((await desk.ticket("a@b", "東").get()).self, {
@@ -90,6 +91,7 @@ for (const parts of [1, 4])
     await using system = await startSystem({ desk: deskApp(), other: callerApp }, { parts: { desk: parts } });
     const caller = system.client("other/caller");
     for (const org of ["a", "b@c", "d"]) {
+      await caller.call("desk", "orgs", [org], "signUp");
       await caller.call("desk", "tickets", [org, "1"], "create", org);
       assert.equal((await system.client("desk/tickets")(org, "1").get()).title, org);
     }

@@ -73,12 +73,13 @@ class Shop extends Service {
   }
 }
 
-const cartsOf = (version: number) =>
+const cartsOf = (version: number, options: { sleep?: boolean } = {}) =>
   app({ version, defaults: newestDefaults })
-    .keyed(() => new Cart())
+    .keyed(() => new Cart(), options)
     .service("list", () => new Store())
     .outside(effects);
 const carts = cartsOf(1);
+const awakeCartsOf = (version: number) => cartsOf(version, { sleep: false });
 const shop = app({ version: 1, defaults: newestDefaults }).service("shop", () => new Shop());
 
 /** With two parts as with four, `near` is in the first and `far` in the second. */
@@ -203,14 +204,24 @@ for (const parts of [1, 2, 4])
         }
     });
 
-    test("an upgrade takes all keys or none", async () => {
+    test("an upgrade that fails for a sleeping key stops only that key", async () => {
       await using system = await startSystem({ carts }, options);
+      await system.client(`carts/${near}`).add("apples");
+      await system.client(`carts/${far}`).add("poison");
+      await system.upgrade("carts", cartsOf(2));
+      assert.equal(await system.client(`carts/${near}`).add("pears"), 2);
+      assert.equal(system.read(`carts/${near}`).upgrades, 1);
+      await assert.rejects(system.client(`carts/${far}`).add("pears"), /cannot be upgraded/);
+    });
+
+    test("an upgrade takes all awake keys or none", async () => {
+      await using system = await startSystem({ carts: awakeCartsOf(1) }, options);
       const upgrades = () => [near, far].map((key) => system.read(`carts/${key}`).upgrades);
       for (const key of [near, far]) await system.client(`carts/${key}`).add("apples");
-      await system.upgrade("carts", cartsOf(2));
+      await system.upgrade("carts", awakeCartsOf(2));
       assert.deepEqual(upgrades(), [1, 1]);
       await system.client(`carts/${far}`).add("poison");
-      await assert.rejects(system.upgrade("carts", cartsOf(3)), { code: "MK_UPGRADE_FAILED" });
+      await assert.rejects(system.upgrade("carts", awakeCartsOf(3)), { code: "MK_UPGRADE_FAILED" });
       assert.deepEqual(upgrades(), [1, 1]);
       assert.equal(await system.client(`carts/${near}`).give(far, "pears"), 3);
     });
@@ -249,7 +260,7 @@ describe("only with parts", () => {
   const options = { parts: { carts: 2 } };
 
   test("a crash or a move of one part leaves the other alone", async () => {
-    await using system = await startSystem({ carts }, options);
+    await using system = await startSystem({ carts: awakeCartsOf(1) }, options);
     const addToBoth = () => Promise.all([near, far].map((key) => system.client(`carts/${key}`).add("apples")));
     await addToBoth();
     await system.move("carts", far);

@@ -4,7 +4,7 @@ import { test, type TestContext } from "node:test";
 import { assert as assertInvariant, assertionPolicy } from "#maceken/base/assert.js";
 import { app, Service } from "#maceken/index.js";
 import { KeyedServices } from "#maceken/keys/life/keyed-services.js";
-import { newestDefaults } from "../../lib/defaults.ts";
+import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import { callee, type Code, hooks, numberOf, refuse, startKeys } from "./scripted-keys.ts";
 
@@ -40,7 +40,7 @@ for (const [name, handler] of Object.entries(handlers))
   test(`nothing is stored if ${name}`, (t) => {
     asInProduction(t);
     const writeAndTrip: Code = (key) => (key.entries.push(1), handler(key));
-    const older = startKeys({ keys: "asleep" });
+    const older = startKeys({ keys: "asleep", defaults: "0.6" });
     const { error } = older.wait("a", "run", writeAndTrip);
     assert.deepEqual(
       [error.code, error.message],
@@ -55,21 +55,29 @@ for (const [name, handler] of Object.entries(handlers))
   });
 
 test("it ends each node of this project's tests", () => {
-  assert.throws(() => startKeys().call("a", () => swallow(trip)), failure);
+  assert.throws(() => startKeys({ defaults: "0.6" }).call("a", () => swallow(trip)), failure);
 });
 
-test("behind an await, no `catch` block commits, and the dead letter names MaceKen", (t) => {
+test("behind an await it ends the node, and no `catch` block commits", (t) => {
   asInProduction(t);
   const keys = startKeys();
+  assert.throws(() => keys.wait("a", "later", trip, (key) => key.entries.push("caught")), failure);
+  keys.node.restart(undefined, { settles: false });
+  assert.deepEqual((keys.node.kernel.state.keyed!.get("accounts.--a") as any).entries, []);
+});
+
+test('before "0.7", no `catch` block behind an await commits, and the dead letter names MaceKen', (t) => {
+  asInProduction(t);
+  const keys = startKeys({ defaults: "0.6" });
   const { error } = keys.wait("a", "later", trip, (key) => key.entries.push("caught"));
   assert.match(error.message, /an assertion of MaceKen has failed/);
   assert.deepEqual(keys.entries("a"), []);
   assert.match([...keys.node.kernel.state.dead.values()][0]!.error, /assertion of MaceKen[^]*assertions\.test/);
 });
 
-test("the request may be repeated with its idempotency key", (t) => {
+test('before "0.7", the request may be repeated with its idempotency key', (t) => {
   asInProduction(t);
-  const { node } = startKeys();
+  const { node } = startKeys({ defaults: "0.6" });
   let runs = 0;
   const args = [numberOf(() => (runs++ === 0 ? trip() : "done"))];
   assert.deepEqual(
@@ -78,14 +86,15 @@ test("the request may be repeated with its idempotency key", (t) => {
   );
 });
 
-test("after the commit it ends every node, and the turn gets no record", (t) => {
-  asInProduction(t);
-  const keys = startKeys();
-  t.mock.method(KeyedServices.prototype, "didCommit", trip, { times: 1 });
-  assert.throws(() => keys.call("a", (key) => key.entries.push(1)), failure);
-  keys.node.restart();
-  assert.deepEqual(keys.entries("a"), []);
-});
+for (const defaults of ["0.6", newestDefaults] as const)
+  test(`after the commit it ends every node, and the turn gets no record (${defaults})`, (t) => {
+    asInProduction(t);
+    const keys = startKeys({ defaults });
+    t.mock.method(KeyedServices.prototype, "didCommit", trip, { times: 1 });
+    assert.throws(() => keys.call("a", (key) => key.entries.push(1)), failure);
+    keys.node.restart();
+    assert.deepEqual(keys.entries("a"), []);
+  });
 
 test("it ends a start, even if a hook swallows it", (t) => {
   asInProduction(t);
@@ -95,10 +104,8 @@ test("it ends a start, even if a hook swallows it", (t) => {
       swallow(trip);
     }
   }
-  assert.throws(
-    () => new KernelOnFiles(app({ version: 1, defaults: newestDefaults }).service("hasty", () => new Hasty())),
-    failure,
-  );
+  for (const defaults of [noDefaults, newestDefaults])
+    assert.throws(() => new KernelOnFiles(app({ version: 1, defaults }).service("hasty", () => new Hasty())), failure);
 });
 
 test("a guard that changes its answer is the program's mistake, and no failed assertion", () => {

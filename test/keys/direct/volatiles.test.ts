@@ -71,10 +71,10 @@ for (const [name, undo] of Object.entries(undos)) {
 
   test(`a restarted() that stores runs again on new volatile fields after ${name}, or the node warns`, () => {
     const cases: [Setting, number[]][] = [
-      [{ keys: "asleep" }, once],
+      [{ keys: "asleep", defaults: "0.6" }, once],
       [{ keys: "asleep" }, once],
       [{ keys: "recovered" }, once],
-      [{ keys: "recovered" }, twice],
+      [{ keys: "recovered", defaults: "0.6" }, twice],
       [{ keys: "recovered", sleep: false }, twice],
     ];
     for (const [setting, counts] of cases) {
@@ -105,7 +105,7 @@ test("no write and no work of a restarted() is mistaken for a change of volatile
 });
 
 test("a restarted() that has thrown runs again on new volatile fields", () => {
-  for (const setting of [{ keys: "asleep" }, { keys: "recovered" }] as const)
+  for (const setting of [{ keys: "asleep", defaults: "0.6" }, { keys: "asleep" }, { keys: "recovered" }] as const)
     for (const [id, code] of [
       ["a", nothing],
       ["desk", () => ignoringErrors(() => callee("a", nothing))],

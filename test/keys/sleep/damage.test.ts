@@ -62,7 +62,7 @@ class Bell extends Service {
 const alarms = app({ version: 1, defaults: newestDefaults })
   .service("bell", () => new Bell())
   .keyed("owners/:owner", Owner)
-  .keyed("owners/:owner/alarms/:id", Alarm);
+  .keyed("owners/:owner/alarms/:id", Alarm, { needsOwner: false });
 
 const alarmName = (owner: string, id: number): string => nameOfPath(["owners", owner, "alarms", String(id)]);
 const ids = Array.from({ length: 300 }, (_, at) => 1_000 + at);

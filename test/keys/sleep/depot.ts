@@ -110,7 +110,7 @@ export function depot(version: number, edition: Edition = {}) {
   return app({ version, defaults: newestDefaults })
     .service("reports", () => new Reports())
     .keyed("owners/:owner", Owner)
-    .keyed("owners/:owner/items/:id", Item);
+    .keyed("owners/:owner/items/:id", Item, { needsOwner: false });
 }
 
 export const ownerName = (owner: string): string => nameOfPath(["owners", owner]);

@@ -61,7 +61,7 @@ class Plan extends Service<ReturnType<typeof effectsWith>> {
 const shopOf = (effects: ReturnType<typeof effectsWith>) =>
   app({ version: 1, defaults: newestDefaults })
     .keyed("orgs/:org", Org)
-    .keyed("orgs/:org/plans/:id", Plan)
+    .keyed("orgs/:org/plans/:id", Plan, { needsOwner: false })
     .outside(effects);
 const nameOf = (id: string): string => nameOfPath(["orgs", id[0]!, "plans", id.slice(1)]);
 

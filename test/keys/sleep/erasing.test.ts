@@ -31,11 +31,13 @@ class Note extends Service {
 class Draft extends Note {}
 
 const owners = app({ version: 1, defaults: newestDefaults }).keyed("owners/:owner", Owner);
-const notesFirst = owners.keyed("owners/:owner/notes/:id", Note).keyed("owners/:owner/drafts/:id", Draft);
+const notesFirst = owners
+  .keyed("owners/:owner/notes/:id", Note, { needsOwner: false })
+  .keyed("owners/:owner/drafts/:id", Draft, { needsOwner: false });
 const draftsFirst = app({ version: 2, defaults: newestDefaults })
   .keyed("owners/:owner", Owner)
-  .keyed("owners/:owner/drafts/:id", Draft)
-  .keyed("owners/:owner/notes/:id", Note);
+  .keyed("owners/:owner/drafts/:id", Draft, { needsOwner: false })
+  .keyed("owners/:owner/notes/:id", Note, { needsOwner: false });
 const keysOfKind = 550;
 
 function filledNode(...names: string[]): KernelOnFiles {

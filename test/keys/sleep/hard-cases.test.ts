@@ -165,9 +165,9 @@ describe("a slow disk", () => {
         .keyed("boxes/:id", Shelf)
         .keyed("boxes/:id/items/:item", Book);
     const node = new Store(shelves(1));
-    node.call(`${box("z")}.--items.--1.add`);
     for (const id of [...range(200), "z"]) node.ask(`${box(id)}.add`);
     node.settle();
+    node.call(`${box("z")}.--items.--1.add`);
     node.sweep();
     node.files.isSlow = true;
     node.restart(shelves(2), { settles: false });

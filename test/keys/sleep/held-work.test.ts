@@ -102,7 +102,7 @@ describe("A held call", () => {
   });
 
   it("is erased with its owner", () => {
-    const declares = `.keyed("shops/:shop", Shop).keyed("shops/:shop/orders/:id", Order)`;
+    const declares = `.keyed("shops/:shop", Shop).keyed("shops/:shop/orders/:id", Order, { needsOwner: false })`;
     const before = "class Shop extends Service { static messages = { erase: true }; erase() { this.turn.erase(); } }";
     const { node, state } = new VersionedNode({ ...broken, before, declares }, true);
     const pay = () => node.call("shops.--a.--orders.--1.pay", ["secret"], { key: "a" });

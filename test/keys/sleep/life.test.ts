@@ -199,7 +199,7 @@ class Awake extends Thing {}
 const shop = app({ version: 1, defaults: newestDefaults })
   .service("journal", () => new Journal())
   .keyed("things/:id", Thing)
-  .keyed("things/:id/children/:child", Child)
+  .keyed("things/:id/children/:child", Child, { needsOwner: false })
   .keyed("awake/:id", Awake, { sleep: false });
 
 async function start(t: TestContext) {

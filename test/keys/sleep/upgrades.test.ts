@@ -242,7 +242,22 @@ describe("`upgraded`", () => {
         `e; async go() { this.e = this.turn.event(); return await this.e; } upgraded() { this.e.resolve("done"); this.e = 0; }`,
       ),
     ],
-    ["runs again after a take-back", /"log":\[1,1\]/, "", at(2, logsFrom), back(1, ""), at(2, logsFrom)],
+    [
+      "is refused after a take-back",
+      /MK_UPGRADE_REPEATED.*"log":\[1\]/,
+      "",
+      at(2, logsFrom),
+      back(1, ""),
+      at(2, logsFrom),
+    ],
+    [
+      'runs again after a take-back before "0.7"',
+      /"log":\[1,1\]/,
+      "",
+      at(2, logsFrom),
+      back(1, ""),
+      at(2, logsFrom, { options: 'defaults: "0.6"' }),
+    ],
     ["a take-back keeps new fields", /"a":1/, "", at(2, "a = 1;"), back(1, ""), at(3, "a = 2;")],
     ["a take-back needs the old fields", /MK_VERSION_LOWER/, "#a = 1;", at(2, ""), back(1, "#a = 1;")],
     [

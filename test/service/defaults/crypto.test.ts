@@ -7,7 +7,7 @@ import { check } from "maceken/check";
 import { always, call, simulate, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
 import { z } from "zod";
-import { newestDefaults } from "../../lib/defaults.ts";
+import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 
 const sources = {
   global: () => crypto.randomUUID(),
@@ -73,7 +73,7 @@ test("a simulation repeats the values in its run without failures", async () => 
 });
 
 test("a callback, an app without `defaults` and the checker are refused", async () => {
-  const old = app({ version: 1, defaults: newestDefaults }).service("tokens", () => new Tokens());
+  const old = app({ version: 1, defaults: noDefaults }).service("tokens", () => new Tokens());
   await using system = await startSystem({ shop, old });
   await assert.rejects(system.client("shop/tokens").later(), /crypto\.randomBytes/);
   await assert.rejects(system.client("old/tokens").draw(), { remedy: /defaults: "0.6"/ });

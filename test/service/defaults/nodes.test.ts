@@ -9,13 +9,14 @@ import { mergeTrials } from "#maceken/cli/upgrade/merge-trials.js";
 import { tryUpgrade } from "#maceken/cli/upgrade/try-upgrade.js";
 import { client } from "#maceken/index.js";
 import { nodeInternals } from "#maceken/node/node.js";
+import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import { scratchDirectory } from "../../lib/scratch.ts";
 import { anyPort, started } from "../../lib/started-node.ts";
 import { until } from "../../lib/until.ts";
 import { shopWith, signals, type Till } from "./shop.ts";
 
 type Shop = ReturnType<typeof shopWith>;
-const [old, now] = [shopWith(undefined), shopWith("0.6")];
+const [old, now] = [shopWith(noDefaults), shopWith(newestDefaults)];
 
 async function start(app: Shop, options: { data?: string; parts?: number; awakeMemoryBytes?: number } = {}) {
   const run = await started(app, { name: "shop", http: anyPort, ...options });
@@ -49,7 +50,7 @@ test("owners take turns, keys sleep and memory has a budget, unless options say 
   };
   assert.deepEqual(await settingsOf(old), [false, false, undefined, "1 tea"]);
   assert.deepEqual(await settingsOf(now, { parts: 2 }), [true, true, 2 ** 26, 404]);
-  const explicit = shopWith("0.6", false).http({ exactPaths: false });
+  const explicit = shopWith(newestDefaults, false).http({ exactPaths: false });
   assert.deepEqual(await settingsOf(explicit, { awakeMemoryBytes: 2 ** 22 }), [false, false, 2 ** 21, "1 tea"]);
 });
 
@@ -146,16 +147,17 @@ test("the dry run lists what the setting changes for this app, in both direction
     exactPaths: "",
     undoesUnfitAnswers: "",
   };
+  const first = shopWith("0.6");
   await run(old);
   assert.equal(tryOut(old), undefined);
-  assert.deepEqual(affected(now), all);
+  assert.deepEqual(affected(first), all);
   assert.deepEqual(affected(shopWith("0.6", false).http({ exactPaths: true })), always);
   assert.match(
-    changedDefaultRows(tryOut(now)).join("\n"),
+    changedDefaultRows(tryOut(first)).join("\n"),
     /^none -> 0\.6\n.*owner exists: items\n.*needsOwner: false/s,
   );
-  await run(now);
-  assert.equal(tryOut(now), undefined);
+  await run(first);
+  assert.equal(tryOut(first), undefined);
   assert.deepEqual(affected(old), all);
   assert.match(changedDefaultRows(tryOut(old)).join("\n"), /^0\.6 -> none\n.*does not exist: items/s);
 });

@@ -31,7 +31,7 @@ test("only a string like 0.N is the setting", () => {
 
 test("an app and an effect ignore a value of another type with a warning, and refuse it with the setting", () => {
   const own = { version: 1, failure: 3, fair: "trade", parts: 4 };
-  app(own);
+  app({ ...own, defaults: noDefaults });
   assert.deepEqual(ignored.splice(0), ["failure", "fair", "parts"]);
   assert.throws(() => app({ ...own, defaults: newestDefaults }), { code: "MK_APP_INVALID" });
   const perKey = { key: String, concurrency: 2, rate: 10 };
@@ -49,13 +49,13 @@ test("an app and an effect ignore a value of another type with a warning, and re
     const { tries, rate, perKeyRate, markStarts } = policyOf(mail);
     assert.deepEqual([tries, rate, perKeyRate, markStarts], [8, undefined, undefined, undefined]);
     assert.throws(() => strict.outside({ mail }), { code: "MK_USAGE", message: /of the effect mail must be/ });
-    app({ version: 1, defaults: newestDefaults }).outside({ mail });
+    app({ version: 1, defaults: noDefaults }).outside({ mail });
   }
   assert.deepEqual(ignored.splice(0), ["rate", "markStarts", "perKey", "perKey.rate"]);
 });
 
 test("so do nodes, pages, tests, the simulator and the checker", async () => {
-  const shop = shopWith(undefined);
+  const shop = shopWith(noDefaults);
   const own = { log: console, archive: true, admin: { name: "ann" }, parts: ["wheel"], takeBackFrom: new Date(0) };
   const options = { ...own, app: shop, name: "shop", data: join(root, "own"), http: "127.0.0.1:0" };
   await (await sharedNode(options).started()).stop();
@@ -81,7 +81,7 @@ test("digits in a string are no number", async () => {
     startNode({ ...options, app: shopWith(newestDefaults) }),
     /`parts` of the node must be a number/,
   );
-  await using _ = await startNode({ ...options, app: shopWith(undefined) });
+  await using _ = await startNode({ ...options, app: shopWith(noDefaults) });
   assert.equal(existsSync(join(options.data, "part-0")), false);
 });
 
@@ -101,7 +101,7 @@ test("with the setting, unknown options are refused", async () => {
   assert.throws(() => strict.keyed("things/:id", Misspelt), /did you mean readOnly\?/);
   await assert.rejects(startSystem({ shop: strict.service("thing", make) }), /did you mean readOnly\?/);
   await using system = await startSystem({
-    shop: app({ version: 1, defaults: newestDefaults }).service("thing", make),
+    shop: app({ version: 1, defaults: noDefaults }).service("thing", make),
   });
   await assert.rejects(system.upgrade("shop", strict.service("thing", make)), /did you mean readOnly\?/);
   await assert.rejects(

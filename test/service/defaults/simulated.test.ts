@@ -4,10 +4,10 @@ import { test } from "node:test";
 import { check } from "maceken/check";
 import { always, call, simulate, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
-import { newestDefaults } from "../../lib/defaults.ts";
+import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import { type Item, shopWith, type Till } from "./shop.ts";
 
-const apps = { old: shopWith(undefined), now: shopWith(newestDefaults), explicit: shopWith(newestDefaults, false) };
+const apps = { old: shopWith(noDefaults), now: shopWith(newestDefaults), explicit: shopWith(newestDefaults, false) };
 const fakesOf = (fake: () => string | Promise<string>) => ({ mail: fake, strict: fake, plain: fake });
 
 test("a key needs its owner, unless its kind says otherwise", async () => {
