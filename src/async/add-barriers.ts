@@ -29,6 +29,13 @@ export function addBarriers(call: DurablePromise, frames: readonly CallFrame[], 
   if (hasBarrier) for (const { $result } of frames) touch($result).mayCleanUp = true;
 }
 
+/** The first `allSettled` or `any` that stands between the call and one of its functions. Without a barrier, it may absorb a cancellation. */
+export function absorbingJoinOf(call: DurablePromise): Join | undefined {
+  for (const { source } of promisesAboveFrames(call))
+    if (source instanceof Join && source.kind !== "all") return source;
+  return undefined;
+}
+
 /** Whether the promise is the result of `Promise.all`, `race` or the like, and pending. */
 function isJoin({ source }: DurablePromise): boolean {
   return source !== null && !isFrame(source) && "parts" in source;

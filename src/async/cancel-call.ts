@@ -20,23 +20,23 @@ import { noteCancelledWait } from "./left-promises.ts";
 
 /**
  * Cancels a call at the awaits of its innermost functions. The error reaches the outer functions as any error does,
- * and also through joins. A call whose function has ended, and has returned a promise, ends with the error. If a function of the call is running,
+ * and `withBarriers` also through joins. A call whose function has ended, and has returned a promise, ends with the error. If a function of the call is running,
  * it first goes on to its next await or to its end.
  */
-export function cancelCall(promise: DurablePromise, error: Error): void {
+export function cancelCall(promise: DurablePromise, error: Error, withBarriers: boolean): void {
   const frames = [...framesBelow(promise)];
   const running = frames.find(isRunning);
   if (running !== undefined) {
     const caller = waiterAbove(running, (waiter): waiter is CallFrame => frames.includes(waiter as CallFrame));
     selfCancelled = running;
-    whenNoneRuns(() => cancelAfterStep(promise, error, running, caller));
+    whenNoneRuns(() => cancelAfterStep(promise, error, withBarriers, running, caller));
     return;
   }
   noteWaitsOf(promise, frames);
   if (frames.length === 0) {
     abandonCall(promise);
     settle(promise, false, error);
-  } else addBarriers(promise, frames, error);
+  } else if (withBarriers) addBarriers(promise, frames, error);
   for (const frame of frames) if (isInnermost(frame)) cancelFrame(frame, error);
 }
 
@@ -75,13 +75,20 @@ export function isCancellationPending(): boolean {
 }
 
 /** `frame` has cancelled the call while it was running. `caller`: the function of that call that waited for it. */
-function cancelAfterStep(promise: DurablePromise, error: Error, frame: CallFrame, caller: CallFrame | undefined): void {
+function cancelAfterStep(
+  promise: DurablePromise,
+  error: Error,
+  withBarriers: boolean,
+  frame: CallFrame,
+  caller: CallFrame | undefined,
+): void {
   selfCancelled = undefined;
+  const cancel = (): void => cancelCall(promise, error, withBarriers);
   if (hasJustThrown(frame.$result)) {
-    enqueue(new LaterCancellation(promise, error), true, undefined, null);
+    enqueue(new LaterCancellation(promise, cancel), true, undefined, null);
     return;
   }
-  cancelCall(promise, error);
+  cancel();
   if (frame.$result.state === pending) return;
   // The function has ended, so no error comes from it. Its caller gets one, after the other operands of its join have cleaned up.
   const cancellation = nextCancellation(caller === undefined ? promise : caller.$awaits);
@@ -103,16 +110,16 @@ function nextCancellation(promise: DurablePromise | null): Cancellation | undefi
 /** The job that cancels a call after a thrown error has reached its functions, so that it hides no bug. It never persists. */
 class LaterCancellation implements Waiter {
   readonly #promise: DurablePromise;
-  readonly #error: Error;
+  readonly #cancel: () => void;
 
-  constructor(promise: DurablePromise, error: Error) {
+  constructor(promise: DurablePromise, cancel: () => void) {
     this.#promise = promise;
-    this.#error = error;
+    this.#cancel = cancel;
   }
 
   settled(): void {
     const isUnderWay = [...framesBelow(this.#promise)].some(({ $awaits }) => hasJustThrown($awaits));
     if (isUnderWay) enqueue(this, true, undefined, null);
-    else cancelCall(this.#promise, this.#error);
+    else this.#cancel();
   }
 }

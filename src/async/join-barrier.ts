@@ -35,6 +35,12 @@ export function barrierOf(promise: DurablePromise | null | undefined): Barrier |
   return promise?.cancellation !== undefined && promise.state === pending ? (promise.source as Barrier) : undefined;
 }
 
+/** The promises of the functions whose clean-up the barrier waits for. Empty unless the promise is the result of a barrier. */
+export function cleanUpsBehind(promise: DurablePromise): DurablePromise[] {
+  const { parts = [], values = [] } = barrierOf(promise) ?? {};
+  return parts.filter((part, at): part is DurablePromise => at > 0 && values[at] !== true && part?.state === pending);
+}
+
 function isCleaningUp({ left, result }: Barrier): boolean {
   return left - 1 > result.cancellation!.survivors;
 }

@@ -3,6 +3,7 @@
  * later try names the user's *tag*, an identifier that the node sends with its answers, and the node runs it for nobody
  * else. Without a tag, a later try has the headers of the first, and is not sent after the login has changed.
  */
+import { stampCall } from "../codec/call-stamp.ts";
 import { fitsDeadline } from "../codec/retry-after.ts";
 import type { KeptCall } from "./browser-types.ts";
 import { CallError } from "./call-error.ts";
@@ -48,7 +49,10 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
   let failure: unknown = "too old";
   let didNotRun = !kept;
   let hasOtherHeaders = false;
+  // CORS allows any `accept` of up to 128 bytes, so the name is short, and a call of another page has no stamp.
+  const stamp = kept ? undefined : stampCall(untilMs, () => key.slice(0, 16));
   const unanswered = (code: string, why: unknown): CallError => {
+    stamp?.giveUp();
     const message = `${service}.${method} ${didNotRun ? "did not run" : "may or may not have run"}: ${why}`;
     return new CallError(0, { code, message }, didNotRun);
   };
@@ -94,7 +98,8 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
     const parameters =
       (call.skipped ? `; maceken-skipped=${call.skipped.join(".")}` : "") +
       (user && !isFirst ? `; maceken-user=${user}` : "") +
-      (Date.now() >= reportsWaitingAtMs ? "; maceken-waiting=report" : "");
+      (Date.now() >= reportsWaitingAtMs ? "; maceken-waiting=report" : "") +
+      (stamp?.nextTry() ?? "");
     // The parameters are in `accept`, because the CORS rules of another origin may allow no further header.
     const headers = { "idempotency-key": key, ...(parameters && { accept: `application/json${parameters}, */*` }) };
     const given = isFirst || (isLate && !tries) || !(call.user || hasOtherHeaders) ? firstHeaders : undefined;
@@ -114,7 +119,10 @@ export async function deliver(requests: Requests, call: Call, delivery: Delivery
         // The token of the first try may have expired.
         hasOtherHeaders = true;
       } else if (error.code === otherUser) throw unanswered(otherUser, "the login has changed");
-      else throw Object.assign(error, { certainlyDidNotRun: didNotRun });
+      else {
+        if (tries) stamp?.giveUp();
+        throw Object.assign(error, { certainlyDidNotRun: didNotRun });
+      }
     }
   }
   throw unanswered("MK_CLIENT_UNREACHABLE", failure);

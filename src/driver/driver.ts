@@ -232,6 +232,7 @@ export class Driver {
       key,
       repetition: request.repetition,
       skipped: request.skipped,
+      stamp: request.stamp,
       backpressure: request.backpressure,
       session,
       caller,

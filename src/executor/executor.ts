@@ -12,6 +12,8 @@ import { Rejection, type Outcome } from "../base/rejection.ts";
 import type { Writer } from "../codec/writer.ts";
 import type { Heap } from "../heap/heap.ts";
 import type { AppDefinition } from "../service/app.ts";
+import { defaultsTable, sideOf } from "../service/defaults.ts";
+import { LastOutline } from "../turn/state/code-outline.ts";
 import { isYielding } from "../service/effect.ts";
 import { AspectWatcher } from "../turn/running/aspects.ts";
 import { causeOf, type LostCalls } from "../turn/running/async-turn.ts";
@@ -100,6 +102,9 @@ export class TurnExecutor {
     refuse: (why: string): Error => waitFor(activeTurn("a collection"), { kind: "memory" }, why),
   };
 
+  /** A stopped node has no app, so the defaults of its last run apply. */
+  #isStopped = false;
+
   constructor(heap: Heap, app: AppDefinition, ports: TurnPorts) {
     if (ports.part !== undefined) app.requireParts();
     this.#heap = heap;
@@ -118,6 +123,10 @@ export class TurnExecutor {
       isFair: app.fair,
       movesSchedules: app.defaults.movesSchedules,
       holdsRefusals: app.defaults.holdsRefusals,
+      cancelsJoins: () =>
+        this.#isStopped
+          ? sideOf(defaultsTable.cancelsJoins, new LastOutline(this.state).defaults()) === "after"
+          : app.defaults.cancelsJoins,
       keepsMessages: () => app.defaults.holdsRefusals && this.#mayHold,
       isWaitedFor: (call) =>
         this.replies.to(call) !== undefined || (this.state.sleep !== undefined && this.sleepers.mayWaitFor(call)),
@@ -343,6 +352,7 @@ export class TurnExecutor {
 
   /** A system turn of a node that does not run: no code of the program is loaded. */
   runStopped(input: SystemInput, writer: Writer, clock: TurnClock): DoneTurn {
+    this.#isStopped = true;
     const histories = input.action && this.state.keyHistories && new HistoryRecorder(this, storedKinds(this.state));
     if (histories !== undefined) indexServiceNames(this.state);
     const turn = this.#turns.begin(this.state, { kind: "self" }, clock);

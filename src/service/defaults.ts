@@ -229,6 +229,15 @@ export const defaultsTable = {
     before: [1, "a search heeds apostrophes, leading zeros and keyboards, and `best` ranks by BM25 alone"],
     after: [2, "a search finds more spellings, and `best` puts whole words first. Lists with `text` are rebuilt"],
   },
+  cancelsJoins: {
+    since: "0.8",
+    before: [
+      false,
+      "a cancellation only fails the operands of a join, so `Promise.allSettled` and `any` may absorb it",
+    ],
+    after: [true, "a cancelled join waits until its operands have cleaned up, and then throws, even `allSettled`"],
+    keep: "cancel the promise of each operand",
+  },
 } as const satisfies Record<string, DefaultRow>;
 
 type Table = typeof defaultsTable;

@@ -14,7 +14,7 @@ import { repository } from "../lib/consumer-project.ts";
 import { newestDefaults } from "../lib/defaults.ts";
 import { Orders, type Shop } from "./shop.ts";
 
-test("all of it takes at most 7,550 bytes with gzip, and brings nothing else into the page", async () => {
+test("all of it takes at most 7,700 bytes with gzip, and brings nothing else into the page", async () => {
   const contents = `import type { Shop } from "./test/browser/shop.ts";
 import { browserClient, type BrowserClient } from "maceken/browser";
 export * from "maceken/browser";
@@ -36,9 +36,9 @@ export const open: (url: string) => BrowserClient<Shop> = browserClient;`;
   // That file is made of these.
   const sources = await build({ ...options, entryPoints: ["dist/browser/browser.js"] });
   for (const file of Object.keys(sources.metafile.inputs))
-    assert.match(file, /^dist\/(?:browser\/|codec\/retry-after)/);
+    assert.match(file, /^dist\/(?:browser\/|codec\/(?:retry-after|call-stamp))/);
   const bytes = gzipSync(outputFiles[0]!.contents).length;
-  assert.ok(bytes <= 7_550, `${bytes} bytes`);
+  assert.ok(bytes <= 7_700, `${bytes} bytes`);
 });
 
 test("a node loads the code for live questions only when somebody listens", () => {

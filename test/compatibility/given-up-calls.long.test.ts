@@ -1,13 +1,19 @@
 /**
  * Goal: a call runs although its client has given up, whichever release the client or the node has. Method: real processes. The call waits
- * behind requests to its owner, which are slow until the client's next call has passed it.
+ * behind requests to its owner, which are slow until the client's next call has passed it. But it does not run after a later call to that
+ * owner. For this it waits in `authenticate`, also of another part or of a process that hands the node over.
  */
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { releases, releasesSince } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
-import { eventually, Installation } from "../lib/installation.ts";
+import { newestDefaults } from "../lib/defaults.ts";
+import { eventually, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
 
 const desks = `
 import { existsSync } from "node:fs";
@@ -61,3 +67,114 @@ for (const release of [releases()[0], ...releasesSince("0.6.0")])
 for (const release of releasesSince("0.7.0"))
   test(`a node of ${release.version} runs the call of the newest client`, () =>
     giveUp(newest, new Installation(release, "0.5.0"), "newest"));
+
+const doors = (defaults: string): string => `
+import { existsSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
+import { app, Service } from "maceken";
+export class Door extends Service {
+  static readonly messages = { set: true, get: { readOnly: true } };
+  state = "new";
+  constructor(_id) { super(); }
+  set(state) { this.state = state; }
+  get() { return this.state; }
+}
+async function authenticate(request) {
+  const signal = request.headers.get("x-waits-for");
+  while (signal !== null && !existsSync(signal)) await delay(20);
+  return "ann";
+}
+export default app({ version: 1, defaults: "${defaults}" }).keyed("doors/:id", Door).http({ authenticate });
+`;
+
+/** Gives up a call to each door, and then locks the doors with even numbers. */
+const locker = `
+import { client } from "maceken";
+const [url, signal, count] = process.argv.slice(1);
+const door = (id, options) => client(url + "/doors/" + id, options);
+const ids = Array.from({ length: Number(count) }, (_, id) => id);
+await Promise.all(ids.map((id) => door(id).get()));
+await Promise.allSettled(ids.map((id) => door(id, { deadlineMs: 3000, headers: { "x-waits-for": signal } }).set("open")));
+for (const id of ids) if (id % 2 === 0) await door(id).set("locked");
+`;
+
+/** Returns the port of a proxy that keeps its connections to the node open when a client leaves. */
+async function patientProxy(port: number): Promise<number> {
+  const server = createServer((near) => {
+    const far = connect(port, "127.0.0.1").unref();
+    near.on("error", () => {}).pipe(far, { end: false });
+    far.on("error", () => {}).on("data", (data) => near.write(data));
+  });
+  await once(server.unref().listen(0, "127.0.0.1"), "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+/** `meanwhile` runs before the given-up calls go on, and returns the process that has the node then. */
+async function lock(
+  ofClient: Installation,
+  node: RunningNode,
+  count: number,
+  meanwhile = async () => node,
+): Promise<void> {
+  const port = await patientProxy((node.ready["http"] as { port: number }).port);
+  const signal = join(ofClient.directory, `signal-${port}`);
+  const { code, stderr } = await ofClient.start(
+    "--input-type=module",
+    "-e",
+    locker,
+    `http://127.0.0.1:${port}`,
+    signal,
+    `${count}`,
+  ).ended;
+  assert.equal(code, 0, stderr);
+  const current = await meanwhile();
+  writeFileSync(signal, "");
+  // This request leaves `authenticate` after those that have waited there.
+  const later = current.post("doors/0/get", [], { "x-waits-for": `${signal}-later` });
+  await delay(500);
+  writeFileSync(`${signal}-later`, "");
+  await later;
+  const expected = Array.from({ length: count }, (_, id) => (id % 2 === 0 ? "locked" : "open"));
+  await eventually("only the calls to other owners run", async () => {
+    const states = await Promise.all(expected.map(async (_, id) => (await current.post(`doors/${id}/get`, [])).body));
+    return states.join() === expected.join() || states;
+  });
+  await current.kill();
+}
+
+function startDoors(
+  installation: Installation,
+  defaults: string,
+  data: string,
+  ...options: string[]
+): Promise<RunningNode> {
+  writeFiles(installation.directory, { "doors.ts": doors(defaults) });
+  return installation.node("doors.ts", "doors", data, ...options);
+}
+
+const earlier = new Installation(releasesSince("0.7.0").find(({ version }) => version === "0.7.0")!, "0.5.0");
+
+test("no given-up call of a client of 0.7.0 follows its later call to the same owner", async () =>
+  lock(earlier, await startDoors(newest, "0.7", "doors"), 4));
+
+test("a node of 0.7.0 drops a given-up call after a later one to the same service", async () =>
+  lock(newest, await startDoors(earlier, "0.7", "doors"), 1));
+
+test("no given-up call follows a later one in a node in parts", async () =>
+  lock(newest, await startDoors(newest, newestDefaults, "doors-parts", "--parts", "2"), 12));
+
+/** Only the old process of a program with `server` forwards the requests that it still has. */
+const programWithServer = `import { createServer } from "node:http";
+import { startNode } from "maceken";
+import app from "./doors.ts";
+const server = createServer();
+const node = await startNode({ app, name: "doors", data: "doors-moving", http: "127.0.0.1:0", server, takeOver: true, takeOverGraceMs: 60_000 });
+server.on("request", node.middleware);
+console.log(JSON.stringify({ ready: true, http: node.address.http }));
+`;
+
+test("no given-up call follows a later one through a take-over", async () => {
+  writeFiles(newest.directory, { "doors.ts": doors(newestDefaults), "serve.ts": programWithServer });
+  const start = (): Promise<RunningNode> => whenReady(newest.start("--import", "maceken/register", "serve.ts"));
+  await lock(newest, await start(), 4, start);
+});

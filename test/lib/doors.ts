@@ -7,6 +7,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   system: "all",
   codec: [
     "built-in",
+    "call-stamp",
     "decoded-values",
     "kept-bytes",
     "message-reader",
@@ -83,6 +84,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
   ],
   async: [
     "aborted-turn",
+    "add-barriers",
     "call-frame",
     "cancel-call",
     "collection-cursor",
@@ -150,6 +152,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "erasures",
     "exclusive",
     "failed-effects",
+    "fences",
     "final-calls",
     "formats",
     "held-calls",

@@ -1,18 +1,26 @@
 /**
- * Goal: a call that the node has accepted runs once, although its client has given up and the acknowledgement has overtaken it. Method: one
- * kernel, whose requests are queued without a step.
+ * Goal: a call that the node has accepted runs once, although its client has given up and the acknowledgement has overtaken it. But it
+ * never runs after a later call of that client to the same owner. Method: one kernel, whose requests are queued without a step.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { app, type Messages, Rejection, Service } from "#maceken/index.js";
 import type { ExternalRequest } from "#maceken/kernel/contract/kernel-input.js";
+import { newestDefaults, noDefaults, type TestDefaults } from "../lib/defaults.ts";
 import { KernelOnFiles } from "../lib/kernel-on-files.ts";
 import { org, range, seat } from "./tenants.ts";
 
 let ran: string[] = [];
 
 class Till extends Service {
-  static readonly messages: Messages<Till> = { book: true, refuse: true, wipe: true, later: true };
+  static readonly messages: Messages<Till> = {
+    book: true,
+    refuse: true,
+    wipe: true,
+    later: true,
+    count: { readOnly: true },
+    guarded: { guard: (till) => till.bookings > 1, otherwise: "defer" },
+  };
   bookings = 0;
   constructor(_org: string) {
     super();
@@ -29,6 +37,12 @@ class Till extends Service {
     await this.turn.sleep(10);
     this.book(label);
   }
+  count(): number {
+    return this.bookings;
+  }
+  guarded(label: string): void {
+    this.book(label);
+  }
   wipe(): void {
     this.turn.erase();
   }
@@ -42,7 +56,7 @@ class Drawer extends Till {
 class Tills extends KernelOnFiles {
   #requests = 10_000;
 
-  constructor(defaults: "0.6" | "0.7" = "0.7", turnsPerStep = 250) {
+  constructor(defaults: TestDefaults = newestDefaults, turnsPerStep = 250) {
     const tills = app({ version: 1, defaults }).keyed("orgs/:org", Till);
     super(tills.keyed("orgs/:org/seats/:id", Drawer, { needsOwner: false }), {
       audit: "off",
@@ -120,7 +134,7 @@ test("the acknowledgement may come between two tries that wait", () => {
   assert.equal(node.labels, "first ack2");
 });
 
-for (const defaults of ["0.6", "0.7"] as const)
+for (const defaults of ["0.6", "0.7", newestDefaults] as const)
   test(`with "${defaults}", a call that is postponed for an erasure runs afterwards`, () => {
     const node = new Tills(defaults, 1);
     for (const id of range(600)) node.enqueue(seat("a", id), "");
@@ -158,4 +172,68 @@ test("a late call does not run again when the kernel has forgotten its turn", ()
   for (const at of range(8_200)) node.enqueue(org("b"), "", { ...numbered(3 + at), caller });
   assert.deepEqual([send(), send()], ["MK_KEY_REUSED", "MK_KEY_REUSED"]);
   assert.equal(node.kernel.state.keys.size, 1);
+});
+
+// ---- later calls to the same owner, from clients before 0.9.0
+
+test("a late call that has waited in the node does not run after a call to its owner that acknowledges it", () => {
+  const node = new Tills();
+  node.call(`${seat("a", 1)}.book`, ["later"], { ...numbered(3), caller });
+  const send = (owner: string, number: number) =>
+    node.call(`${org(owner)}.book`, [owner], { session: { id: "c", number, acknowledged: 0 }, caller });
+  assert.deepEqual([send("a", 1), send("b", 2)], ["MK_KEY_REUSED", 1]);
+});
+
+test("nor does one that waits behind such a call", () => {
+  const node = new Tills();
+  node.enqueue(org("a"), "later", numbered(3));
+  node.enqueue(org("a"), "late", numbered(1));
+  node.call(`${org("b")}.book`, ["other"], numbered(2));
+  assert.equal(node.labels, "later other");
+});
+
+// ---- stamps
+
+/** A call of a process that has given up the calls with expiries up to `givenUp`. */
+const stamped = (expiry: number, givenUp = 0, process = "p") => ({
+  key: `${process}${expiry}`,
+  stamp: { process, expiry, givenUp },
+});
+
+for (const defaults of [noDefaults, "0.7", newestDefaults] as const)
+  for (const method of ["book", "count", "refuse", "later", "guarded"])
+    test(`with ${defaults}, no given-up call to an owner runs after its later call ${method}, also after a restart`, () => {
+      const node = new Tills(defaults);
+      node.call(`${seat("a", 1)}.${method}`, method === "count" ? [] : [""], stamped(100, 20));
+      node.restart();
+      const send = (service: string, label: string, more: object) => node.call(`${service}.book`, [label], more);
+      assert.equal(send(org("a"), "first", stamped(10)), "MK_HELD_BACK");
+      assert.equal(send(seat("a", 2), "second", stamped(20, 10)), "MK_HELD_BACK");
+      send(org("a"), "open", stamped(21));
+      send(org("b"), "otherOwner", stamped(15));
+      send(org("a"), "otherProcess", stamped(10, 0, "q"));
+      send(org("a"), "repeated", { ...stamped(101, 20), key: stamped(10).key });
+      assert.equal(node.labels, "open otherOwner otherProcess repeated");
+    });
+
+test("a given-up call that is ahead of the later one runs, and one that has had a turn goes on", () => {
+  const node = new Tills();
+  node.enqueue(org("a"), "suspended", { ...stamped(10), method: "later" });
+  node.enqueue(org("a"), "deferred", { ...stamped(11), method: "guarded" });
+  node.enqueue(org("a"), "ahead", stamped(12));
+  node.call(`${org("a")}.book`, ["later"], stamped(100, 12));
+  node.pass(100);
+  assert.equal(node.labels, "ahead later deferred suspended");
+  assert.equal(node.call(`${org("a")}.book`, ["ahead"], stamped(12)), 1);
+});
+
+test("the table of fences has a bound, and a fence that leaves it still holds", () => {
+  const node = new Tills();
+  for (const at of range(10_100)) {
+    node.enqueue(org(`o${at}`), "", { stamp: stamped(100, 20).stamp, method: "count", args: [] });
+    if (at % 100 === 99) node.call(`${org("other")}.count`);
+  }
+  assert.equal(node.kernel.state.fences!.size, 10_000);
+  assert.equal(node.call(`${org("o0")}.book`, ["late"], stamped(10)), "MK_HELD_BACK");
+  assert.equal(node.call(`${org("o0")}.book`, ["open"], stamped(21)), 1);
 });

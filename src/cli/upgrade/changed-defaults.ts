@@ -79,6 +79,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   pausesTimers: hasFairOwners,
   holdsRefusals: () => true,
   warnsOfBrokenCalls: () => true,
+  cancelsJoins: () => true,
 };
 
 /** `from`: the setting of the app that ran last. Undefined if the kernel's app has the same. */

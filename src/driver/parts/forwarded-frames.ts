@@ -85,8 +85,10 @@ const flag = {
   path: 2048,
   /** The sender reads the number in the frame `changed`, and sends `unwatch`. */
   watches: 4096,
-  /** The positions of skipped arguments follow at the very end, where versions before 0.6.0 do not read. */
+  /** The positions of skipped arguments follow the arguments, where versions before 0.6.0 do not read. */
   skipped: 8192,
+  /** The stamp follows those positions, where versions before 0.9.0 do not read. */
+  stamp: 16384,
 } as const;
 
 /** Returns where the frame begins, for `endFrame`. */
@@ -139,6 +141,7 @@ export function writeRequest(writer: Writer, request: OutsideRequest, app: AppDe
       (session === undefined ? 0 : flag.session) |
       (caller === undefined ? 0 : flag.caller) |
       (request.skipped === undefined ? 0 : flag.skipped) |
+      (request.stamp === undefined ? 0 : flag.stamp) |
       (trace === undefined ? 0 : flag.trace) |
       (effects === undefined ? 0 : flag.effects),
   );
@@ -151,6 +154,7 @@ export function writeRequest(writer: Writer, request: OutsideRequest, app: AppDe
   if (effects !== undefined) writer.string(effects);
   writeArguments(writer, args, "arguments");
   if (request.skipped !== undefined) writeMessageValue(writer, request.skipped, "the skipped arguments");
+  if (request.stamp !== undefined) writeMessageValue(writer, request.stamp, "the stamp");
 }
 
 function isPathIn(app: AppDefinition, service: string): boolean {
@@ -190,6 +194,7 @@ export function readRequest(
     method,
     args: readArguments(reader),
     skipped: flags & flag.skipped ? (readMessageValue(reader) as number[]) : undefined,
+    stamp: flags & flag.stamp ? (readMessageValue(reader) as ExternalRequest["stamp"]) : undefined,
     via: flags & flag.client ? "client" : "http",
     key,
     repetition: repetitionIn(flags),

@@ -5,6 +5,7 @@
 import type { AsyncContext } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import type { CallStamp } from "../../codec/call-stamp.ts";
 import type { SortedFileSize, SortedMerge } from "../../base/sorted-files.ts";
 import type { StateOperation } from "../../executor/operator-turns.ts";
 import type { AcceptsAnswer, MustRead } from "../../turn/contract/turn-input.ts";
@@ -161,6 +162,8 @@ export interface ExternalRequest {
   readonly repetition?: Repetition | undefined;
   /** The session of a client. `number` serves as the idempotency key; answers up to `acknowledged` may be forgotten. */
   readonly session?: { readonly id: string; readonly number: number; readonly acknowledged: number } | undefined;
+  /** Absent if the client is older than 0.9.0, or is none of MaceKen's. */
+  readonly stamp?: CallStamp | undefined;
   /** The caller, if the program has authenticated it. */
   readonly caller?: Caller | undefined;
   readonly mustRead?: MustRead | undefined;

@@ -13,6 +13,7 @@ import type { Addressed } from "../../service/message-table.ts";
 import type { AnswersNeed, Need } from "../../turn/contract/turn-result.ts";
 import { IdempotencyLookup } from "../../turn/sorted/idempotency-entries.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
+import { type Fence, fencedUpTo, fenceName } from "../../turn/state/fences.ts";
 import { decodeAnswer, isOpenKey, type KnownKey } from "../../turn/state/kept-answers.ts";
 import { type NodeState, withTrace } from "../../turn/state/node-state.ts";
 import {
@@ -98,7 +99,7 @@ export class ClientRequests {
   readonly #ports: RequestPorts;
   readonly #limits: RequestLimits;
   readonly #answers: AnswerReader;
-  readonly #app: Pick<AppDefinition, "nameOf" | "usualSpelling" | "defaults">;
+  readonly #app: RequestPorts["options"]["app"];
   readonly #memory: IdempotencyMemory;
   readonly #unsent: UnsentAnswers;
   readonly #onDisk: IdempotencyLookup;
@@ -148,7 +149,7 @@ export class ClientRequests {
     if (request.session === undefined) return;
     // A forwarded request has a negative number, and one with a caller has waited for `authenticate`.
     const hasWaited = request.request < 0 || request.caller !== undefined;
-    this.lateCalls.add(request.session, this.#ports.state, hasWaited);
+    this.lateCalls.add(request.session, this.#app.ownerOf(request.service), this.#ports.state, hasWaited);
   }
 
   /** Called only when it is the request's turn, so that its earlier tries have run. */
@@ -164,8 +165,9 @@ export class ClientRequests {
     const sender = caller === undefined ? { kind: via } : { kind: via, user: caller.user };
     const args = this.#app.defaults.skipsArguments ? withSkipped(request) : request.args;
     const message = withTrace({ service, method: request.method, args, origin, sender }, trace);
+    const fence = this.#fenceToRaise(request, state);
     if (key === null) {
-      const input: TurnInput = { kind: "request", request: message, accepts, mustRead, context };
+      const input: TurnInput = { kind: "request", request: message, accepts, mustRead, context, fence };
       return this.#refuseHeavyOwner(request) ?? { kind: "run", input };
     }
     const spelling = this.#app.usualSpelling(request.service);
@@ -173,15 +175,27 @@ export class ClientRequests {
     const { session } = request;
     const prepare =
       session && ((now: number) => acknowledgeSession(state, session, now, this.#limits.idempotencyKeepMs));
-    const input: TurnInput = { kind: "request", request: message, fingerprint, accepts, mustRead, context, prepare };
+    const input: TurnInput = {
+      kind: "request",
+      request: message,
+      fingerprint,
+      accepts,
+      mustRead,
+      context,
+      prepare,
+      fence,
+    };
     let isLate = false;
     if (session !== undefined) {
       const { number, acknowledged, id } = session;
       // A session that was silent for too long has been forgotten. It continues from the number that the client gives.
       const known = state.sessions.get(id)?.acknowledged ?? acknowledged;
       isLate = number <= known;
-      if (isLate && !this.lateCalls.mayRun(key))
-        return refuse("MK_KEY_REUSED", "this request of the session was already answered and acknowledged", false);
+      if (isLate && !this.lateCalls.mayRun(key, number))
+        return (
+          this.#refuseFenced(request, state) ??
+          refuse("MK_KEY_REUSED", "this request of the session was already answered and acknowledged", false)
+        );
       if (acknowledged >= number || number - known > sessionWindow)
         return refuse("MK_KEY_REUSED", "the numbers of the session's requests are out of order or too far apart");
       this.lateCalls.noteSkipped(session, state);
@@ -199,9 +213,11 @@ export class ClientRequests {
       const error = this.#ports.executor.facts.refusalOfReserved(message);
       if (error !== undefined) return { kind: "answer", outcome: { ok: false, error } };
     }
-    if (known === undefined && isLate)
-      return this.#refuseHeavyOwner(request) ?? { kind: "run", input: { ...input, isLate } };
-    if (known === undefined) return this.#refuseHeavyOwner(request) ?? this.#admitNew(request, input, state);
+    if (known === undefined) {
+      const refusal = this.#refuseFenced(request, state) ?? this.#refuseHeavyOwner(request);
+      if (refusal !== undefined) return refusal;
+      return isLate ? { kind: "run", input: { ...input, isLate } } : this.#admitNew(request, input, state);
+    }
     if (!isRepetition(known.fingerprint, fingerprint, service))
       return refuse("MK_KEY_REUSED", "this Idempotency-Key was used for another request");
     if (known.answer !== undefined) return this.#repeatAnswer(request.request, known.answer);
@@ -210,6 +226,23 @@ export class ClientRequests {
     if (known.outcome !== null) return { kind: "answer", outcome: known.outcome };
     this.#join(key, request.request);
     return { kind: "join" };
+  }
+
+  #fenceToRaise({ stamp, service }: ExternalRequest, state: NodeState): Fence | undefined {
+    if (stamp === undefined || stamp.givenUp === 0) return undefined;
+    const name = fenceName(stamp, this.#app.ownerOf(service));
+    return stamp.givenUp > fencedUpTo(state, name) ? [name, stamp.givenUp] : undefined;
+  }
+
+  /** A client that still waits sends the call again, with a stamp that passes the fence. */
+  #refuseFenced(request: ExternalRequest, state: NodeState): Admission | undefined {
+    const { stamp, service } = request;
+    if (stamp === undefined || state.fences === undefined) return undefined;
+    if (stamp.expiry > fencedUpTo(state, fenceName(stamp, this.#app.ownerOf(service)))) return undefined;
+    return {
+      kind: "answer",
+      outcome: backpressureOutcome(request, "a later call of the same process has overtaken it"),
+    };
   }
 
   /** `answer`: the bytes of a kept answer, or its position in a file. */

@@ -110,9 +110,9 @@ export class Exchange {
       // more.
       last = result.reason === this.#noAnswer && last !== "" ? `${result.reason}; before that: ${last}` : result.reason;
       cause = result.error ?? cause;
-      if (result.kind === "never") break;
       tries.mayStillWait ||=
         !isNameMissing && (result.error as NodeJS.ErrnoException | undefined)?.code !== "ECONNREFUSED";
+      if (result.kind === "never") break;
       const { afterMs = 0, isBinding = false } = result;
       const leftMs = until - performance.now();
       const backoffMs = Math.max(retryDelayMs, isBinding ? afterMs : pauseWithinDeadlineMs(afterMs, leftMs));
@@ -161,12 +161,7 @@ export class Exchange {
     isProbe = false,
   ): Promise<Try> {
     return new Promise((resolve) => {
-      const headers = {
-        ...head,
-        "content-type": valueMediaType,
-        "content-length": body.length,
-        accept: valueMediaType,
-      };
+      const headers = { ...head, "content-type": valueMediaType, "content-length": body.length };
       // Calls that wait may be using all connections.
       const options = { ...this.#address, path, headers, ...(isProbe ? { agent: false } : undefined) };
       const request = this.#send(options, (response) => readAnswer(response, settle));

@@ -8,16 +8,19 @@ import { type DurationLike, optionMs } from "../../base/duration.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { asText, formatGiven } from "../../base/visible-text.ts";
+import { wallMs } from "../../base/timers-node.ts";
+import { stampCall } from "../../codec/call-stamp.ts";
 import type { Widened } from "../../service/widened.ts";
 import type { Client } from "../../service/messages.ts";
 import { callingEffects, effectsHeader } from "../effects/effect-context.ts";
 import { asMistake, forCaller } from "./call-errors.ts";
 import type { CallTries, Exchange } from "./client-exchange.ts";
 import { sessionsWith } from "./client-sessions.ts";
-import { encodeArgumentValues, formatSession, sessionHeader } from "../http/http-protocol.ts";
+import { encodeArgumentValues, formatSession, sessionHeader, valueMediaType } from "../http/http-protocol.ts";
 import { validateIdempotencyKey, keyHeader } from "../http/idempotency-key.ts";
 import { askForHeaders } from "./given-headers.ts";
 import { methodProxy } from "./method-proxy.ts";
+import { randomName } from "../process/random-name.ts";
 import { queryForLostSegments } from "./service-url.ts";
 import type { OptionsParameter, OrErased } from "../../service/foreign-options.ts";
 
@@ -108,6 +111,7 @@ export function client<T, Read = never>(
       const body = encodeArgumentValues(args, `${path}.${method}`);
       exchange ??= import("./client-exchange.ts").then(({ Exchange }) => new Exchange(origin, settings));
 
+      const stamp = stampCall(wallMs() + settings.deadlineMs, () => randomName("base64url"));
       const effects = callingEffects();
       const asking = effects === undefined ? undefined : { [effectsHeader]: effects };
       const [given, leftMs] =
@@ -121,11 +125,15 @@ export function client<T, Read = never>(
           ...given,
           ...asking,
           ...head(),
+          accept: valueMediaType + stamp.nextTry(),
         }));
-      const outcome =
+      const answered =
         idempotencyKey === undefined
-          ? await inSession(origin.origin, ask, tries)
-          : await ask(() => ({ "idempotency-key": keyHeader(idempotencyKey) }));
+          ? inSession(origin.origin, path, ask, tries)
+          : ask(() => ({ "idempotency-key": keyHeader(idempotencyKey) }));
+      const outcome = await answered.finally(() => {
+        if (tries.mayStillWait) stamp.giveUp();
+      });
       if (outcome.ok) return outcome.value;
       const { error } = outcome;
       // Headers may carry the login of the program's own caller. Without any, the program has forgotten to log in.
@@ -183,14 +191,14 @@ function parseTarget(url: string): { readonly origin: URL; readonly path: string
 }
 
 /** Numbers the call, so that the node recognises it when it is sent again. */
-async function inSession(address: string, ask: Ask, tries: CallTries): Promise<Outcome<unknown>> {
+async function inSession(address: string, path: string, ask: Ask, tries: CallTries): Promise<Outcome<unknown>> {
   const sessions = sessionsWith(address);
-  const session = sessions.choose(performance.now());
+  const session = sessions.choose(path, performance.now());
   const number = session.begin();
   try {
     return await ask(() => ({ [sessionHeader]: formatSession(session.head(number)) }));
   } finally {
-    if (tries.mayStillWait) sessions.giveUp(session, number, performance.now());
+    if (tries.mayStillWait) sessions.giveUp(session, number, path, performance.now());
     else session.end(number);
   }
 }

@@ -6,6 +6,7 @@
 import { type DurationLike, maxTimerMs, optionMs } from "../../base/duration.ts";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
+import { stampCall } from "../../codec/call-stamp.ts";
 import { readMessageValue } from "../../codec/message-reader.ts";
 import { writeMessageValue } from "../../codec/message-writer.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -41,23 +42,21 @@ export function client(url: string, options: ClientOptions<DurationLike> = {}): 
     // The deadline uses the wall clock, which also runs while the machine sleeps, because the node forgets keys by that
     // clock.
     const untilMs = Date.now() + deadlineMs;
+    const stamp = stampCall(untilMs, () => crypto.getRandomValues(new Uint32Array(2)).join("-"));
     const [given] = typeof headers === "function" ? await askForHeaders(headers, deadlineMs, address) : [headers];
-    const firstHeaders = {
+    const sent = {
       ...given,
       "content-type": valueMediaType,
-      accept: valueMediaType,
       "idempotency-key": keyHeader(idempotencyKey ?? crypto.getRandomValues(new Uint32Array(4)).join("-")),
     };
     // A retry names the user of the first try, because the cookies may be those of another user by then (http/page-users.ts).
-    const laterHeaders =
-      userOfCall === null
-        ? firstHeaders
-        : { ...firstHeaders, accept: `${valueMediaType}; ${userHeader}=${userOfCall}` };
+    const laterType = userOfCall === null ? valueMediaType : `${valueMediaType}; ${userHeader}=${userOfCall}`;
     let reason = "no time was left";
     let isRepeated = false;
     for (; Date.now() < untilMs; isRepeated = true) {
       const signal = AbortSignal.timeout(Math.ceil(Math.max(1, Math.min(untilMs - Date.now(), 60_000))));
-      const request = { method: "POST", body, headers: isRepeated ? laterHeaders : firstHeaders, signal };
+      const accept = (isRepeated ? laterType : valueMediaType) + stamp.nextTry();
+      const request = { method: "POST", body, headers: { ...sent, accept }, signal };
       let askedMs = 0;
       const result = await fetch(address + query, request)
         .then((response) => {
@@ -69,6 +68,7 @@ export function client(url: string, options: ClientOptions<DurationLike> = {}): 
         .catch(messageOf);
       if (typeof result !== "string") {
         if (result.ok) return result.value;
+        if (isRepeated) stamp.giveUp();
         throw result.error;
       }
       reason = result;
@@ -77,6 +77,7 @@ export function client(url: string, options: ClientOptions<DurationLike> = {}): 
       if (Date.now() + backoffMs >= untilMs) break;
       await new Promise((resolve) => setTimeout(resolve, Math.min(backoffMs, maxTimerMs)));
     }
+    stamp.giveUp();
     throw new MaceKenError("MK_CLIENT_UNREACHABLE", `${address}: ${reason}`, { details: { url: address, reason } });
   });
 }

@@ -8,6 +8,7 @@ import { boundTo } from "../../base/async-context.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { keyTooLong } from "../../base/service-key.ts";
+import { type CallStamp, stampIn } from "../../codec/call-stamp.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import {
   backpressureOutcome,
@@ -358,6 +359,7 @@ export class HttpEdge implements HttpHandler {
       const isRepeated = key.key !== undefined || key.session !== undefined;
       const repetition = key.key === undefined ? undefined : repetitionOf(exchange.headers, head.caller);
       const skipped = skippedPositions(exchange.headers);
+      const stamp = isRepeated ? stampIn(exchange.headers.accept) : undefined;
       if (isTooLarge(Number(exchange.headers["content-length"]), this.limits.maxBodyBytes))
         return this.#refuseBody(exchange, "tooLarge", format, isRepeated);
       const missing = exchange.awaitsContinue === true ? this.#options.missing?.(head.target) : undefined;
@@ -371,7 +373,7 @@ export class HttpEdge implements HttpHandler {
           } catch (error) {
             return this.#refuse(exchange, error, format, isRepeated);
           }
-          this.#submit(exchange, head, key, args, repetition, skipped);
+          this.#submit(exchange, head, key, args, repetition, skipped, stamp);
         }),
         boundTo(exchange.context, (why) => this.#refuseBody(exchange, why, format, isRepeated)),
       );
@@ -398,6 +400,7 @@ export class HttpEdge implements HttpHandler {
     args: readonly unknown[],
     repetition?: Repetition,
     skipped?: readonly number[],
+    stamp?: CallStamp,
   ): void {
     const { service, method } = target;
     // Another process may run the request, and cannot call `backpressure`.
@@ -416,6 +419,7 @@ export class HttpEdge implements HttpHandler {
       key,
       repetition,
       skipped,
+      stamp,
       session,
       accepts,
       backpressure: this.#backpressure,

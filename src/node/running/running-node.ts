@@ -36,6 +36,7 @@ import { missingThreadsOf } from "../watching/missing-threads.ts";
 import type { Tracer } from "../watching/tracer.ts";
 import type { TurnStopwatch } from "../watching/turn-stopwatch.ts";
 import { loadedSoon } from "./loaded-soon.ts";
+import { stampWithoutExpiry } from "../../codec/call-stamp.ts";
 import type { Submit } from "../handover/conversation.ts";
 import { noteCutOff } from "../handover/cut-off.ts";
 import type { ProgramServer } from "../server/program-server.ts";
@@ -189,7 +190,11 @@ export class RunningNode {
   /** A client for callers in this process. `service` is a name that `AppDefinition.nameOf` takes. Errors: MK_USAGE. */
   client(service: string, options: CallOptions | undefined): object {
     const { tracer } = this.#components;
-    return localClient(service, this.call, options, tracer && (() => tracer.incoming()), this.#statusOf);
+    const submit: Submit = (request, answered) => {
+      const stamp = stampWithoutExpiry();
+      this.call(stamp === undefined ? request : { ...request, stamp }, answered);
+    };
+    return localClient(service, submit, options, tracer && (() => tracer.incoming()), this.#statusOf);
   }
 
   /** `more` says that further requests may follow in this round of the event loop (see `Driver.submit`). */

@@ -137,8 +137,8 @@ export class SystemDescriber {
       return this.#answered(object);
     if (this.calls.take(object, before as Map<string, unknown>)) return true;
     if (object === state.suspended || object === state.holds) return this.#callsEnded(entries);
-    // The outline describes the code, so its changes are not changes of the data.
-    if (object === state.outline) return true;
+    // The outline describes the code, and the fences describe clients, so their changes are not changes of the data.
+    if (object === state.outline || object === state.fences) return true;
     const { sorted, sleep, idempotency } = state;
     if (idempotency && [idempotency, idempotency.answerFiles, ...idempotency.periods].includes(object as never))
       return true;

@@ -27,6 +27,7 @@ import type { Payload } from "../state/payload.ts";
 import { nameOfService } from "../state/service-table.ts";
 import type { DueKeyNeed } from "./turn-result.ts";
 import { whoWaitsFor } from "./who-waits.ts";
+import type { Fence } from "../state/fences.ts";
 import { classOfService } from "../../service/service-class.ts";
 
 /** Returns why the caller cannot be given this value; undefined if it can. `sawSender`: the handler has read `this.turn.sender`. */
@@ -66,6 +67,8 @@ export type TurnInput =
       readonly context?: AsyncContext | undefined;
       /** Runs in the turn that consumes the request. */
       readonly prepare?: ((now: number) => void) | undefined;
+      /** The turn that consumes the request raises this fence. */
+      readonly fence?: Fence | undefined;
       /** The client has given up the call and has acknowledged it, so its answer is not kept. */
       readonly isLate?: boolean;
     }

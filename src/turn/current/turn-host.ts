@@ -21,6 +21,8 @@ export interface TurnHost<Turn> {
   /** Whether a named timer continues the one that it replaces. */
   readonly movesSchedules: boolean;
   readonly holdsRefusals: boolean;
+  /** Whether a cancellation gets barriers (async/join-barrier.ts). */
+  cancelsJoins(): boolean;
   /** Whether replies keep their messages, because a refusal may hold their calls. */
   keepsMessages(): boolean;
   /** Whether something on this node waits for the call's outcome: a continuation, a forward, or a stored reply. */

@@ -10,6 +10,7 @@ import { nextTime } from "../state/timetable.ts";
 import type { ActiveTurn } from "./active-turn.ts";
 import { nextOwedFiring } from "./edited-schedules.ts";
 import type { TurnInput } from "../contract/turn-input.ts";
+import { raiseFence } from "../state/fences.ts";
 import { forgetKey } from "../state/kept-answers.ts";
 
 /**
@@ -26,7 +27,7 @@ export function consume(
   if (settledCall !== 0) state.calls.delete(settledCall);
   switch (input.kind) {
     case "request":
-      input.prepare?.(turn.now);
+      noteCaller(turn, input);
       takeIdempotencyKey(turn, input);
       return input.request;
     case "deferred":
@@ -51,6 +52,12 @@ export function consume(
   }
 }
 
+/** Stores what the request says about the earlier calls of its client. */
+function noteCaller({ state, host, now }: ActiveTurn, { prepare, fence }: TurnInput & { kind: "request" }): void {
+  prepare?.(now);
+  if (fence !== undefined) raiseFence(state, host.heap, fence);
+}
+
 /** The answer releases the key again if a repetition may get a better answer. */
 export function takeIdempotencyKey({ state, now }: ActiveTurn, input: TurnInput & { kind: "request" }): void {
   const { origin } = input.request;
@@ -66,7 +73,7 @@ export function releaseIdempotencyKey({ state }: ActiveTurn, { origin }: Request
 /** Like `consume`, for a request that only reads and whose answer is not stored. One that was deferred or held has taken its key then. */
 export function consumeRead(turn: ActiveTurn, input: TurnInput): RequestMessage {
   if (input.kind === "request") {
-    input.prepare?.(turn.now);
+    noteCaller(turn, input);
     return input.request;
   }
   const request = consume(turn, input, 0)!;

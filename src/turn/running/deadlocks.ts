@@ -5,6 +5,7 @@
  */
 import type { CallFrame } from "../../async/call-frame.ts";
 import { DurablePromise, pending } from "../../async/durable-promise.ts";
+import { cleanUpsBehind } from "../../async/join-barrier.ts";
 import { childrenOf } from "../../async/suspended-calls.ts";
 import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -114,7 +115,10 @@ class CycleSearch {
     if (promise?.state !== pending || promise instanceof TimedPromise || this.#steps > maxSteps) return undefined;
     if (this.#path.has(promise)) return [];
     this.#path.add(promise);
-    const waits = promise.source === null ? undefined : this.#ofSource(promise.source);
+    const cleanUps = cleanUpsBehind(promise);
+    // A cancelled join waits for each clean-up, however the others end.
+    const source = cleanUps.length > 0 ? { kind: "allSettled", parts: cleanUps } : promise.source;
+    const waits = source === null ? undefined : this.#ofSource(source);
     this.#path.delete(promise);
     return waits;
   }
@@ -164,10 +168,13 @@ class CycleSearch {
     return undefined;
   }
 
-  /** The waits for locks; none if a service keeps the promise of one of the functions, because it can then cancel that function. */
+  /**
+   * The waits for locks; none if a service keeps the promise of one of the functions, because it can then cancel that function. That does
+   * not count for the functions of a cancelled join, because nobody expects to have to cancel them twice.
+   */
   confirmed(waits: Waits | undefined = []): LockWait[] {
     const frames = waits.filter((each): each is CallFrame => Object.hasOwn(each, "$at"));
-    const promises = new Set<unknown>(frames.map(({ $result }) => $result));
+    const promises = new Set<unknown>(frames.map(({ $result }) => $result).filter(({ mayCleanUp }) => !mayCleanUp));
     let isKept = false;
     for (const service of new Set<unknown>(frames.map(({ $this }) => $this))) {
       if (!canHaveChildren(service)) continue;

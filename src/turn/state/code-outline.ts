@@ -1,7 +1,7 @@
 /**
  * What the state keeps of the code that ran last, so that a start can tell what a deployment has changed: the parameters
- * of effects and of the methods of services, and the kinds of collections in fields. It only serves warnings, so it does
- * no harm that older versions of MaceKen leave it as it is.
+ * of effects and of the methods of services, and the kinds of collections in fields. It serves only warnings and the commands for a
+ * stopped node, so it does no harm that older versions of MaceKen leave it as it is.
  */
 import { touch } from "../../heap/changes/barrier.ts";
 import { makeBare } from "../../heap/classes/bare-instances.ts";

@@ -99,6 +99,8 @@ export class NodeState {
   readonly effects = new Map<string, EffectState>();
   readonly keys = new Map<string, KeyState>();
   readonly sessions = new Map<string, SessionState>();
+  /** Keeps calls that were given up from running late (fences.ts). Absent until there is one. */
+  declare fences?: Map<string, number>;
   readonly dead = new Map<number, DeadLetter>();
   /** Suspended handlers. Absent until there is one. */
   declare suspended?: Set<SuspendedCall>;
@@ -521,6 +523,9 @@ export class KeyState {
   }
 }
 
+/** The `what` of a reply that continues a function after an operator has changed the stopped node. */
+export const operatorReply = "an operator";
+
 /** A client's session: numbers up to `acknowledged` were answered and forgotten. */
 export class SessionState {
   acknowledged = 0;
@@ -605,7 +610,15 @@ export function declareTables(heap: Heap, state: NodeState): void {
     heap.declareUnordered(table);
   const { counts, shared } = state.sleep ?? {};
   const { deleted, buffer } = state.sorted ?? {};
-  for (const table of [state.suspended, deleted, buffer?.entries, counts, shared?.objects, shared?.holders])
+  for (const table of [
+    state.suspended,
+    state.fences,
+    deleted,
+    buffer?.entries,
+    counts,
+    shared?.objects,
+    shared?.holders,
+  ])
     if (table !== undefined) heap.declareUnordered(table);
 }
 

@@ -11,7 +11,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { putLetter } from "../state/dead-letters.ts";
 import type { LostWork } from "./lost-work.ts";
-import { type NodeState, claim, ReplyState, type DeadLetter } from "../state/node-state.ts";
+import { type NodeState, claim, operatorReply, ReplyState, type DeadLetter } from "../state/node-state.ts";
 import { failFrame, formatCallFrame } from "./outdated-frames.ts";
 import { DurablePromise, subscribe } from "../../async/durable-promise.ts";
 import type { CallFrame } from "../../async/call-frame.ts";
@@ -120,7 +120,7 @@ function resumeByMessage(turn: ActiveTurn, { waiter, ok, value, promise }: Job):
   const frame = waiter as CallFrame;
   // The frame no longer waits for this promise if it was cancelled after the job was queued.
   if (frame.$awaits !== promise) return;
-  const reply = new ReplyState(turn.nextId(), "", "an operator", turn.now);
+  const reply = new ReplyState(turn.nextId(), "", operatorReply, turn.now);
   const again = new DurablePromise(reply);
   claim(reply, { promise: again });
   turn.state.calls.set(reply.call, reply);

@@ -40,12 +40,15 @@ export class PlanModel {
   readonly cancelledJoins = new Set<string>();
   readonly #tasks: Task[] = [];
   readonly #root: Task;
+  readonly #cancelsJoins: boolean;
   #lines: string[] = [];
   #cancelsItself = false;
   #isSelfCancelled = false;
   #hasEnded = false;
 
-  constructor(plan: Wait) {
+  /** Without `cancelsJoins`, as before `defaults: "0.8"`, joins and time limits take a cancellation for an ordinary failure. */
+  constructor(plan: Wait, cancelsJoins: boolean) {
+    this.#cancelsJoins = cancelsJoins;
     const task = this.#begin(plan);
     this.#root = plan.kind === "call" ? task : { plan, awaiting: { task, place: "returned", cleaningUp: new Set() } };
   }
@@ -187,7 +190,7 @@ export class PlanModel {
       result !== undefined &&
       (kind === "race" || (kind === "all" && result !== "ok") || (kind === "any" && result === "ok"));
     const decisive = new Set(results.filter(decides));
-    this.isUndecided ||= decisive.has("failed") && decisive.size > 1;
+    this.isUndecided ||= (decisive.has("failed") || !this.#cancelsJoins) && decisive.size > 1;
     if (decisive.size > 0) task.result = decisive.has("cancelled") ? "cancelled" : [...decisive][0]!;
     else if (!results.includes(undefined)) task.result = kind === "any" ? "failed" : "ok";
   }
@@ -216,11 +219,12 @@ export class PlanModel {
   #cancel(task: Task): void {
     const awaiting = task.awaiting!;
     task.isCleaningUp = true;
-    awaiting.cancelled ??= this.#functionsAmong(awaiting.task, awaiting);
-    const operands = awaiting.cancelled.filter(hasFunction);
+    const functions = awaiting.cancelled ?? this.#functionsAmong(awaiting.task, awaiting);
+    if (this.#cancelsJoins) awaiting.cancelled = functions;
+    const operands = functions.filter(hasFunction);
     if (operands.length === 0) awaiting.isInterrupted = true;
     for (const operand of operands) {
-      awaiting.cleaningUp.add(operand);
+      if (this.#cancelsJoins) awaiting.cleaningUp.add(operand);
       this.#cancel(operand);
     }
   }

@@ -50,6 +50,8 @@ const released: Record<string, Record<string, [before: unknown, after: unknown]>
     warnsOfBrokenCalls: [false, true],
     mergesEqualMatches: [false, true],
     searchVersion: [1, 2],
+    // 0.8.0 gave this to all programs. Its programs with "0.8" keep it.
+    cancelsJoins: [false, true],
   },
 };
 
