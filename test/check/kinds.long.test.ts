@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { KindOptions } from "maceken";
 import {
   always,
   call,
@@ -28,8 +29,8 @@ const reports = call<Reports>("desk/reports");
 const far = [..."abcdefgh"].find((name) => partOf(name, 2) === 1)!;
 const listsAreRight = "the rows of lists equal their functions";
 
-function deskWorld(parts: number, options: Omit<WorldOptions, "nodes">) {
-  return world({ nodes: { desk: { app: deskApp(), parts } }, ...options });
+function deskWorld(parts: number, options: Omit<WorldOptions, "nodes">, ofTickets?: KindOptions) {
+  return world({ nodes: { desk: { app: deskApp(1, ofTickets), parts } }, ...options });
 }
 
 const racing = {
@@ -89,16 +90,21 @@ test("a global list is exact in one piece, and may be late in parts", async () =
 
 test("properties read keys in one order, traces show paths, and handlers of kinds that never ran are named", async () => {
   const clients = { ann: [tickets("a@b", "2").create("two")], ben: [tickets("a@b", "1").create("one")] };
+  const withoutOrg = { needsOwner: false };
   const ids = (view: WorldView): string =>
     view
       .services<Ticket>("tickets")
       .map(({ id }) => id)
       .join();
   const result = await check(
-    deskWorld(1, {
-      clients,
-      properties: [always("sorted", (view) => ids(view) !== "2,1"), sometimes("both", (view) => ids(view) === "1,2")],
-    }),
+    deskWorld(
+      1,
+      {
+        clients,
+        properties: [always("sorted", (view) => ids(view) !== "2,1"), sometimes("both", (view) => ids(view) === "1,2")],
+      },
+      withoutOrg,
+    ),
   );
   assert.deepEqual([result.verdict, result.states], ["holds", 4]);
   assert.deepEqual(
@@ -106,7 +112,7 @@ test("properties read keys in one order, traces show paths, and handlers of kind
     [false, true, true],
   );
   const absent = always("absent", (view) => view.service<Ticket>("desk/tickets", "a@b", "1") === undefined);
-  const step = (await check(deskWorld(1, { clients, properties: [absent] }))).violation!.trace[1]!;
+  const step = (await check(deskWorld(1, { clients, properties: [absent] }, withoutOrg))).violation!.trace[1]!;
   assert.equal(step.what, 'orgs/a@b/tickets/1.create("one") from client ben');
   assert.match(step.changes[0]!, /^orgs\/a@b\/tickets\/1: undefined -> Ticket/);
 });

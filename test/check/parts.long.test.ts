@@ -36,7 +36,7 @@ class Voter extends Service {
   think(): void { this.thought = "yes"; this.hasThought = true; }
   recall(): string { return this.thought; }
 }
-export const votes = app({ version: 1, defaults: "${newestDefaults}" }).keyed(() => new Voter()).service("box", () => new Recorder());
+export const votes = app({ version: 1, defaults: "${newestDefaults}" }).keyed(() => new Voter(), { sleep: false }).service("box", () => new Recorder());
 const chair = appOf({ chair: Relay });
 export const inOrder = (parts: number, ...voters: string[]) => world({
   nodes: { votes: { app: votes, parts }, chair },

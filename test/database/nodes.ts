@@ -47,7 +47,7 @@ export class Ticket extends Service {
   set(title: string) { this.title = title; }
   get() { return this.title; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket);
+export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orgs/:org", Org).keyed("orgs/:org/tickets/:id", Ticket, { needsOwner: false });
 `;
 
 export function testNodes(servers: () => PostgresPair): void {

@@ -1,5 +1,15 @@
 /** A small help desk for the tests of kinds, lists and erasing: organisations with tickets, and a named service for reports. */
-import { app, type Bounds, type Deferred, effect, list, type Messages, ref, Service } from "#maceken/index.js";
+import {
+  app,
+  type Bounds,
+  type Deferred,
+  effect,
+  type KindOptions,
+  list,
+  type Messages,
+  ref,
+  Service,
+} from "#maceken/index.js";
 import { startSystem } from "#maceken/testing/testing.js";
 import { newestDefaults } from "../lib/defaults.ts";
 
@@ -173,11 +183,11 @@ export class Reports extends Service {
   }
 }
 
-export const deskApp = (version = 1) =>
+export const deskApp = (version = 1, ofTickets: KindOptions = {}) =>
   app({ version, defaults: newestDefaults })
     .service("reports", () => new Reports())
     .keyed("orgs/:org", Org)
-    .keyed("orgs/:org/tickets/:id", Ticket)
+    .keyed("orgs/:org/tickets/:id", Ticket, ofTickets)
     .outside(effects);
 
 /** Starts the desk with the organisation acme. */
