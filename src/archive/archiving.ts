@@ -36,6 +36,7 @@ export class Archiving {
   #ended: Promise<void> = Promise.resolve();
   #isInTrouble = false;
   #hasNotedVersions = false;
+  #runsPreloads = false;
 
   /**
    * `also`: files of other rooms in the data directory that a restored node needs. Errors: MK_USAGE, MK_PACKAGE_MISSING.
@@ -77,6 +78,7 @@ export class Archiving {
     this.#node = { name, parts, incarnation, grownAfterTurn, directory, also: this.#also };
     this.#listed = () => kernel.state.sorted?.files;
     this.#takeSnapshot = takeSnapshot;
+    this.#runsPreloads = !kernel.options.app.defaults.isolatesThreads;
     this.#start();
   }
 
@@ -92,6 +94,7 @@ export class Archiving {
         directory: data.directory,
         workerData: data,
         onFailed: (why) => this.#onThreadFailed(why),
+        onFailedWithPreloads: this.#runsPreloads ? () => this.#startWithoutPreloads() : undefined,
       });
     } catch (error) {
       return this.#onThreadFailed(messageOf(error));
@@ -118,6 +121,11 @@ export class Archiving {
         });
     });
     this.#ended = new Promise((resolve) => thread.once("exit", () => resolve()));
+  }
+
+  #startWithoutPreloads(): void {
+    this.#runsPreloads = false;
+    this.#start();
   }
 
   /** The node notes a missing thread, so this writes no note. */

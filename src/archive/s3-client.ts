@@ -19,17 +19,51 @@ export interface LoadedS3 {
 
 /** Errors: MK_PACKAGE_MISSING. */
 export function pathOfS3Client(): string {
+  return pathOfPackage("@aws-sdk/client-s3", "an archive in S3");
+}
+
+function pathOfPackage(name: string, user: string): string {
   try {
-    return createRequire(import.meta.url).resolve("@aws-sdk/client-s3");
+    return createRequire(import.meta.url).resolve(name);
   } catch (error) {
-    throw new MaceKenError("MK_PACKAGE_MISSING", "an archive in S3 needs the package @aws-sdk/client-s3", {
-      remedy: "npm install @aws-sdk/client-s3",
+    throw new MaceKenError("MK_PACKAGE_MISSING", `${user} needs the package ${name}`, {
+      remedy: `npm install ${name}`,
       cause: error,
     });
   }
 }
 
-export async function loadS3(path: string, isDirectoryBucket: boolean): Promise<LoadedS3> {
+export interface ArchiveProxy {
+  /** It may contain a password, so messages show only its host. */
+  readonly url: URL;
+  readonly pathOfAgent: string;
+}
+
+/**
+ * HTTPS_PROXY is not read, because programs have it set for other traffic, and reach their archive directly. Errors: MK_USAGE,
+ * MK_PACKAGE_MISSING.
+ */
+export function proxyOfEnvironment(): ArchiveProxy | undefined {
+  const given = process.env["MACEKEN_ARCHIVE_PROXY"];
+  if (!given) return undefined;
+  if (!/^(?:https?|socks5h?):\/\/[^/]/i.test(given) || !URL.canParse(given))
+    throw new MaceKenError("MK_USAGE", "MACEKEN_ARCHIVE_PROXY is not the URL of a proxy", {
+      remedy: "Write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT. The scheme may also be https or socks5.",
+    });
+  return { url: new URL(given), pathOfAgent: pathOfPackage("proxy-agent", "MACEKEN_ARCHIVE_PROXY") };
+}
+
+async function optionsFor({ url, pathOfAgent }: ArchiveProxy): Promise<S3ClientConfig> {
+  const { ProxyAgent } = (await import(pathToFileURL(pathOfAgent).href)) as typeof import("proxy-agent");
+  const getProxyForUrl = (): string => url.href;
+  // Without TLS, the agent addresses only the first request of a connection to the proxy, so it must not reuse one.
+  const httpAgent = new ProxyAgent({ getProxyForUrl });
+  const httpsAgent = new ProxyAgent({ getProxyForUrl, keepAlive: true });
+  // That agent also garbles a request with "Expect: 100-continue", which the client adds to large uploads.
+  return { requestHandler: { httpAgent, httpsAgent }, expectContinueHeader: false };
+}
+
+export async function loadS3(path: string, isDirectoryBucket: boolean, proxy?: ArchiveProxy): Promise<LoadedS3> {
   const loaded = (await import(pathToFileURL(path).href)) as S3 & { readonly default?: S3 };
   const s3 = loaded.default ?? loaded;
   const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, AWS_DEFAULT_REGION } = process.env;
@@ -47,6 +81,7 @@ export async function loadS3(path: string, isDirectoryBucket: boolean): Promise<
     forcePathStyle: hasAddress && !isDirectoryBucket,
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
+    ...(proxy && (await optionsFor(proxy))),
   };
   return { s3, client: new s3.S3Client(options) };
 }

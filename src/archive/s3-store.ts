@@ -2,10 +2,17 @@
  * An archive in a bucket of S3, or of a store that speaks its protocol. Needs only what all of them have: to put, get, list and delete objects.
  */
 import { createHash, getFips } from "node:crypto";
-import type { ListObjectsV2CommandInput, ListObjectsV2CommandOutput } from "@aws-sdk/client-s3";
+import type { ListObjectsV2CommandInput, ListObjectsV2CommandOutput, S3ServiceException } from "@aws-sdk/client-s3";
 import { nameAndMessageOf } from "../base/error.ts";
 import { type ObjectStore, type StoredObject, archiveUnavailable } from "./object-store.ts";
-import { BoundedRequest, type LoadedS3, loadS3, pathOfS3Client, defaultTimeoutsMs } from "./s3-client.ts";
+import {
+  BoundedRequest,
+  type LoadedS3,
+  loadS3,
+  pathOfS3Client,
+  proxyOfEnvironment,
+  defaultTimeoutsMs,
+} from "./s3-client.ts";
 
 /** With 1,000 objects per page, this is enough for thirty years of a busy node. */
 const maxPages = 100_000;
@@ -19,6 +26,7 @@ export class S3Store implements ObjectStore {
   readonly #isDirectoryBucket: boolean;
   readonly #timeoutsMs: readonly number[];
   readonly #path = pathOfS3Client();
+  readonly #proxy = proxyOfEnvironment();
   #loaded: Promise<LoadedS3> | undefined;
 
   constructor(bucket: string, prefix: string, timeoutsMs = defaultTimeoutsMs) {
@@ -120,7 +128,7 @@ export class S3Store implements ObjectStore {
 
   async #request<T>(action: (loaded: LoadedS3, request: BoundedRequest) => Promise<T>, sentBytes = 0): Promise<T> {
     try {
-      this.#loaded ??= loadS3(this.#path, this.#isDirectoryBucket).catch((error: unknown) => {
+      this.#loaded ??= loadS3(this.#path, this.#isDirectoryBucket, this.#proxy).catch((error: unknown) => {
         this.#loaded = undefined;
         throw error;
       });
@@ -128,7 +136,14 @@ export class S3Store implements ObjectStore {
       return await BoundedRequest.run(this.#timeoutsMs, sentBytes, (request) => action(loaded, request));
     } catch (error) {
       // The SDK's messages rarely repeat the error's name, such as NoSuchBucket, so include both.
-      throw archiveUnavailable(this.shown, error, nameAndMessageOf(error));
+      throw archiveUnavailable(this.shown, error, this.#formatRoute(error) + nameAndMessageOf(error));
     }
+  }
+
+  /** The SDK calls a proxy's own answer an unknown error, so only its status tells the cause. */
+  #formatRoute(error: unknown): string {
+    if (this.#proxy === undefined) return "";
+    const status = (error as Partial<S3ServiceException> | undefined)?.$metadata?.httpStatusCode;
+    return `through the proxy ${this.#proxy.url.host}: ${status === undefined ? "" : `status ${status}: `}`;
   }
 }

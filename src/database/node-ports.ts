@@ -4,6 +4,7 @@ import { performance } from "node:perf_hooks";
 import type * as Pg from "pg";
 import { clearTimeout, delay, setTimeout, sharedClockNs, wallMs } from "../base/timers-node.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
+import { hasPreloads } from "../system/preloads.ts";
 import { endThread, startThread } from "../system/threads.ts";
 import { pathOfPg } from "./path-of-pg.ts";
 import type { DatabaseClient, DatabasePorts } from "./ports.ts";
@@ -31,8 +32,10 @@ export const nodePorts: DatabasePorts = {
     client.connectionParameters.query_timeout = false;
     return client;
   },
-  thread(program, data, onFailed) {
-    const thread = startThread(program, { name: "heartbeat", workerData: { ...data, path: pathOfPg() }, onFailed });
+  hasPreloads,
+  thread(program, data, onFailed, onFailedWithPreloads) {
+    const workerData = { ...data, path: pathOfPg() };
+    const thread = startThread(program, { name: "heartbeat", workerData, onFailed, onFailedWithPreloads });
     return {
       postMessage: (message) => thread.postMessage(message),
       on: (event, listener) => thread.on(event, listener),

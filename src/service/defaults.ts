@@ -238,6 +238,12 @@ export const defaultsTable = {
     after: [true, "a cancelled join waits until its operands have cleaned up, and then throws, even `allSettled`"],
     keep: "cancel the promise of each operand",
   },
+  isolatesThreads: {
+    since: "0.8",
+    before: [false, "the threads for `--archive` and `--log` run the modules that `NODE_OPTIONS` preloads"],
+    after: [true, "no thread of the node runs a preloaded module"],
+    keep: "for a proxy to S3, set `MACEKEN_ARCHIVE_PROXY`",
+  },
 } as const satisfies Record<string, DefaultRow>;
 
 type Table = typeof defaultsTable;

@@ -18,9 +18,7 @@ const changesResolution =
  * because Node refuses an explicit `env` that has options for the whole process, such as `--use-openssl-ca`.
  */
 export function withoutPreloads<T>(start: (execArgv: string[]) => T): T {
-  const inherited = allOptions().filter((option) =>
-    loadsModule.test(option[0]!) ? !isPreload(option) : changesResolution.test(option[0]!),
-  );
+  const inherited = allOptions().filter(isForResolution);
   const options = optionsOfEnvironment();
   const others = options.filter(([name]) => !loadsModule.test(name!));
   if (others.length === options.length) return start(inherited.flat());
@@ -32,6 +30,16 @@ export function withoutPreloads<T>(start: (execArgv: string[]) => T): T {
   } finally {
     process.env["NODE_OPTIONS"] = before;
   }
+}
+
+/** Like `withoutPreloads`, but the thread runs the modules of NODE_OPTIONS. No release has passed on those of the command line. */
+export function withPreloads<T>(start: (execArgv: string[]) => T): T {
+  return start(withValues(process.execArgv).filter(isForResolution).flat());
+}
+
+/** Whether `withPreloads` differs from `withoutPreloads`. */
+export function hasPreloads(): boolean {
+  return optionsOfEnvironment().some((option) => loadsModule.test(option[0]!) && isPreload(option));
 }
 
 /**
@@ -50,6 +58,10 @@ export function registerWithoutPreloads(register: () => void): void {
       Reflect.deleteProperty(Object.prototype, "execArgv");
     }
   });
+}
+
+function isForResolution(option: NodeOption): boolean {
+  return loadsModule.test(option[0]!) ? !isPreload(option) : changesResolution.test(option[0]!);
 }
 
 function isPreload(option: NodeOption): boolean {

@@ -7,6 +7,7 @@ import { hasPolicy, policyOf } from "../../service/effect.ts";
 import type { MessageEntry, ServiceClass } from "../../service/messages.ts";
 import { maxArguments, parametersOf } from "../../service/parameters.ts";
 import { classOfService } from "../../service/service-class.ts";
+import { hasPreloads } from "../../system/preloads.ts";
 
 export interface ChangedDefaults {
   /** The setting of the app that ran last, and that of the new one. Null stands for none. */
@@ -63,6 +64,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   awaitsLateCalls: () => false,
   closesTypedStreams: () => false,
   overridesKeepAlive: () => false,
+  isolatesThreads: hasPreloads,
   refusesChangedSteps: () => true,
   blamesAppForFrames: () => true,
   assertionsEndNode: () => true,

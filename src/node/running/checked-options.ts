@@ -130,6 +130,7 @@ export function checkedOptions(
       history: sizeOf(options.historyQuotaBytes, "historyQuotaBytes", 0),
       takeOver: takeOver && durable,
       standbyReads,
+      isolatesThreads: app.defaults.isolatesThreads,
       signal,
     },
     peering: {

@@ -50,8 +50,9 @@ const released: Record<string, Record<string, [before: unknown, after: unknown]>
     warnsOfBrokenCalls: [false, true],
     mergesEqualMatches: [false, true],
     searchVersion: [1, 2],
-    // 0.8.0 gave this to all programs. Its programs with "0.8" keep it.
+    // 0.8.0 gave these to all programs. Its programs with "0.8" keep them.
     cancelsJoins: [false, true],
+    isolatesThreads: [false, true],
   },
 };
 

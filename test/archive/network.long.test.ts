@@ -1,0 +1,209 @@
+/**
+ * Goal: the threads that use the network reach it as the app's `defaults` say: with the preloaded modules before "0.8", and from then
+ * on through MACEKEN_ARCHIVE_PROXY. Method: real processes, a proxy, and a stand-in for S3 behind TLS with a private authority.
+ */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer, request } from "node:http";
+import { type AddressInfo, connect, type Server, type Socket } from "node:net";
+import { join } from "node:path";
+import type { Duplex } from "node:stream";
+import { after, describe, test } from "node:test";
+import { createServer as createTlsServer } from "node:tls";
+import { newestDefaults } from "../lib/defaults.ts";
+import { freePorts } from "../lib/free-ports.ts";
+import { call, callOnceStarted, Folder, runArgs, type Started } from "../lib/harness.ts";
+import { findPostgres, PostgresServer } from "../lib/postgres.ts";
+import { until } from "../lib/until.ts";
+import { S3Server, useS3 } from "./s3-server.ts";
+
+const folder = new Folder();
+for (const defaults of ["0.7", "0.8", newestDefaults])
+  folder.write(
+    `${defaults}.ts`,
+    `import { app, Service } from "maceken";
+    class Page extends Service {
+      static messages = { write: { creates: true } };
+      text = "";
+      write(seed: number) { this.text = Array.from({ length: 12_000 }, (_, at) => at * seed).join(); }
+    }
+    export default app({ version: 1, defaults: "${defaults}" }).keyed("pages/:id", Page);`,
+  );
+const subject = ["-subj", "/CN=store", "-addext", "subjectAltName=IP:127.0.0.1"];
+const newKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2"];
+const openssl = (...args: string[]) =>
+  execFileSync("openssl", ["req", "-x509", ...newKey, ...args], { cwd: folder.path, stdio: "pipe" });
+openssl("-subj", "/CN=authority", "-keyout", "ca.key", "-out", "ca.pem");
+openssl(...subject, "-CA", "ca.pem", "-CAkey", "ca.key", "-keyout", "store.key", "-out", "store.pem");
+const fileOf = (name: string): Buffer => readFileSync(join(folder.path, name));
+
+const s3 = await S3Server.start();
+after(() => s3.stop());
+const s3Port = Number(new URL(s3.url).port);
+/** Nothing listens here, so only a proxy or a preloaded module leads to the store. */
+const [closedPort, agentPort] = await freePorts(2);
+useS3(`http://127.0.0.1:${closedPort}`);
+
+async function listen(server: Server): Promise<number> {
+  await once(server.listen(0, "127.0.0.1").unref(), "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+function forward(from: Duplex, port: number): void {
+  const to: Socket = connect(port, "127.0.0.1");
+  from.on("error", () => to.destroy()).pipe(to);
+  to.on("error", () => from.destroy()).pipe(from);
+}
+
+const tlsPort = await listen(
+  createTlsServer({ key: fileOf("store.key"), cert: fileOf("store.pem") }, (socket) => forward(socket, s3Port)),
+);
+const login = `Basic ${btoa("ann:p@ss")}`;
+const proxy = createServer(({ url, method, headers }, response) => {
+  if (headers["proxy-authorization"] !== login) return void response.writeHead(407).end();
+  const { pathname, search } = new URL(url!);
+  const onward = request(`${s3.url}${pathname}${search}`, { method, headers }, (answer) =>
+    answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),
+  );
+  response.req.pipe(onward);
+}).on("connect", ({ headers }, socket) => {
+  if (headers["proxy-authorization"] !== login) return void socket.end("HTTP/1.1 407 Who\r\n\r\n");
+  socket.write("HTTP/1.1 200 OK\r\n\r\n");
+  forward(socket, tlsPort);
+});
+const proxyHost = `127.0.0.1:${await listen(proxy)}`;
+const proxyUrl = `http://ann:p%40ss@${proxyHost}`;
+
+folder.write(
+  "redirect.cjs",
+  `const { Socket } = require("node:net");
+  const { connect } = Socket.prototype;
+  Socket.prototype.connect = function (...args) {
+    const [first] = args.flat();
+    if (Number(first.port ?? first) !== ${closedPort}) return connect.apply(this, args);
+    return connect.call(this, Number(process.env.REAL_PORT), "127.0.0.1");
+  };`,
+);
+folder.write("binds.cjs", `require("node:net").createServer().listen(${agentPort}, "127.0.0.1").unref();`);
+folder.write("exits.cjs", 'if (!require("node:worker_threads").isMainThread) process.exit(0);');
+
+function runArchived(defaults: string, name: string, env: Record<string, string>, ...more: string[]): Started {
+  return folder.start(runArgs(`${defaults}.ts`, "book", name, "--archive", `s3://bucket/${name}`, ...more), env);
+}
+
+/** Returns what the node has logged. */
+async function assertArchives(node: Started, name: string): Promise<string> {
+  await callOnceStarted(await node.url(), "/pages/1/write", 1);
+  await node.until(/every turn is archived/, "stderr");
+  await until("an object", () => [...s3.objects.keys()].some((key) => key.startsWith(`${name}/`)));
+  const { code, stderr } = await node.kill("SIGTERM");
+  assert.equal(code, 0, stderr);
+  assert.doesNotMatch(stderr, /MK_ARCHIVE/);
+  return stderr;
+}
+
+describe("preloaded modules", () => {
+  const redirect = { NODE_OPTIONS: "--require ./redirect.cjs", REAL_PORT: String(s3Port) };
+
+  test('reach the archive\'s thread before "0.8", and not from then on', async () => {
+    await assertArchives(runArchived("0.7", "old", redirect), "old");
+    const node = runArchived("0.8", "new", redirect);
+    await node.until(/MK_ARCHIVE_UNAVAILABLE.*ECONNREFUSED/, "stderr");
+    await node.kill("SIGKILL");
+  });
+
+  for (const name of ["binds", "exits"])
+    test(`cannot end the archive: one that ${name} in a thread is left out, with a warning`, async () => {
+      const env = { NODE_OPTIONS: `--require ./${name}.cjs`, AWS_ENDPOINT_URL_S3: s3.url };
+      const stderr = await assertArchives(runArchived("0.7", name, env), name);
+      assert.match(stderr, /warn +the archive thread has ended, and starts again without the modules/);
+    });
+
+  const skip = findPostgres() === undefined && process.env["CI"] === undefined && "PostgreSQL is not installed";
+  test("reach the threads for a database, also those of commands, and cannot end the heartbeat", {
+    skip,
+  }, async (t) => {
+    const postgres = await PostgresServer.create({ fsync: "off" });
+    t.after(() => postgres.remove());
+    const logAt = (port: number) => ["--log", `postgres://postgres@127.0.0.1:${port}/postgres?copies=1`];
+    const run = ["run", "0.7.ts", "--name", "book", "--http", "0", "--awake-memory", "2MB"];
+    const env = { ...redirect, REAL_PORT: String(postgres.port) };
+    const node = folder.start([...run, ...logAt(closedPort!)], env);
+    const url = await node.url();
+    for (let id = 1; id <= 60; id++) await callOnceStarted(url, `/pages/${id}/write`, id);
+    assert.equal((await node.kill("SIGTERM")).code, 0);
+    for (const command of [
+      ["query", "book", "services.get('pages/1').text.length"],
+      ["effects", "pause", "book", "--owner", "pages/1"],
+    ]) {
+      const { code, stderr } = await folder.start([...command, ...logAt(closedPort!)], env).ended;
+      assert.equal(code, 0, stderr);
+    }
+    const bound = folder.start([...run, ...logAt(postgres.port)], { NODE_OPTIONS: "--require ./binds.cjs" });
+    await bound.until(/the heartbeat thread has ended, and starts again without the modules.*EADDRINUSE/, "stderr");
+    const address = await bound.url();
+    await until("an answer", async () => (await call(address, "/pages/1/write", 2)).status < 300);
+    assert.equal((await bound.kill("SIGTERM")).code, 0);
+  });
+});
+
+describe("MACEKEN_ARCHIVE_PROXY", () => {
+  const overTls = {
+    MACEKEN_ARCHIVE_PROXY: proxyUrl,
+    AWS_ENDPOINT_URL_S3: `https://127.0.0.1:${closedPort}`,
+    NODE_EXTRA_CA_CERTS: join(folder.path, "ca.pem"),
+  };
+  const list = (env: Record<string, string>) => folder.start(["archive", "s3://bucket/tls"], env).ended;
+
+  test("leads parts and commands to a store with a private certificate", async () => {
+    await assertArchives(runArchived("0.8", "tls", overTls, "--parts", "2"), "tls");
+    await assertArchives(runArchived(newestDefaults, "one", overTls), "one");
+    for (const command of [
+      ["archive", "s3://bucket/one", "--verify"],
+      ["restore", "s3://bucket/one", "restored"],
+    ]) {
+      const { code, stderr } = await folder.start(command, overTls).ended;
+      assert.equal(code, 0, stderr);
+    }
+  });
+
+  for (const [name, env] of Object.entries({ secure: overTls, plain: { MACEKEN_ARCHIVE_PROXY: proxyUrl } }))
+    test(`carries large uploads to a ${name} store`, async () => {
+      const node = runArchived(newestDefaults, name, env);
+      const url = await node.url();
+      await Promise.all(Array.from({ length: 120 }, (_, id) => call(url, `/pages/${id}/write`, 1_000 + id)));
+      const isLarge = ([key, bytes]: [string, Buffer]) => key.startsWith(`${name}/`) && bytes.length > 2 ** 21;
+      await until(
+        "a large object",
+        () => [...s3.objects].some(isLarge),
+        () => node.stderr,
+      );
+      await assertArchives(node, name);
+      const { code, stderr } = await folder.start(["archive", `s3://bucket/${name}`, "--verify"], env).ended;
+      assert.equal(code, 0, stderr);
+    });
+
+  test("is the only variable that does: a private certificate works without it, and HTTPS_PROXY is ignored", async () => {
+    const closed = `http://127.0.0.1:${closedPort}`;
+    const direct = { ...overTls, MACEKEN_ARCHIVE_PROXY: "", AWS_ENDPOINT_URL_S3: `https://127.0.0.1:${tlsPort}` };
+    await assertArchives(
+      runArchived("0.8", "direct", { ...direct, HTTPS_PROXY: closed, HTTP_PROXY: closed }),
+      "direct",
+    );
+  });
+
+  test("has errors that name the proxy and the cause, but no password", async () => {
+    for (const [change, expected] of [
+      [{ NODE_EXTRA_CA_CERTS: "" }, `through the proxy ${proxyHost}: .*certificate`],
+      [{ MACEKEN_ARCHIVE_PROXY: `http://ann:secret@${proxyHost}` }, `through the proxy ${proxyHost}: .*407`],
+      [{ MACEKEN_ARCHIVE_PROXY: "ann:secret@host" }, "^MK_USAGE: MACEKEN_ARCHIVE_PROXY is not"],
+    ] as const) {
+      const { code, stderr } = await list({ ...overTls, ...change });
+      assert.notEqual(code, 0);
+      assert.match(stderr, new RegExp(expected));
+      assert.doesNotMatch(stderr, /secret|p%40ss/);
+    }
+  });
+});
