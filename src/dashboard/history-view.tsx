@@ -1,7 +1,13 @@
 /** The history of a key, with what its callees did. It is live, and is all that the support token opens. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Overview } from "../node/operators/dashboard-data.ts";
-import { CallFollower, type CallReader, readCallAt, type TimelineEntry } from "../node/operators/history-client.ts";
+import {
+  CallFollower,
+  type CallReader,
+  readCallAt,
+  withoutLaterEntries,
+  type TimelineEntry,
+} from "../node/operators/history-client.ts";
 import { formatAwaited, formatElapsed } from "../observe/state/history-text.ts";
 import type { CalleeHistory } from "../observe/state/history-of-call.ts";
 import type { HistoryWait, KeyHistory } from "../observe/state/history.ts";
@@ -153,6 +159,7 @@ function useCallees(answer: KeyHistory | undefined, nodes: KnownNodes): Followed
       .finally(() => (isBusy.current = false));
   }, [answer]);
   const idOf = ({ type, at, id }: TimelineEntry): string => `${type} ${at} ${id}`;
+  const own = answer === undefined ? [] : withoutLaterEntries(answer).entries;
   const calls = new Map(followed.entries.filter(({ callee }) => callee).map((call) => [idOf(call), call]));
-  return { entries: answer?.entries.map((entry) => calls.get(idOf(entry)) ?? entry) ?? [], unread: followed.unread };
+  return { entries: own.map((entry) => calls.get(idOf(entry)) ?? entry), unread: followed.unread };
 }

@@ -234,3 +234,18 @@ test("the letter of a job names its function and its key", () => {
       assert.match(listText(reports), / Order\.work of orders\/k .*a bug/);
     }
 });
+
+test("a drop that misses a letter names those that it has dropped, and a mistyped ID stops even a long list", async () => {
+  const folder = new Folder();
+  const { node, url } = await shopIn(folder);
+  for (const word of ["a", "b", "c"]) await call(url, "/relay/tell", "auction/shop.hear", word);
+  await folder.run("peers", "forget", "data", "auction");
+  const [a, b, c] = (await letters(folder)).map(({ id }) => String(id)) as [string, string, string];
+  const mistyped = await folder.run("dead", "drop", "data", ...Array<string>(1_000).fill(a), "424242");
+  assert.deepEqual([mistyped.code, (await letters(folder)).length], [exitCode.usage, 3]);
+  await folder.run("dead", "drop", "data", b);
+  const { code, stdout, stderr } = await folder.run("dead", "drop", "data", a, b, c, "--json");
+  assert.deepEqual([code, JSON.parse(stdout)], [exitCode.usage, { action: "drop", done: 2, cannotRun: 0, ended: 1 }]);
+  assert.match(stderr, new RegExp(`dead letters ${a}, ${c} are dropped, but there is no dead letter ${b}`));
+  await node.kill("SIGKILL");
+});

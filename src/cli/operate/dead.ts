@@ -2,6 +2,7 @@
  * `maceken dead`: lists, retries or drops dead letters. These are messages whose handler failed at every try, and
  * messages that may not have reached a peer that was lost.
  */
+import { MaceKenError } from "../../base/error.ts";
 import { visibleLine } from "../../base/visible-text.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import {
@@ -30,7 +31,8 @@ export const command: CommandSpec = {
     "`ls` shortens the arguments of a message; with an ID it shows the whole letter.",
     "`retry` runs the message again, after all messages that have arrived by now. `drop` deletes letters. Both need either IDs,",
     "filters or --all. Letters that cannot run again, because the peer or the method is gone, remain.",
-    "Both go on past letters that are gone (`ended` in JSON). If such a letter was named by its ID, the exit code is 2.",
+    "Both go on past letters that are gone (`ended` in JSON). If such a letter was named by its ID, the exit code is 2, although",
+    "the other letters are dropped or run again. The error then names those.",
     "If one of the IDs has never been given out, nothing is done.",
     "A caller that has already received the error does not get a second answer. A caller that is still waiting gets the answer,",
     "or an error if the letter is dropped.",
@@ -105,8 +107,8 @@ async function act(
 ): Promise<void> {
   const hasIds = ids.all.length > 0;
   const name = whose.peer ?? whose.owner;
-  if (hasIds && ids.parts.length > 1) {
-    // Each part checks only its own IDs, so all of them must agree before one acts.
+  if (ids.parts.length > 1 ? hasIds : ids.all.length > idsAtOnce) {
+    // Each request checks only its own IDs, so all of them must agree before one acts.
     const letters = await lettersOf(node, ids, { skipsMissing: true });
     const fit = letters.filter(({ canRetry }) => action === "drop" || canRetry !== false);
     node.assertListed({ ...ids, all: letters }, fit, "dead letter that can run again with the ID");
@@ -129,8 +131,9 @@ async function act(
   };
   const { result, running } = await node.write(request.command, actInPart, ids.parts);
   const { done, told = 0, cannotRun } = result;
-  const error = hasIds && missing.size > 0 ? noSuchLetter([...missing].join(", ")) : undefined;
-  if (error !== undefined && done === 0) throw error;
+  const doneIds = node.inAnswered(ids.all).filter((id) => !missing.has(idText(id)));
+  const gone = hasIds && missing.size > 0 ? [...missing].join(", ") : undefined;
+  if (gone !== undefined && done === 0) throw noSuchLetter(gone);
   if (isJson)
     await printJson({
       action,
@@ -141,7 +144,6 @@ async function act(
       ...runningField(running),
     });
   else {
-    const doneIds = node.inAnswered(ids.all).filter((id) => !missing.has(idText(id)));
     const remain = `${count(cannotRun)} cannot run again and remain: \`dead drop\` deletes them`;
     const parts = [doneText(action, done, doneIds, name), ...(cannotRun === 0 ? [] : [remain])];
     if (!running && done > 0) parts[0] += action === "retry" ? atStart : `; callers that wait get an error${atStart}`;
@@ -150,13 +152,20 @@ async function act(
     if (action === "retry" && done > 0 && running)
       await print("whatever fails again is a new dead letter after a few seconds\n");
   }
-  if (error !== undefined) throw error;
+  if (gone === undefined) return;
+  const { message, remedy } = noSuchLetter(gone);
+  throw new MaceKenError("MK_USAGE", `${doneText(action, done, doneIds, name)}, but ${message}`, { remedy });
 }
 
 async function lettersOf(node: AskedNode, ids: ChosenIds, whose: Whose): Promise<InPart<DeadLetterReport>[]> {
-  const choose = (part: AskedPart) => (ids.all.length === 0 ? whose : { ...whose, ids: ids.of(part), whole: true });
-  const { answer } = await node.read("dead ls", choose, { parts: ids.parts });
-  return [...answer.letters];
+  if (ids.all.length === 0) return [...(await node.read("dead ls", whose)).answer.letters];
+  const letters: InPart<DeadLetterReport>[] = [];
+  const maxCount = Math.max(...ids.parts.map((part) => ids.of(part).length));
+  for (let i = 0; i < maxCount; i += idsAtOnce) {
+    const choose = (part: AskedPart) => ({ ...whose, ids: ids.of(part).slice(i, i + idsAtOnce), whole: true });
+    letters.push(...(await node.read("dead ls", choose, { parts: ids.parts })).answer.letters);
+  }
+  return letters;
 }
 
 /** `tried` is the action of a dry run. */

@@ -5,7 +5,13 @@ import { wallMs } from "../../base/timers-node.ts";
 import { shellWord, visibleLine } from "../../base/visible-text.ts";
 import type { ControlRequest } from "../../node/operators/command-table.ts";
 import { type NodeDashboard, NotSearched } from "../../node/operators/find-client.ts";
-import { CallFollower, type CallReader, readCallAt, type JoinedHistory } from "../../node/operators/history-client.ts";
+import {
+  CallFollower,
+  type CallReader,
+  readCallAt,
+  type JoinedHistory,
+  withoutLaterEntries,
+} from "../../node/operators/history-client.ts";
 import { formatAwaited, formatElapsed, formatEntry } from "../../observe/state/history-text.ts";
 import { partOfTypedKey } from "../../observe/format/typed-keys.ts";
 import type { CalleeHistory } from "../../observe/state/history-of-call.ts";
@@ -52,13 +58,13 @@ class KeyAsker {
     this.#parts = parts;
   }
 
-  async ask<T>(request: ControlRequest<"history" | "history of call">): Promise<T> {
+  async ask<T extends object>(request: ControlRequest<"history" | "history of call">): Promise<T> {
     const part = this.#parts[partOfTypedKey(request.key, this.#parts.length)]!;
     const kept = this.#loaded.get(part);
     if (kept !== undefined) return (await kept.answer(request)) as T;
     const { answer, loaded } = await part.ask<T>(request);
     if (loaded !== undefined) this.#loaded.set(part, loaded);
-    return answer;
+    return withoutLaterEntries(answer);
   }
 
   close(): void {

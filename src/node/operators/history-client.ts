@@ -4,6 +4,7 @@
  */
 import type { CalleeHistory, SoughtCall } from "../../observe/state/history-of-call.ts";
 import type { HistoryEntry } from "../../observe/state/history.ts";
+import { isLaterEntry } from "../../observe/state/history-text.ts";
 import { DashboardLine, defaultFindMs, type NodeDashboard, NotSearched, notFromNode } from "./find-client.ts";
 
 export interface TimelineEntry extends HistoryEntry {
@@ -106,8 +107,15 @@ export async function readCallAt(dashboard: NodeDashboard, query: CallQuery): Pr
       "Check that the address is that of --admin, and that the node is newer than 0.7.0.",
     );
   if (reply.status !== 200) throw line.refusal(reply, "MACEKEN_SUPPORT_TOKEN or MACEKEN_ADMIN_TOKEN");
-  if (!isCalleeHistory(reply.json)) throw notFromNode();
-  return reply.json;
+  const history = withoutLaterEntries(reply.json);
+  if (!isCalleeHistory(history)) throw notFromNode();
+  return history;
+}
+
+/** For the answer of another process, which may run a later release. */
+export function withoutLaterEntries<T extends object>(history: T): T {
+  const { entries } = history as Partial<CalleeHistory>;
+  return Array.isArray(entries) ? { ...history, entries: entries.filter((entry) => !isLaterEntry(entry)) } : history;
 }
 
 /** Another team's answer is not trusted. */

@@ -3,7 +3,14 @@ import type { Scan } from "../../base/first-items.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { hiddenText } from "../../turn/history/history-values.ts";
 import { storedNamesOf } from "../format/typed-keys.ts";
-import { hasHistory, type HistoryEntry, type HistoryWait, type KeyHistory, readHistory } from "./history.ts";
+import {
+  hasHistory,
+  type HistoryEntry,
+  type HistoryWait,
+  type KeyHistory,
+  readHistory,
+  readHistoryTurns,
+} from "./history.ts";
 
 /** What a caller's history says about one of its calls. */
 export interface SoughtCall {
@@ -68,17 +75,14 @@ function* turnsFrom(kernel: KernelView, key: string, start: number): Generator<R
   let repeated = 0;
   for (;;) {
     const limit = repeated + pageTurns;
-    const turns: HistoryEntry[][] = [];
-    for (const entry of readHistory(kernel, { key, from, limit }).entries) {
-      if (entry.type === "version") continue;
-      if (turns.at(-1)?.[0]?.turn !== entry.turn) turns.push([]);
-      turns.at(-1)!.push(entry);
-    }
+    const { turns } = readHistoryTurns(kernel, { key, from, limit });
     if (turns.length <= repeated) return;
-    yield* turns.slice(repeated);
-    const { at } = turns.at(-1)![0]!;
-    from = Date.parse(at);
-    repeated = turns.filter(([first]) => first!.at === at).length;
+    for (const { entries } of turns.slice(repeated)) {
+      const rows = entries.filter(({ type }) => type !== "version");
+      if (rows.length > 0) yield rows;
+    }
+    from = turns.at(-1)!.at;
+    repeated = turns.filter(({ at }) => at === from).length;
   }
 }
 

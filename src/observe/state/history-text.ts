@@ -1,6 +1,27 @@
 /** The words for the entries of a history, for the terminal and the dashboard. Both escape the result themselves. */
 import type { HistoryEntry } from "./history.ts";
 
+const knownTypes: Readonly<Record<HistoryEntry["type"], true>> = {
+  message: true,
+  answer: true,
+  effect: true,
+  call: true,
+  wait: true,
+  result: true,
+  change: true,
+  timer: true,
+  failure: true,
+  dead: true,
+  operator: true,
+  version: true,
+};
+
+/** Whether a node of a later release has sent an entry for which this one has no words. Readers skip it. */
+export function isLaterEntry(entry: unknown): boolean {
+  const { type } = Object(entry) as Partial<HistoryEntry>;
+  return typeof type === "string" && !Object.hasOwn(knownTypes, type);
+}
+
 const units = [
   ["d", 86_400_000],
   ["h", 3_600_000],

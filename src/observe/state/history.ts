@@ -10,6 +10,7 @@ import {
   decodeTurn,
   type HistoryRow,
   type HistoryRowType,
+  isKnownRow,
   rowFlag,
   rowLayouts,
   typeOfRow,
@@ -90,11 +91,22 @@ export function hasHistory({ keys }: Pick<KernelView, "keys">, name: string): bo
 
 /** Errors: MK_USAGE, MK_LOG_DAMAGED. */
 export function readHistory(kernel: KernelView, query: HistoryQuery): KeyHistory {
+  const { turns, ...rest } = readHistoryTurns(kernel, query);
+  return { entries: turns.flatMap(({ entries }) => entries), ...rest };
+}
+
+interface HistoryTurns extends Omit<KeyHistory, "entries"> {
+  /** A turn has no entries if only a later release knows its rows. */
+  readonly turns: readonly { readonly at: number; readonly entries: readonly HistoryEntry[] }[];
+}
+
+/** Like `readHistory`, with the entries of each turn apart. */
+export function readHistoryTurns(kernel: KernelView, query: HistoryQuery): HistoryTurns {
   const { limit = defaultHistoryTurns, before, from } = query;
   const name = requireKeyWithHistory(kernel, query.key);
   if (before !== undefined && !/^[0-9a-z]{11,21}$/.test(before))
     throw usage(`${formatGiven(before)} is not a cursor of a history`, "Pass the `next` of an earlier answer.");
-  if (kernel.keys.isErasing(name)) return { entries: [], waiting: [], isWhole: true, next: null };
+  if (kernel.keys.isErasing(name)) return { turns: [], waiting: [], isWhole: true, next: null };
   const whole = historyRange(name);
   const reverse = from === undefined;
   const below = before === undefined ? whole.below : whole.from + before;
@@ -103,18 +115,20 @@ export function readHistory(kernel: KernelView, query: HistoryQuery): KeyHistory
   const turns = reverse ? found.slice(0, limit).reverse() : found.slice(0, limit);
   const previous = reverse ? found[limit] : undefined;
   const naming = namingOf(kernel);
-  const entries: HistoryEntry[] = [];
   let lastVersion = previous && decodeTurn(previous[1])[0];
-  for (const [entryKey, value] of turns) {
+  const decoded = turns.map(([entryKey, value]) => {
+    const entries: HistoryEntry[] = [];
     const { at, turn } = turnInHistoryKey(entryKey);
     const [version, , rows] = decodeTurn(value);
     const common = { at: new Date(at).toISOString(), node: naming.node, key: naming.format(name), turn };
     if (version !== (lastVersion ?? version)) entries.push({ ...common, type: "version", value: version });
     lastVersion = version;
-    for (const row of rows) entries.push({ ...common, type: typeOfRow(row), ...fieldsOfRow(row, naming) });
-  }
+    for (const row of rows.filter(isKnownRow))
+      entries.push({ ...common, type: typeOfRow(row), ...fieldsOfRow(row, naming) });
+    return { at, entries };
+  });
   const next = previous === undefined ? null : turns[0]![0].slice(whole.from.length);
-  return { entries, waiting: waitsOf(kernel, name), isWhole: isWhole(kernel, name), next };
+  return { turns: decoded, waiting: waitsOf(kernel, name), isWhole: isWhole(kernel, name), next };
 }
 
 function usage(message: string, remedy: string): MaceKenError {

@@ -3,7 +3,10 @@ import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { utf8Length } from "./history-values.ts";
 
-/** For each type of row: its code, its fields, and the name of its *content*, which is a value of the program. */
+/**
+ * For each type of row: its code, its fields, and the name of its *content*, which is a value of the program. A code has four bits, so
+ * only five are free: 11 to 15. Readers skip a row whose code they do not know, except those of 0.8.0, which fail.
+ */
 export const rowLayouts = {
   message: { code: 0, fields: ["name", "call", "from", "user"], content: "args" },
   answer: { code: 1, fields: ["name", "call"], content: "value" },
@@ -34,6 +37,11 @@ const maxTurnBytes = 8 * 1024;
 /** This is enough for the version, the brackets and the flag of the first row. */
 const turnHeadBytes = 32;
 const scratch = new Writer(1024);
+
+/** False for a row that a later release has written. */
+export function isKnownRow([head]: HistoryRow): boolean {
+  return head % rowFlag.error < rowTypes.length;
+}
 
 export function typeOfRow([head]: HistoryRow): HistoryRowType {
   return rowTypes[head % rowFlag.error]!;
