@@ -10,10 +10,12 @@ import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
 import { explore } from "./explore.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
 import type { WalkOptions } from "./search/random-walk.ts";
+import type { FailedMessage } from "../sim/judges/failed-calls.ts";
 import type { LossKind } from "./world/loss-kind.ts";
 
 export type { PropertyViolation, SentMessage, TraceStep } from "./trace/counterexample.ts";
 export type { CheckGap, GapKind, Verdict } from "./verdict/gaps.ts";
+export type { FailedMessage } from "../sim/judges/failed-calls.ts";
 export type { WalkOptions } from "./search/random-walk.ts";
 export type { Refinements } from "./tables/refinements.ts";
 export { violationInWords } from "./trace/trace-table.ts";
@@ -149,11 +151,14 @@ export interface CheckResult extends CheckProgress {
   readonly unreached: readonly string[];
   /** Messages, timers and `when` callbacks that no turn has run, such as `bank.transfer`. */
   readonly neverRan: readonly string[];
+  /** The messages to which MaceKen has failed every call. Unless the app declares the refusal, no verdict says "holds". */
+  readonly alwaysFailed: readonly FailedMessage[];
 }
 
 /**
  * Searches a world for violations of its properties. Errors: MK_WORLD_INVALID; MK_START_FAILED when a constructor
- * throws; MK_NONDETERMINISTIC when a turn does different things in the same state; any error that a property throws.
+ * throws; MK_NONDETERMINISTIC when a turn does different things in the same state, or any of its code uses a real timer, `crypto` or
+ * the like, even if it catches the error; any error that a property throws.
  *
  * The orders that are tried: turns of different nodes come in any order, and any time may pass between two turns; a trace does not show how
  * much. Messages from one node to another keep their order, and a deferred message runs as soon as its guard holds. Otherwise a node takes

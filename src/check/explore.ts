@@ -34,7 +34,7 @@ const sampling: Refinements = { ...covering, chance: true };
 
 /** A search that is over. */
 interface Pass {
-  readonly result: Omit<CheckResult, "verdict" | "gaps" | "coarse" | "unreached" | "neverRan">;
+  readonly result: Omit<CheckResult, "verdict" | "gaps" | "coarse" | "unreached" | "neverRan" | "alwaysFailed">;
   readonly notes: SearchNotes;
   readonly refined: Refinements;
   readonly handlers: readonly string[];
@@ -169,5 +169,6 @@ function judged({ properties }: WorldDefinition, { result, notes, handlers }: Pa
     },
     unreached,
     neverRan: handlers.filter((handler) => !notes.ran.has(handler)),
+    alwaysFailed: notes.failedCalls.alwaysFailed,
   };
 }

@@ -35,7 +35,8 @@ import type { InputFacts } from "./input-facts.ts";
 import type { ParkOptions } from "../turn/contract/turn-options.ts";
 import { asThrown } from "../turn/state/payload.ts";
 import type { HistoryRecorder } from "./history-recorder.ts";
-import { isHoldable, isMismatch, withMessageName } from "../turn/state/mismatches.ts";
+import { withMessageName } from "../service/refusal-texts.ts";
+import { isHoldable, isMismatch } from "../turn/state/mismatches.ts";
 import { keepMismatchLetter } from "../turn/work/resending.ts";
 
 interface ConsumingNode {
@@ -166,6 +167,7 @@ export class InputConsumer {
     const request = requestOf(input, turn.state);
     if (failure instanceof Rejection && request === undefined)
       noteUnheard(turn.outputs, handlerOf(input, turn.state), failure);
+    if (request !== undefined) turn.ports.callWatch?.callEnded(`${request.service}.${request.method}`, failure);
     const isOfService = request !== undefined && request.origin.kind !== "external" && failure instanceof MaceKenError;
     const { error, letter } = isOfService
       ? this.#refusalOf(turn, request, failure)

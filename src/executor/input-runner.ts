@@ -15,7 +15,7 @@ import type { Heap } from "../heap/heap.ts";
 import { isPersistent } from "../heap/objects/mark.ts";
 import { ownCopy } from "../heap/own-copy.ts";
 import { isUpkeep } from "../turn/running/upkeep-messages.ts";
-import { entryOf, formatRequest } from "../service/message-table.ts";
+import { entryOf } from "../service/message-table.ts";
 import { classOfService, type Handler, findMethod } from "../service/service-class.ts";
 import type { ActiveTurn } from "../turn/running/active-turn.ts";
 import { callHandler, type HandlerResult, refuseThenable } from "../turn/running/call-handler.ts";
@@ -53,7 +53,8 @@ import { findService, nameOfService } from "../turn/state/service-table.ts";
 import type { AppDefinition } from "../service/app.ts";
 import { hasWaitingCaller, sendOutcome } from "../turn/current/answers.ts";
 import type { InputFacts } from "./input-facts.ts";
-import { isHoldable, namesMessage, withMessageName } from "../turn/state/mismatches.ts";
+import { formatRequest, namesMessage, withMessageName } from "../service/refusal-texts.ts";
+import { isDeclaredRefusal, isHoldable } from "../turn/state/mismatches.ts";
 import { resend } from "../turn/work/resending.ts";
 import { forgetMessage } from "../turn/state/kept-messages.ts";
 
@@ -218,8 +219,10 @@ export class InputRunner {
       // Nor is a file that cannot be read: the message is tried again, and parked.
       if (!(error instanceof MaceKenError) || mustWait(turn, error) || error.code.startsWith("MK_LOG_")) throw error;
       if (isUnknown(error)) this.#ports.watch?.unknown?.();
+      if (!isDeclaredRefusal(error.code)) this.#ports.callWatch?.threwBeforeHandler(error);
       return error;
     }
+    if (dispatched.kind === "drop") this.#ports.callWatch?.callEnded(what, guarded(request));
     if (dispatched.kind !== "run") return this.#notNow(turn, request, dispatched, deferredId);
     if (this.#late.size > 0 && request.origin.kind === "node" && !isOwn(request) && this.#late.has(what))
       return this.#defer(turn, request, deferredId);
@@ -230,6 +233,7 @@ export class InputRunner {
       return new MaceKenError("MK_HTTP_METHOD", `${formatRequest(request)} is not declared readOnly`);
     const run = (): HandlerResult => callHandler(turn, handler, service, args);
     const result = isReadOnly ? whileReading(what, run) : run();
+    this.#ports.callWatch?.callEnded(what, undefined);
     const changes = turn.countOwnChanges() - changeCount;
     if (isReadOnly && turn.entered.newborn?.isChanged() === true)
       throw new MaceKenError("MK_READ_ONLY", `${formatRequest(request)} is declared readOnly, and changed its service`);

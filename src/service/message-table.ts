@@ -1,7 +1,7 @@
 /** Reads what a class declares about its messages: which there are, who may send them, and which exclude each other. Needs no turn. */
-import { MaceKenError } from "../base/error.ts";
-import { formatName } from "../base/service-key.ts";
+import type { MaceKenError } from "../base/error.ts";
 import type { MessageEntry, ServiceClass } from "./messages.ts";
+import { refusedOrigin, unknownMethod, unknownService } from "./refusal-texts.ts";
 import { classOfService } from "./service-class.ts";
 import type { Sender } from "./turn-context.ts";
 import type { Defaults } from "./defaults.ts";
@@ -33,16 +33,14 @@ export interface Addressed {
 
 /** The entry of the message that somebody asks for. Throws MaceKenError if there is none for this sender. */
 export function requireMessageEntry(request: Addressed, service: object | undefined): MessageEntry {
-  if (service === undefined)
-    throw new MaceKenError("MK_SERVICE_UNKNOWN", `there is no service ${formatName(request.service)} on this node`);
+  if (service === undefined) throw unknownService(request);
   return requireEntry(request, classOfService(service));
 }
 
 /** Like `requireMessageEntry`, by class, for a service that need not exist. */
 export function requireEntry(request: Addressed, type: ServiceClass): MessageEntry {
   const entry = entryOf(type, request.method);
-  if (entry === undefined)
-    throw new MaceKenError("MK_METHOD_UNKNOWN", `${formatName(request.service)} has no message ${request.method}`);
+  if (entry === undefined) throw unknownMethod(request);
   const refusal = originRefusal(entry, request);
   if (refusal !== undefined) throw refusal;
   return entry;
@@ -58,7 +56,7 @@ export function originRefusal(entry: MessageEntry, request: Addressed): MaceKenE
   if (isAdmitted) return undefined;
   const rule =
     from === "program" ? "accepts only the node's own program" : `does not accept callers of the kind "${kind}"`;
-  return new MaceKenError("MK_ORIGIN_REFUSED", `${formatRequest(request)} ${rule}`);
+  return refusedOrigin(request, rule);
 }
 
 /** The `sessionKey` of a client over HTTP, whose ID is printable. */
@@ -75,11 +73,6 @@ function isFromProgram({ sender, origin }: Addressed): boolean {
   // An operator retries a dead letter, which was admitted when it arrived.
   if (origin.kind === "local") return true;
   return origin.kind === "external" && origin.hasSession !== true && !remoteSessionKey.test(origin.key ?? "");
-}
-
-/** `ann@example.org.add`, for people. */
-export function formatRequest({ service, method }: Pick<Addressed, "service" | "method">): string {
-  return `${formatName(service)}.${method}`;
 }
 
 /** Whether the message belongs to the class's `exclusive` group. */

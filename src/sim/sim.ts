@@ -37,4 +37,5 @@ export {
   type SimulationResult,
   type SimulationViolation,
 } from "./simulate.ts";
+export type { FailedMessage } from "./judges/failed-calls.ts";
 export type { TraceLine } from "./time/timeline.ts";

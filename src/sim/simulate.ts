@@ -16,6 +16,7 @@ import {
   type FaultKind,
   type PlannedFault,
 } from "./faults/fault-plan.ts";
+import { FailedCalls, type FailedMessage } from "./judges/failed-calls.ts";
 import type { Violation } from "./judges/violation.ts";
 import type { TraceLine } from "./time/timeline.ts";
 import { World, type Seen, type WorldOptions } from "./world.ts";
@@ -183,6 +184,8 @@ export interface SimulationResult {
   readonly unreached: readonly string[];
   /** Messages, timers and `when` callbacks that ran in no run, such as `bank.transfer`. */
   readonly neverRan: readonly string[];
+  /** The messages to which MaceKen has failed every call in all runs. */
+  readonly alwaysFailed: readonly FailedMessage[];
 }
 
 /** What a run needs besides its seed. */
@@ -245,7 +248,7 @@ export async function simulate<Read = never, Use extends unknown = null>(
   });
   const { seed: first = 1, seeds = 20, onProgress, signal } = options;
   const figures = new Figures();
-  const seen: Seen = { reached: new Set(), ran: new Set(), handlers: new Set() };
+  const seen: Seen = { reached: new Set(), ran: new Set(), handlers: new Set(), failedCalls: new FailedCalls() };
   let last: ReturnType<typeof resultOfRun> = { traceHash: "", answers: new Map(), unanswered: new Map() };
   let violation: SimulationViolation | undefined;
   let sums = figures.figures();
@@ -275,6 +278,7 @@ export async function simulate<Read = never, Use extends unknown = null>(
     violation,
     unreached: unreachedOf(definition.properties, seen.reached),
     neverRan: [...seen.handlers].filter((handler) => !seen.ran.has(handler)),
+    alwaysFailed: seen.failedCalls.alwaysFailed,
   };
 }
 

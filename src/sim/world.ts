@@ -16,6 +16,7 @@ import { FaultInjection } from "./faults/fault-injection.ts";
 import type { PlannedFault } from "./faults/fault-plan.ts";
 import { handlersOf } from "./world/handlers.ts";
 import { innerParts, kindOfCall, type Member, membersOf, memberWith, namesOfParts } from "./world/members.ts";
+import type { FailedCalls } from "./judges/failed-calls.ts";
 import { InvariantWatch } from "./judges/invariants.ts";
 import { LiveView } from "./judges/live-view.ts";
 import { SimulatedCrash } from "./machines/memory-disk.ts";
@@ -80,6 +81,7 @@ export interface Seen {
   /** Handlers that have run, such as `bank.transfer`, and those that there are. */
   readonly ran: Set<string>;
   readonly handlers: Set<string>;
+  readonly failedCalls: FailedCalls;
 }
 
 /** Work that is still pending after this time at the end of a run is stuck. */
@@ -248,6 +250,7 @@ export class World {
           },
           started: () => this.#properties.startedAgain(),
           ran: this.#options.seen?.ran,
+          failedCalls: this.#options.seen?.failedCalls,
           areChannelsIntact: () => !this.#isBackInTime,
         }),
       runEffect: (process, request) => this.#runEffect(process, request),

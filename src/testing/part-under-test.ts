@@ -178,9 +178,13 @@ export class PartUnderTest {
         },
         failed: (input, error) => {
           system.thrown.add(error);
-          if (world === undefined) return;
-          const handler = formatTarget(handlerOf(input, machine.kernel!.view.state));
-          progress.fail(new RuleBroken(noHandlerThrows, `${node}: ${handler}: ${messageOf(error)}`, error));
+          if (world !== undefined) this.#breakRule(handlerOf(input, machine.kernel!.view.state), error);
+        },
+        misbehaved: (where, error) => {
+          system.thrown.add(error);
+          if (world !== undefined) this.#breakRule(where, error);
+          // If the program catches this error, the test runs other code than production does.
+          else if (error.code === "MK_NONDETERMINISTIC") this.#warnOnce(error.message, error.message);
         },
         settled: () => system.settled(),
       }),
@@ -214,11 +218,19 @@ export class PartUnderTest {
     };
   }
 
+  #breakRule(where: string, error: unknown): void {
+    const what = `${this.node}: ${formatTarget(where)}: ${messageOf(error)}`;
+    this.#system.progress.fail(new RuleBroken(noHandlerThrows, what, error));
+  }
+
+  #warnOnce(mistake: string, message: string): void {
+    if (printedMistakes.has(mistake)) return;
+    printedMistakes.add(mistake);
+    process.stderr.write(`maceken: ${this.label}: warning: ${message}\n`);
+  }
+
   #noted({ code, message, mistake }: Note): void {
-    if (mistake !== undefined && !printedMistakes.has(mistake)) {
-      printedMistakes.add(mistake);
-      process.stderr.write(`maceken: ${this.label}: warning: ${message}\n`);
-    }
+    if (mistake !== undefined) this.#warnOnce(mistake, message);
     if (code === "MK_HEAP_UNTRACKED_WRITE") process.stderr.write(`maceken: ${this.label}: ${code}: ${message}\n`);
   }
 

@@ -9,9 +9,10 @@
  * This file runs the search within its limits, and collects what the report needs.
  */
 import { installTraps } from "../../sim/time/turn-traps.ts";
+import type { FailedMessage } from "../../sim/judges/failed-calls.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { SearchWatch, type WatchOptions } from "../search/search-watch.ts";
-import type { CheckGap } from "../verdict/gaps.ts";
+import { type CheckGap, isFatal } from "../verdict/gaps.ts";
 import { SearchNotes } from "../verdict/search-notes.ts";
 import { PairSearch } from "./call-pairs.ts";
 import { type GivenApp, type LeftOut, Operations } from "./operations.ts";
@@ -22,11 +23,12 @@ import { Workbench } from "./workbench.ts";
 export interface RaceSearch {
   /** "complete" means that everything that was planned was searched. */
   readonly end: "complete" | "violated" | "stopped";
-  /** Whether the search is complete, no runs were cut, and some calls have overlapped. */
+  /** Whether the search is complete, no runs were cut, no gap is fatal, and some calls have overlapped. */
   readonly isWhole: boolean;
   /** The handler that was running when the search was stopped. */
   readonly stoppedIn: string | undefined;
   readonly gaps: readonly CheckGap[];
+  readonly alwaysFailed: readonly FailedMessage[];
   /** A sentence for the report about what no generated model covers. */
   readonly bounds: string;
   readonly finding: Finding | undefined;
@@ -80,9 +82,11 @@ export async function findRaces(
     const first = passes[0]!;
     const notes = new SearchNotes();
     for (const { bench } of passes) notes.add(bench.model.notes, true);
+    const isPartial = passes.some(({ hasCutRuns }) => hasCutRuns) || notes.gaps.some(isFatal);
     return {
       end: verdict,
-      isWhole: verdict === "complete" && first.scenarioCount > 0 && !passes.some(({ hasCutRuns }) => hasCutRuns),
+      isWhole: verdict === "complete" && first.scenarioCount > 0 && !isPartial,
+      alwaysFailed: notes.failedCalls.alwaysFailed,
       stoppedIn,
       bounds,
       // Effects that never fail are no gap, because the second pass lets them fail.

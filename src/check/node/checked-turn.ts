@@ -3,6 +3,7 @@
  * does not cover, with its line, according to the table in gaps.ts.
  */
 import { assert } from "../../base/assert.ts";
+import type { MaceKenError } from "../../base/error.ts";
 import type { TrappedTurn } from "../../sim/time/turn-traps.ts";
 import { TimerState } from "../../turn/state/node-state.ts";
 import { type Coverage, type GapKind, turnCoverage } from "../verdict/gaps.ts";
@@ -25,6 +26,8 @@ export class CheckedTurn implements TrappedTurn {
   handler = "";
   /** Whether the program has read the clock since this was set to false. */
   readsClock = false;
+  /** The first error in this turn that a trap has thrown, or code before the handler. It counts even if something has caught it. */
+  mistake: MaceKenError | undefined;
   /** The lines that request an effect, by the effect's name. */
   readonly effectLocations = new Map<string, Set<string>>();
   /** The lines that set a periodic timer, by the timer's method. */
@@ -49,6 +52,10 @@ export class CheckedTurn implements TrappedTurn {
 
   random(): number {
     return this.#chance.random(programLocation());
+  }
+
+  refused(error: MaceKenError): void {
+    this.mistake ??= error;
   }
 
   /**

@@ -9,6 +9,7 @@
  */
 import { CollectionCursor, forgetLoops } from "../../async/collection-cursor.ts";
 import { assert } from "../../base/assert.ts";
+import { MaceKenError } from "../../base/error.ts";
 import type { NodePart } from "../../base/part.ts";
 import { topOfName } from "../../base/service-key.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -109,7 +110,7 @@ export interface NodeMoment extends ExtraState {
 /** The result of a turn. */
 export interface RanTurn {
   readonly outputs: TurnOutputs;
-  /** The error that the handler threw, if any. */
+  /** The error that code of the turn threw, if any. */
   readonly error: unknown;
   readonly to: NodeMoment;
   /** Whether the timer that was set first has fired or was cancelled. */
@@ -171,7 +172,11 @@ export class LoadedNode {
       random: () => turn.random(),
       choose: (options) => chance.choose(options),
       watchMember: (facade, key) => turn.readMember(facade, key),
-      onDirectCall: (handler) => ports.notes.ran.add(listedHandler(handler, app)),
+      callWatch: {
+        calledDirectly: (handler) => ports.notes.ran.add(listedHandler(handler, app)),
+        callEnded: (handler, error) => ports.notes.failedCalls.note(handler, error, app),
+        threwBeforeHandler: (error) => turn.refused(error),
+      },
       awake: {
         has: (service) => this.#asleep.length === 0 || !this.#asleep.includes(nameOf(service)),
         add: (service) => {
@@ -196,13 +201,14 @@ export class LoadedNode {
   /** Makes a new node by its first turn. Throws MK_START_FAILED as production does. */
   static born(ports: NodePorts): RanTurn {
     const node = new LoadedNode(ports);
+    ports.turn.mistake = undefined;
     const root = new NodeState(ports.app.version, ports.name);
     if (ports.refined.time === true) root.clock = newClock();
     const result = node.#runTrapped("born", standingTimeMs, () =>
       node.#executor.birth(root, writer, { now: standingTimeMs, turnNumber: 1, lastId: 0 }),
     );
     assert(result.kind === "committed", "a birth writes");
-    return { outputs: result.outputs, error: undefined, to: node.#begin(), endsOldestTimer: false };
+    return { outputs: result.outputs, error: ports.turn.mistake, to: node.#begin(), endsOldestTimer: false };
   }
 
   /** Makes a node with a copy of a heap. `nowMs`: the time of that heap's last turn. */
@@ -284,6 +290,7 @@ export class LoadedNode {
     this.#ofProgram.beforeTurn(moment.images);
     this.#extra = moment;
     this.#opened = moment;
+    this.#ports.turn.mistake = undefined;
     this.#asleep = moment.asleep;
     const { state } = this;
     const { replies } = this.#executor;
@@ -331,6 +338,21 @@ export class LoadedNode {
   receiversOfLocal(moment: NodeMoment): (string | undefined)[] {
     this.open(moment);
     return Array.from(this.state.local.keys(), (id) => this.#executor.facts.receiverOf({ kind: "local", id }));
+  }
+
+  /** Runs the guards of deferred messages between two turns. Errors: MK_NONDETERMINISTIC. */
+  askGuards<T>(ask: () => T): T {
+    let refusal: MaceKenError | undefined;
+    const refused = (error: MaceKenError): void => {
+      refusal ??= error;
+    };
+    // No turn is running that could be repeated for each random number.
+    const answer = runTrapped({ wallMs: this.#now, random: () => 0.5, refused }, ask);
+    if (refusal === undefined) return answer;
+    throw new MaceKenError(
+      "MK_NONDETERMINISTIC",
+      `${this.#ports.name}: the guard of a deferred message: ${refusal.message}`,
+    );
   }
 
   /** Describes the first key whose rows differ from the function of a list in this state. */
@@ -485,7 +507,8 @@ export class LoadedNode {
   #resultOf(outputs: TurnOutputs, error: unknown, fired: number, settled: number, restarts = 0): RanTurn {
     const [oldest] = this.#timerIds;
     const endsOldestTimer = oldest !== undefined && (fired === 0 || !this.state.timers.has(oldest));
-    return { outputs, error, to: this.#capture(fired, settled, restarts), endsOldestTimer };
+    const to = this.#capture(fired, settled, restarts);
+    return { outputs, error: this.#ports.turn.mistake ?? error, to, endsOldestTimer };
   }
 
   /**

@@ -47,11 +47,12 @@ export class EventTable {
 /** What may come next from an effect: its outcome, or a batch of its values. */
 export type EffectOutcomes = (effect: EffectState) => readonly Outcome<unknown>[];
 
-export function readyDeferred({ state }: LoadedNode): TurnInput | undefined {
+export function readyDeferred(node: LoadedNode): TurnInput | undefined {
+  const { state } = node;
   if (state.deferred.size === 0) return undefined;
   const deferred = new DeferredRequests({ watch: undefined, waitsForDrain: () => false });
   deferred.restore(state);
-  return deferred.ready(state);
+  return node.askGuards(() => deferred.ready(state));
 }
 
 export function inputOf(event: NodeEvent, node: LoadedNode): TurnInput {

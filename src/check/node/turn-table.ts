@@ -212,7 +212,9 @@ export class TurnTable {
     const again = this.#runOnce(state, event, laterMs);
     const { error } = again;
     if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")
-      throw new MaceKenError(error.code, `${this.#formatEvent(state, event)}: ${error.message}`);
+      throw new MaceKenError(error.code, `${this.#formatEvent(state, event)}: ${error.message}`, {
+        remedy: error.remedy,
+      });
     return error === undefined ? ran : again;
   }
 

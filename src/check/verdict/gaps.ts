@@ -17,6 +17,7 @@ import type { WorldOptions } from "../../sim/world/world-definition.ts";
 export type GapKind =
   | "constraint"
   | "symmetry"
+  | "failed"
   | "order"
   | "restart"
   | "volatile"
@@ -51,8 +52,8 @@ export interface CheckGap {
 
 /**
  * "holds": every reachable state was visited, and nothing was left out. "holds with gaps": the search has come to its end, but has left out what its
- * `gaps` say, such as the states beyond a constraint. "incomplete": nothing was found, but the search was stopped, `symmetric` does not hold, or the constraint has cut runs and
- * left a property about whole runs undecided.
+ * `gaps` say, such as the states beyond a constraint. "incomplete": nothing was found, but the search was stopped, `symmetric` does not hold, the constraint has cut runs and
+ * left a property about whole runs undecided, or every call to a message has failed for a cause that the app does not declare.
  * @group Supporting types
  */
 export type Verdict = "holds" | "holds with gaps" | "incomplete" | "violated";
@@ -79,6 +80,11 @@ const rules: Readonly<Record<GapKind, GapRule>> = {
   symmetry: {
     what: (why) => `\`symmetric\` does not hold: ${why}`,
     remedy: "Remove `symmetric` from the world, or treat all its members alike.",
+    isFatal: true,
+  },
+  failed: {
+    what: (handlers) => `what these messages do, because every call to them failed: ${handlers}`,
+    remedy: "Remove the cause of the error, or add a call that can succeed.",
     isFatal: true,
   },
   order: {
@@ -171,7 +177,7 @@ export function wantsCloser(gaps: readonly CheckGap[], closer: NonNullable<GapRu
   return gaps.some(({ kind }) => rules[kind].closer === closer);
 }
 
-function isFatal({ kind }: CheckGap): boolean {
+export function isFatal({ kind }: CheckGap): boolean {
   return rules[kind].isFatal === true;
 }
 

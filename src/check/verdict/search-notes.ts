@@ -1,7 +1,8 @@
 /**
- * Collects what a verdict says besides "holds" or "violated": which handlers have run, which `sometimes` properties were
+ * Collects what a verdict says besides "holds" or "violated": which handlers have run or always failed, which `sometimes` properties were
  * reached, and the gaps (gaps.ts).
  */
+import { FailedCalls } from "../../sim/judges/failed-calls.ts";
 import { type CheckGap, type GapKind, gapKinds, gapOf } from "./gaps.ts";
 
 interface NotedGap {
@@ -12,6 +13,7 @@ interface NotedGap {
 export class SearchNotes {
   readonly ran = new Set<string>();
   readonly reached = new Set<string>();
+  readonly failedCalls = new FailedCalls();
   readonly #gaps = new Map<GapKind, NotedGap>();
 
   /**
@@ -42,6 +44,7 @@ export class SearchNotes {
   add(other: SearchNotes, withGaps: boolean): void {
     for (const handler of other.ran) this.ran.add(handler);
     for (const property of other.reached) this.reached.add(property);
+    this.failedCalls.add(other.failedCalls);
     if (withGaps) for (const kind of other.#gaps.keys()) this.take(other, kind);
   }
 
@@ -54,7 +57,9 @@ export class SearchNotes {
   }
 
   get gaps(): CheckGap[] {
+    const failed = this.failedCalls.alwaysFailed.filter(({ isDeclared }) => !isDeclared).map(({ handler }) => handler);
     return gapKinds.flatMap((kind) => {
+      if (kind === "failed" && failed.length > 0) return [gapOf(kind, failed, [])];
       const noted = this.#gaps.get(kind);
       return noted === undefined ? [] : [gapOf(kind, noted.names, noted.places)];
     });

@@ -1,9 +1,12 @@
 /** One node of a model: the states and turns that are known of it, how it can begin, and what can happen in it. */
+import { MaceKenError, messageOf } from "../../base/error.ts";
+import { ownCopy } from "../../heap/own-copy.ts";
 import { policyOf } from "../../service/effect.ts";
 import { handlerOf } from "../../turn/contract/turn-input.ts";
 import { ReplyState, type NodeState, type EffectState } from "../../turn/state/node-state.ts";
 import { allServices } from "../../turn/state/service-table.ts";
-import { hasRestartHook, LoadedNode, type NodePorts } from "../node/loaded-node.ts";
+import { hasRestartHook, LoadedNode, type NodePorts, type RanTurn } from "../node/loaded-node.ts";
+import { stateDifference } from "../node/state-difference.ts";
 import { NodeStates } from "../node/node-states.ts";
 import { noteRestartHooks, TurnTable, type SharedTables } from "../node/turn-table.ts";
 import { readyDeferred, type NodeEvent } from "../node/node-events.ts";
@@ -92,11 +95,30 @@ export class ModelNode {
     const births: Birth[] = [];
     chance.begin();
     do {
-      const { to, outputs } = LoadedNode.born(states.ports);
+      const { to, outputs } = this.#born();
       this.loaded.push(to.node);
       births.push({ state: states.add(to), sent: turns.outputs(outputs).sent, drawn: chance.words });
     } while (chance.next());
     return births;
+  }
+
+  /** Like any turn, a birth runs twice, and has to do the same both times. Errors: MK_NONDETERMINISTIC, MK_START_FAILED. */
+  #born(): RanTurn {
+    const { ports } = this.states;
+    const trial = LoadedNode.born(ports);
+    const trialState = ownCopy(trial.to.node.state);
+    trial.to.node.release();
+    const refusal = (why: string): MaceKenError =>
+      new MaceKenError("MK_NONDETERMINISTIC", `${this.name}: the start${why}`);
+    if (trial.error !== undefined) throw refusal(`: ${messageOf(trial.error)}`);
+    this.#shared.chance.again();
+    const birth = LoadedNode.born(ports);
+    const sentBy = ({ outputs }: RanTurn): string => this.turns.outputs(outputs).sent.join();
+    if (birth.to.key === trial.to.key && sentBy(birth) === sentBy(trial)) return birth;
+    const difference =
+      stateDifference(trialState, birth.to.node.state).join("; ") || "what it sent, or a volatile field";
+    birth.to.node.release();
+    throw refusal(` did two different things: ${difference}`);
   }
 
   agenda(state: number): Agenda {

@@ -2,8 +2,8 @@
  * Describes the progress and the result of a search of the model checker in words and a table. Prints nothing itself.
  */
 import { styleText } from "node:util";
-import { visibleText } from "../../base/visible-text.ts";
-import type { CheckOptions, CheckResult, CheckProgress, Verdict } from "../../check/check.ts";
+import { visibleLine, visibleText } from "../../base/visible-text.ts";
+import type { CheckOptions, CheckResult, CheckProgress, FailedMessage, Verdict } from "../../check/check.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import { everythingEnds, type WorldDefinition, noHandlerThrows } from "../../sim/world/world-definition.ts";
@@ -41,7 +41,7 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
   if (violation === undefined) {
     const heading = isOnlyConstrained(result) ? headings.holds : headings[result.verdict];
     pieces.push(
-      `${paint(result.verdict === "holds" ? "green" : "bold", heading)}: ${formatEnding(result, facts)}\n${propertyList(facts)}${formatGaps(result)}${formatGrowth(result)}${formatUnreached(result.unreached, result.neverRan)}`,
+      `${paint(result.verdict === "holds" ? "green" : "bold", heading)}: ${formatEnding(result, facts)}\n${propertyList(facts)}${formatGaps(result)}${formatGrowth(result)}${formatUnreached(result.unreached, result)}`,
     );
   } else {
     const { property, what, trace, ...marks } = violation;
@@ -53,7 +53,7 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
     ].join("\n");
     pieces.push(`${told}\n`);
     if (trace.length === 0)
-      return [...pieces, formatGaps(result) + formatUnreached(result.unreached.slice(1), result.neverRan)].join("\n");
+      return [...pieces, formatGaps(result) + formatUnreached(result.unreached.slice(1), result)].join("\n");
     pieces.push(traceTable({ steps: trace, ...marks }));
     if (result.states > 0 && violation.circleFrom === undefined && violation.criticalAt === undefined)
       pieces.push(`${turns(trace.length - 1)}: no shorter trace leads to a violation\n`);
@@ -123,12 +123,22 @@ function formatGrowth({ grows = [], repeats = [] }: CheckResult): string {
   return list("what goes on for ever", repeats) + list("what grows from state to state, and may have no end", grows);
 }
 
-/** Lists the `sometimes` properties that never held, and the handlers that never ran. */
-export function formatUnreached(unreached: readonly string[], neverRan: readonly string[]): string {
+/** Lists the `sometimes` properties that never held, and the handlers that never ran or always failed. */
+export function formatUnreached(
+  unreached: readonly string[],
+  { neverRan, alwaysFailed }: Pick<CheckResult, "neverRan" | "alwaysFailed">,
+): string {
   return [
     ...(unreached.length === 0 ? [] : [`not reached: ${unreached.join(", ")}\n`]),
     ...(neverRan.length === 0 ? [] : [`handlers that never ran: ${neverRan.join(", ")}\n`]),
+    formatAlwaysFailed(alwaysFailed),
   ].join("");
+}
+
+export function formatAlwaysFailed(failed: readonly FailedMessage[]): string {
+  return failed
+    .map(({ handler, code, error }) => `${visibleLine(`every call to ${handler} failed: ${code}: ${error}`)}\n`)
+    .join("");
 }
 
 function propertyList({ definition: { properties, mayWaitForever } }: ReportFacts): string {

@@ -12,6 +12,7 @@ import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import { formatValues } from "../../sim/world/format-values.ts";
 import { everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
+import { formatAlwaysFailed } from "./check-report.ts";
 import type { LoadedApp } from "../command/load-world.ts";
 import { listsAreRight } from "../../sim/judges/list-rules.ts";
 
@@ -69,7 +70,7 @@ export function reportOfSearch(
     `${scenarios.toLocaleString("en")} small searches from ${seedStates} prepared ${seedStates === 1 ? "state" : "states"}, ${states.toLocaleString("en")} states in all, ${seconds.toFixed(1)} s\n`,
   ].join("");
   if (found === undefined)
-    return `${made}\n${formatVerdict(apps, search)}${block("not fully explored:", gaps)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
+    return `${made}\n${formatVerdict(apps, search)}${block("not fully explored:", gaps)}${formatAlwaysFailed(search.alwaysFailed)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
   const { setup } = finding!.scenario;
   const before =
     setup.length > maxShown
@@ -113,6 +114,7 @@ export function jsonOfSearch(
     verdict: found !== undefined ? "violated" : isWhole ? "no violation found" : "incomplete",
     complete: isWhole,
     gaps: search.gaps,
+    alwaysFailed: search.alwaysFailed,
     states,
     seconds,
     violation: found === undefined ? null : { property: found.property, what: found.what, trace: found.steps },

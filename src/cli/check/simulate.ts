@@ -26,8 +26,10 @@ export const command: CommandSpec = {
     "The default export of FILE is a world: export default world({ nodes, clients, properties }), from maceken/sim.\n" +
     "Each seed gives a different, repeatable run. The simulation stops with exit code 1 at the first run that\n" +
     "violates a property or a guarantee of MaceKen; it then looks for a smaller run that fails and prints its events.\n" +
-    "After the last seed, it lists the `sometimes` properties that held in no run, and the handlers that never ran.\n" +
-    `Exit code ${exitCode.incomplete}: nothing was violated, but a \`sometimes\` property was never reached.`,
+    "After the last seed, it lists the `sometimes` properties that held in no run, the handlers that never ran, and the\n" +
+    "messages to which every call failed.\n" +
+    `Exit code ${exitCode.incomplete}: nothing was violated, but a \`sometimes\` property was never reached, or every call to a message failed\n` +
+    "for a cause that the app does not declare.",
   arguments: [{ name: "FILE", help: "the world's module, TypeScript or JavaScript" }],
   options: {
     seed: { type: "number", min: 0, anyNotation: true, value: "N", help: "first seed; default 1" },
@@ -106,7 +108,8 @@ async function run(input: CommandInput): Promise<number> {
   if (json) await printJson({ ...asJson(result), ...(test === undefined ? {} : { test }) });
   else await print(`${asText(result, definition, again, seed)}${test === undefined ? "" : `or as a test:\n\n${test}`}`);
   if (result.violation !== undefined) return exitCode.failure;
-  return result.unreached.length === 0 ? exitCode.ok : exitCode.incomplete;
+  const isComplete = result.unreached.length === 0 && result.alwaysFailed.every(({ isDeclared }) => isDeclared);
+  return isComplete ? exitCode.ok : exitCode.incomplete;
 }
 
 /** Returns the callbacks that show on the progress line which seed is running. */
@@ -126,12 +129,12 @@ function seedsShown(line: ProgressLine, first: number, seeds: number): Pick<Inte
   };
 }
 
-function asJson({ figures, traceHash, violation, unreached, neverRan }: SimulationResult): object {
-  return { figures, traceHash, violation: violation ?? null, unreached, neverRan };
+function asJson({ figures, traceHash, violation, unreached, neverRan, alwaysFailed }: SimulationResult): object {
+  return { figures, traceHash, violation: violation ?? null, unreached, neverRan, alwaysFailed };
 }
 
 function asText(
-  { figures, traceHash, violation, unreached, neverRan }: SimulationResult,
+  { figures, traceHash, violation, unreached, ...handlers }: SimulationResult,
   definition: WorldDefinition,
   command: string,
   seed: number,
@@ -148,7 +151,7 @@ function asText(
     "",
   ].join("\n");
   return violation === undefined
-    ? `${summary}nothing was violated\n${formatUnreached(unreached, neverRan)}`
+    ? `${summary}nothing was violated\n${formatUnreached(unreached, handlers)}`
     : `${summary}${violationText(violation, definition, command)}`;
 }
 

@@ -58,17 +58,28 @@ export class DirectCalls {
     this.#runner = new CalleeRunner(turn, this.#callees, opener, indexes.lists, heap);
   }
 
-  call({ type, params, method, args }: DirectCall): unknown {
+  call(given: DirectCall): unknown {
     throwIfAborted();
-    const turn = this.#turn;
     const { kinds } = this.#app;
-    const kind = kinds.ofClass(type);
-    const path = { kind, params: params as readonly string[] };
+    const path = { kind: kinds.ofClass(given.type), params: given.params as readonly string[] };
     const name = kinds.nameOf(path);
-    const what = `${name}.${method}`;
+    const what = `${name}.${given.method}`;
+    const { callWatch } = this.#turn.ports;
+    try {
+      const result = this.#checkAndCall(given, path, name, what);
+      callWatch?.callEnded(what, undefined);
+      return result;
+    } catch (error) {
+      if (this.#turn.need === undefined) callWatch?.callEnded(what, error);
+      throw error;
+    }
+  }
+
+  #checkAndCall({ type, method, args }: DirectCall, path: Call["path"], name: string, what: string): unknown {
+    const turn = this.#turn;
     requireHandler(turn, what);
     requireSameOwner(turn, this.#app, path, what);
-    const entry = requireDirectEntry(kind.type, method, what);
+    const entry = requireDirectEntry(path.kind.type, method, what);
     const isReadOnly = entry.readOnly === true;
     if (!isReadOnly && isReading()) requireWritingTurn(`called ${formatHandler(what)}, which may write`);
     if (!this.#isLive) throw waitFor(turn, { kind: "list" }, "a standby cannot call other keys");
@@ -76,8 +87,8 @@ export class DirectCalls {
     if (turn.request.mustRead instanceof LiveRead) subscribeToService(turn, turn.request.mustRead, name);
     const request = { service: name, method, args: copyArguments(args, what), origin, sender };
     const call = { request, path, entry, what, args, target: { type, name, method } };
-    const { tracer, onDirectCall } = turn.ports;
-    onDirectCall?.(what);
+    const { tracer, callWatch } = turn.ports;
+    callWatch?.calledDirectly(what);
     if (isReadOnly) tracer?.countRead();
     if (isReadOnly) return this.#attempt(call);
     return tracer === undefined ? this.#write(call) : tracer.call(what, () => this.#write(call));

@@ -13,6 +13,7 @@ import { handlerOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import { type Consumed, formatClientId, type TapListener, type TappedTurn } from "../machines/kernel-tap.ts";
 import type { SimulatedMachine } from "../machines/simulated-machine.ts";
 import type { Timeline } from "../time/timeline.ts";
+import type { FailedCalls } from "./failed-calls.ts";
 import { OrderWatch } from "./order-watch.ts";
 import type { ChannelHistory, NodeHistory, TurnHistory } from "./turn-history.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -36,6 +37,7 @@ export interface InvariantPorts {
   started(): void;
   /** Filled with the handlers that run, if somebody wants to know. */
   readonly ran: Set<string> | undefined;
+  readonly failedCalls: FailedCalls | undefined;
   /** False after a node has lost data or gone back to an old backup: then message numbers begin again. */
   areChannelsIntact(): boolean;
 }
@@ -100,6 +102,12 @@ export class InvariantWatch implements TapListener {
 
   calledDirectly(handler: string): void {
     this.#ports.ran?.add(listedHandler(handler, this.#machine.kernel!.view.options.app));
+  }
+
+  callEnded(handler: string, error: unknown): void {
+    // At a first start, there is no kernel yet, and only a direct call can fail.
+    const app = this.#machine.kernel?.view.options.app;
+    if (app !== undefined) this.#ports.failedCalls?.note(handler, error, app);
   }
 
   begins(input: TurnInput, consumed: Consumed, clock: TurnClock): void {
@@ -180,7 +188,11 @@ export class InvariantWatch implements TapListener {
 
   failed(input: TurnInput, error: unknown): void {
     this.#order?.failed();
-    const handler = formatTarget(handlerOf(input, this.#machine.kernel!.view.state));
+    this.misbehaved(handlerOf(input, this.#machine.kernel!.view.state), error);
+  }
+
+  misbehaved(where: string, error: unknown): void {
+    const handler = formatTarget(where);
     if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")
       return this.#ports.violated(error.code, `${this.#machine.name}: ${handler}: ${error.message}`);
     this.#ports.violated(

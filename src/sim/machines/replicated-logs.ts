@@ -98,6 +98,8 @@ export function listenToLatest(
     begins(input, consumed, clock) {
       if (isLatest()) listener.begins(input, consumed, clock);
     },
+    callEnded: (handler, error) => listener.callEnded?.(handler, error),
+    misbehaved: (where, error) => listener.misbehaved?.(where, error),
     calledDirectly(handler) {
       if (isLatest()) listener.calledDirectly?.(handler);
     },

@@ -3,7 +3,8 @@
  * globals are replaced by traps, and so are some exports of Node's modules, such as those of node:crypto.
  *
  * Inside a turn, Date, Temporal.Now and Math.random return the world's values. So do the random functions of crypto, if the turn has
- * seeds for them. The others throw MK_NONDETERMINISTIC with the handler's line. Outside a turn they all work as usual.
+ * seeds for them. The others throw MK_NONDETERMINISTIC with the program's line, and also report it, because the error may be caught.
+ * Outside a turn they all work as usual.
  */
 import { createRequire, syncBuiltinESMExports } from "node:module";
 import { MaceKenError } from "../../base/error.ts";
@@ -15,6 +16,8 @@ export interface TrappedTurn {
   random(): number;
   /** Returns a number that the world has never returned before. The checker has none, because its states must repeat. */
   readonly cryptoSeed?: (() => number) | undefined;
+  /** Called with the error that a trap is about to throw. */
+  refused?(error: MaceKenError): void;
 }
 
 let running: TrappedTurn | undefined;
@@ -127,8 +130,8 @@ function replaceAll(): () => void {
     const trap = function (this: unknown, ...args: unknown[]): unknown {
       if (running === undefined) return Reflect.apply(native, this, args);
       const hasCallback = args.some((each) => typeof each === "function");
-      if (simulate === undefined || hasCallback) throw refusal(what, trap);
-      if (running.cryptoSeed === undefined) throw refusal(what, trap, cryptoRemedy);
+      if (simulate === undefined || hasCallback) throw refusal(running, what, trap);
+      if (running.cryptoSeed === undefined) throw refusal(running, what, trap, cryptoRemedy);
       return simulate(running.cryptoSeed(), Reflect.apply(native, this, args), args);
     };
     return Object.defineProperties(trap, Object.getOwnPropertyDescriptors(native));
@@ -192,11 +195,19 @@ const cryptoRemedy =
   'Tests and `maceken simulate` allow it in an app with defaults: "0.6". For `maceken check`, take IDs from a counter in a field, and secrets from an effect.';
 
 /** `trap`: the function that the handler has called. */
-function refusal(what: string, trap: (...args: never[]) => unknown, remedy?: string): MaceKenError {
+function refusal(turn: TrappedTurn, what: string, trap: (...args: never[]) => unknown, remedy?: string): MaceKenError {
   const caller: { stack?: string } = {};
+  // The checker runs turns without stack traces.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 1;
   Error.captureStackTrace(caller, trap);
+  Error.stackTraceLimit = stackTraceLimit;
   const at = /^\s*(at .*)$/m.exec(caller.stack ?? "")?.[1];
   const location = at === undefined ? "" : ` (${at})`;
   const message = `a handler used ${what}, which differs from run to run${location}`;
-  return new MaceKenError("MK_NONDETERMINISTIC", message, remedy === undefined ? {} : { remedy });
+  const error = new MaceKenError("MK_NONDETERMINISTIC", message, remedy === undefined ? {} : { remedy });
+  // console.log is allowed. Its stream schedules a callback after the write, and the console ignores the error.
+  const isOfStream = what === "process.nextTick" && /[( ]node:/.test(location);
+  if (!isOfStream) turn.refused?.(error);
+  return error;
 }

@@ -50,7 +50,9 @@ export function endDeadlocks(turn: AnsweringTurn, promises: Iterable<DurableProm
       for (const wait of search.confirmed(search.ofPromise(call.promise)).slice(0, 1)) {
         const [id, request] = search.deferredOf(wait.reply)!;
         state.deferred.delete(id);
-        sendOutcome(turn, request.origin, { ok: false, error: deadlockError(wait) }, wait.reply.what);
+        const error = deadlockError(wait);
+        turn.ports.callWatch?.callEnded(`${request.service}.${request.method}`, error);
+        sendOutcome(turn, request.origin, { ok: false, error }, wait.reply.what);
       }
     }
 }

@@ -6,7 +6,8 @@
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import { MaceKenError } from "../../base/error.ts";
 import type { Heap } from "../../heap/heap.ts";
-import { type Addressed, formatRequest, requireMessageEntry } from "../../service/message-table.ts";
+import { type Addressed, requireMessageEntry } from "../../service/message-table.ts";
+import { asyncSchema, invalidArgument, tooManyArguments, unreadableArguments } from "../../service/refusal-texts.ts";
 import type { MessageEntry } from "../../service/messages.ts";
 import { classOfService, methodOf, type Handler } from "../../service/service-class.ts";
 import { refuseThenable } from "./call-handler.ts";
@@ -50,12 +51,8 @@ export function dispatch(state: NodeState, heap: Heap, request: RequestMessage, 
 }
 
 /** Errors: MK_ARGUMENTS_INVALID. */
-export function requireReadable({ service, method, refused }: RequestMessage): void {
-  if (refused !== undefined)
-    throw new MaceKenError(
-      "MK_ARGUMENTS_INVALID",
-      `the arguments of ${formatName(service)}.${method} contain ${refused}`,
-    );
+export function requireReadable(request: RequestMessage): void {
+  if (request.refused !== undefined) throw unreadableArguments(request, request.refused);
 }
 
 export function guarded({ service, method }: Addressed): MaceKenError {
@@ -81,24 +78,16 @@ function holds(heap: Heap, guard: (service: never) => unknown, service: object, 
 function validate(entry: MessageEntry, request: RequestMessage): readonly unknown[] {
   const schemas = entry.args;
   if (schemas === undefined) return request.args;
-  if (request.args.length > schemas.length) {
-    throw new MaceKenError(
-      "MK_ARGUMENTS_INVALID",
-      `${formatRequest(request)} takes ${schemas.length} arguments, not ${request.args.length}`,
-    );
-  }
+  if (request.args.length > schemas.length) throw tooManyArguments(request, schemas.length, request.args.length);
   const args: unknown[] = [];
   for (let i = 0; i < schemas.length; i++) {
     const result = schemas[i]!["~standard"].validate(request.args[i]);
     if (isThenable(result)) {
       // Some libraries (zod) return a rejected promise when a schema throws.
       result.then(undefined, () => {});
-      throw new MaceKenError(
-        "MK_SCHEMA_ASYNC",
-        `the schema of argument ${i + 1} of ${formatRequest(request)} returned a promise: it threw an error for this value, or validates asynchronously`,
-      );
+      throw asyncSchema(request, i);
     }
-    if (result.issues !== undefined) throw invalid(formatRequest(request), i, result.issues);
+    if (result.issues !== undefined) throw invalid(request, i, result.issues);
     args.push(result.value);
   }
   // Trailing arguments that were not given stay absent, so that default values apply.
@@ -111,7 +100,7 @@ function isThenable(result: object): result is PromiseLike<unknown> {
   return typeof (result as { then?: unknown }).then === "function";
 }
 
-function invalid(what: string, index: number, issues: readonly StandardSchemaV1.Issue[]): MaceKenError {
+function invalid(request: RequestMessage, index: number, issues: readonly StandardSchemaV1.Issue[]): MaceKenError {
   // Not with `map`: ArkType has its own classes of arrays, which a message cannot carry.
   const found = Array.from(issues, (issue) => ({
     argument: index,
@@ -121,7 +110,7 @@ function invalid(what: string, index: number, issues: readonly StandardSchemaV1.
   const shown = found.slice(0, maxShownIssues).map(formatIssue);
   if (found.length > shown.length) shown.push(`and ${found.length - shown.length} more`);
   const reasons = shown.join("; ") || "invalid";
-  return new MaceKenError("MK_ARGUMENTS_INVALID", `argument ${index + 1} of ${what}: ${reasons}`, { details: found });
+  return invalidArgument(request, index, reasons, found);
 }
 
 const maxShownIssues = 5;
