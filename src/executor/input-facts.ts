@@ -11,7 +11,13 @@ import type { Sender } from "../service/turn-context.ts";
 import { handlerOf, outcomeOf, senderOf, type TurnInput } from "../turn/contract/turn-input.ts";
 import { holdsFailure, isToBeHeld } from "../turn/work/held-calls.ts";
 import type { KeyedServices } from "../keys/life/keyed-services.ts";
-import { EventState, type NodeState, ReplyState, type RequestMessage } from "../turn/state/node-state.ts";
+import {
+  EventState,
+  type NodeState,
+  operatorReply,
+  ReplyState,
+  type RequestMessage,
+} from "../turn/state/node-state.ts";
 import type { ActiveTurn } from "../turn/running/active-turn.ts";
 import type { TurnHost } from "../turn/current/turn-host.ts";
 import { findService } from "../turn/state/service-table.ts";
@@ -65,6 +71,8 @@ export class InputFacts {
   holdsAnswer(input: TurnInput, reply: ReplyState | undefined, error: unknown): boolean {
     const source = reply?.promise?.source;
     if (!(source instanceof ReplyState) || source instanceof EventState || !isHoldable(error)) return false;
+    // An operator has ended the call while the node was stopped, so it must not wait for an operator again.
+    if (source.what === operatorReply) return false;
     // A call that has kept its message stays held when the app goes back to earlier defaults.
     if (source.what.startsWith("outside ") || (!this.#host.holdsRefusals && keptMessage(source) === undefined))
       return false;
