@@ -36,7 +36,7 @@ for (const { sleeps, parts, isStopped } of [
     let node = start();
     let url = await node.url();
     await call(url, "/desk/fill", orgs);
-    for (const org of orgs) await call(url, `/orgs/${org}/tickets/1/fail`);
+    for (const org of orgs) await call(url, `/orgs/${encodeURIComponent(org)}/tickets/1/fail`);
     await until("all have failed", async () => (await json("status")).deadLetters === 6);
     if (sleeps) await until("all sleep", async () => (await json("status")).sleep?.asleep === 6);
     if (isStopped) await node.kill("SIGTERM");
@@ -94,7 +94,10 @@ for (const { sleeps, parts, isStopped } of [
     url = await node.url();
     await until("the cancelled calls have ended", async () => (await count("calls ls")) === 6);
     for (const org of orgs)
-      assert.deepEqual((await call(url, `/orgs/${org}/read`)).body, org === "a" ? ["ship", "approve"] : ["ship"]);
+      assert.deepEqual(
+        (await call(url, `/orgs/${encodeURIComponent(org)}/read`)).body,
+        org === "a" ? ["ship", "approve"] : ["ship"],
+      );
     assert.deepEqual(
       (await json("timers ls")).map(({ what }: any) => what),
       ["desk.bill()"],

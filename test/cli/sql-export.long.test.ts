@@ -91,7 +91,7 @@ async function filled(...place: string[]): Promise<Started> {
     ["/orgs/acme/fill", "pro", 3],
     ["/orgs/acme.com%2F%C3%BC/fill", "free", 2],
     ["/process/1/set", 5],
-    ["/ann@example.org/set", 6],
+    ["/ann%40example.org/set", 6],
     ["/kinds/set", 8],
   ] as const)
     assert.equal((await call(url, path, ...args)).status, 200);

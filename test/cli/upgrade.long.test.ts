@@ -226,26 +226,30 @@ test("upgrade asks for --dry-run, and for a directory of ours", async () => {
   assert.equal((await folder.run("upgrade", "--dry-run", "nowhere", "bank.ts")).code, exitCode.usage);
 });
 
-test("after a version was taken back, the dry run ends with a warning that `upgraded` runs again", async () => {
+test('after a version was taken back, the dry run refuses that `upgraded` runs again, or warns before "0.7"', async () => {
   const folder = new Folder();
   const runOnce = async (version: number, ...options: string[]): Promise<void> => {
     const node = folder.start(["run", write(version), "--name", "bank", "--data", "data", "--http", "0", ...options]);
     await node.url();
     await node.kill("SIGTERM");
   };
-  const write = (version: number): string => {
+  const write = (version: number, defaults = newestDefaults): string => {
     folder.write(
       "sum.ts",
       `import { app, Service } from "maceken";
       class Bank extends Service { sum = 5; upgraded() { this.sum *= 100; } }
-      export default app({ version: ${version}, defaults: "${newestDefaults}" }).service("bank", () => new Bank());`,
+      export default app({ version: ${version}, defaults: "${defaults}" }).service("bank", () => new Bank());`,
     );
     return "sum.ts";
   };
-  const dryRun = async (): Promise<string> => (await folder.run("upgrade", "--dry-run", "data", write(2))).stdout;
+  const dryRun = (defaults?: string) => folder.run("upgrade", "--dry-run", "data", write(2, defaults));
   await runOnce(1);
-  assert.doesNotMatch(await dryRun(), /WARNING/);
+  assert.doesNotMatch((await dryRun("0.6")).stdout, /WARNING/);
   await runOnce(2);
   await runOnce(1, "--take-back");
-  assert.match(await dryRun(), /\n\nWARNING: upgraded\(1\) RUNS A SECOND TIME.*\n.*\n +bank\.sum: 500 -> 50000\n.*\n$/);
+  assert.match((await dryRun()).stderr, /MK_UPGRADE_REPEATED/);
+  assert.match(
+    (await dryRun("0.6")).stdout,
+    /\n\nWARNING: upgraded\(1\) RUNS A SECOND TIME.*\n.*\n +bank\.sum: 500 -> 50000\n.*\n$/,
+  );
 });
