@@ -32,6 +32,20 @@ export function lineOf(node: string, beganMs: number, incarnation: string): Arch
   return { folder: `${node}-${time}-${short}`, node, beganMs, incarnation: short };
 }
 
+export function isSameIncarnation(a: ArchiveLine, b: ArchiveLine): boolean {
+  return a.node === b.node && a.incarnation === b.incarnation;
+}
+
+/** A node, or one of its parts, with the incarnation that it has now. */
+export interface LineWriter {
+  readonly name: string;
+  readonly incarnation: string;
+}
+
+export function isWrittenBy(line: ArchiveLine, { name, incarnation }: LineWriter): boolean {
+  return line.node === name && incarnation.startsWith(line.incarnation);
+}
+
 /** Returns the lines among these folders, in the order in which they began. */
 export function linesIn(folders: readonly string[]): ArchiveLine[] {
   const form = /^(.+)-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-([0-9a-f]+)$/;
@@ -154,6 +168,10 @@ export function snapshotObjectOf(object: StoredObject): SnapshotObject {
 /** The turn of the snapshot to which a chunk belongs. */
 export function turnOfChunk({ name }: StoredObject): number {
   return numbersIn(name)[0] ?? 0;
+}
+
+export function isFirstChunk({ name }: Pick<StoredObject, "name">): boolean {
+  return name.startsWith("part-") && numbersIn(name)[1] === 0;
 }
 
 export function answersObjectOf(object: StoredObject): AnswersObject {

@@ -14,4 +14,10 @@ export interface ArchiveOptions<Time extends DurationLike = Duration> {
    * @example await startNode({ app, name: "shop", data: "./data", archive: "s3://backups/nodes", keepArchive: "30 d" });
    */
   readonly keepArchive?: Time | undefined;
+  /**
+   * Lets a node without data start although its archive has turns under its name. The value is the time that MK_ARCHIVE_OTHER_NODE names. It
+   * does not cover the turns that this node archives, so the option does no harm if you forget to remove it.
+   * @example await startNode({ app, name: "shop", data: "./data", archive: "/mnt/backups", startEmpty: "2027-03-01T09:30:12.345Z" });
+   */
+  readonly startEmpty?: string | undefined;
 }

@@ -1,7 +1,7 @@
 /**
  * The worker thread that archives a node's log, so that no turn waits for the archive. It polls the log for as long as
  * that is open, and retries failures with exponential backoff. When the log closes, it archives the remainder and
- * exits.
+ * exits. Before a node without data starts, a short-lived thread only looks for lines under its name.
  */
 import { parentPort, workerData } from "node:worker_threads";
 import { MaceKenError, messageOf } from "../base/error.ts";
@@ -10,20 +10,42 @@ import { delay, wallMs } from "../base/timers-node.ts";
 import type { ArchiveProgress } from "../log/disk/kept-for-archive.ts";
 import { NodeDisk } from "../log/disk/disk-node.ts";
 import { openStore } from "./archive-location.ts";
+import { linesIn } from "./archive-names.ts";
 import { ArchiveWriter } from "./archive-writer.ts";
+import type { KnownPart } from "./line-owners.ts";
 
 export interface ThreadData {
   /** The value of `--archive`. The other fields are explained in `ArchiveWriterPorts` and `LinePorts`. */
   readonly location: string;
   readonly keepMs: number | undefined;
   readonly name: string;
-  readonly parts: readonly string[] | undefined;
   readonly incarnation: string;
   readonly grownAfterTurn: number | undefined;
   readonly directory: string;
   readonly also: readonly string[];
-  /** The sorted files that the state lists when the thread starts. The main thread sends the list again when it has changed. */
+  readonly current: CurrentFacts;
+}
+
+/** The main thread sends these again when they have changed. */
+export interface CurrentFacts {
+  /** The sorted files that the state lists. */
   readonly listed: readonly SortedFileId[];
+  readonly parts: readonly KnownPart[] | undefined;
+}
+
+/** Asks for a `NameCheckResult`, and for nothing else. */
+export interface NameCheck {
+  readonly location: string;
+  readonly checkedName: string;
+}
+
+export interface NameCheckResult {
+  /** When the last line with objects under that name began. Absent if there is none. */
+  readonly beganMs?: number;
+  /** When the last line of any part of that node began. */
+  readonly lastMs?: number;
+  /** Why the archive could not be read. */
+  readonly trouble?: string;
 }
 
 export type FromThread =
@@ -34,9 +56,11 @@ export type FromThread =
   | { readonly say: "only hidden" }
   /** The archive has lost these files, which are uploaded again. */
   | { readonly say: "lost"; readonly names: readonly string[] }
+  /** Other nodes have written these folders under this node's name. */
+  | { readonly say: "namesakes"; readonly folders: readonly string[] }
   /** A new line, a folder with a gapless sequence of turns, has begun. */
   | { readonly say: "line"; readonly hasGap: boolean };
-export type ToThread = "snapshot taken" | "finish" | Pick<ThreadData, "listed">;
+export type ToThread = "snapshot taken" | "finish" | CurrentFacts;
 
 /** The poll intervals: while turns wait for their batch to fill, and while no turns wait. */
 const pollMs = 1_000;
@@ -45,8 +69,25 @@ const maxBackoffMs = 30_000;
 /** This many failures in a row are not reported, because the node may replace a snapshot while it is being read. */
 const harmlessFailures = 3;
 
-const data = workerData as ThreadData;
+async function checkName({ location, checkedName }: NameCheck): Promise<NameCheckResult> {
+  const store = openStore(location);
+  const lines = linesIn(await store.folders());
+  // The answer covers the parts, so that the operator needs one consent for all of them.
+  const last = lines.findLast(({ node }) => node.replace(/\.\d+$/, "") === checkedName.replace(/\.\d+$/, ""));
+  // The second listing is short, unlike that of a line with a snapshot.
+  for (const { folder, beganMs } of lines.filter(({ node }) => node === checkedName).reverse())
+    if ((await store.list(folder, "snapshot-")).length > 0 || (await store.list(folder, "")).length > 0)
+      return { beganMs, lastMs: last!.beganMs };
+  return {};
+}
+
 const port = parentPort!;
+if ("checkedName" in workerData) {
+  port.postMessage(await checkName(workerData).catch((error: unknown) => ({ trouble: messageOf(error) })));
+  process.exit();
+}
+
+const data = workerData as ThreadData;
 const send = (message: FromThread): void => port.postMessage(message);
 
 let progress: ArchiveProgress = { group: 0, files: 0, turn: 0, waitingSinceMs: null, trouble: null };
@@ -55,7 +96,7 @@ const reportProgress = (change: Partial<ArchiveProgress>): void => {
   send({ say: "progress", progress });
 };
 
-let { listed } = data;
+let { current } = data;
 let isLogClosed = false;
 let wake = (): void => {};
 let snapshotTaken = (): void => {};
@@ -66,7 +107,7 @@ port.on("message", (message: ToThread) => {
     snapshotTaken();
     wake();
   } else if (message === "snapshot taken") snapshotTaken();
-  else listed = message.listed;
+  else current = message;
 });
 
 const writer = new ArchiveWriter({
@@ -82,7 +123,9 @@ const writer = new ArchiveWriter({
       if (isLogClosed) resolve();
       else send({ say: "take snapshot" });
     }),
-  listedSorted: () => listed,
+  listedSorted: () => current.listed,
+  parts: () => current.parts,
+  onNamesakes: (folders) => send({ say: "namesakes", folders }),
   onProgress: reportProgress,
   onLost: (names) => send({ say: "lost", names }),
   onCleaned: ({ trouble, isOnlyHidden }) => {

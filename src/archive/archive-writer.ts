@@ -11,24 +11,30 @@ import { listLogFiles } from "../log/disk/file-names.ts";
 import { frameHeaderBytes, getU48 } from "../log/format/group-format.ts";
 import { withLogErrors } from "../log/disk/log-error.ts";
 import { LogFollower } from "../log/reading/log-follower.ts";
-import { grownName, lineOf, linesIn } from "./archive-names.ts";
+import { type ArchiveLine, grownName, isWrittenBy, lineOf, linesIn, type LineWriter } from "./archive-names.ts";
 import { Cleaner, type CleanerPorts } from "./cleaner.ts";
+import { type OwnedLine, ownerIn, withOwners } from "./line-owners.ts";
 import { framesOfPiece, type PieceFrame } from "./log-pieces.ts";
 import { getChecked, problemOf, putChecked } from "./object-store.ts";
 import { costOf, type LinePorts, OpenLine } from "./open-line.ts";
 import { listFiles, listPieces, listSnapshots } from "./restore-needs.ts";
 
-export interface ArchiveWriterPorts extends LinePorts, CleanerPorts {
-  readonly incarnation: string;
+export interface ArchiveWriterPorts extends LinePorts, CleanerPorts, LineWriter {
   /** Set if the node has grown to more parts within this incarnation: the last turn of the log that it had before. */
   readonly grownAfterTurn?: number | undefined;
   /** Called when a new line begins. `hasGap` is true if an earlier line of this incarnation could not be continued. */
   onLine(hasGap: boolean): void;
+  /** Called once for the lines that other nodes have written under this node's name. */
+  onNamesakes?(folders: readonly string[]): void;
 }
+
+const namesakeIntervalMs = 3_600_000;
 
 export class ArchiveWriter {
   readonly #ports: ArchiveWriterPorts;
-  #line: OpenLine | undefined;
+  #open: { readonly line: OpenLine; readonly name: ArchiveLine } | undefined;
+  readonly #namesakes = new Set<string>();
+  #nextNamesakesMs = 0;
   readonly #cleaner: Cleaner;
 
   constructor(ports: ArchiveWriterPorts) {
@@ -42,9 +48,9 @@ export class ArchiveWriter {
    */
   async step(isLast = false): Promise<boolean> {
     // No line is open yet, and opening one at shutdown would take too long. The next process archives the remainder.
-    if (isLast && this.#line === undefined) return false;
-    this.#line ??= await this.#open();
-    const line = this.#line;
+    if (isLast && this.#open === undefined) return false;
+    this.#open ??= await this.#openLine();
+    const { line, name } = this.#open;
     try {
       line.read();
       if (line.isPieceDue(isLast)) {
@@ -54,31 +60,53 @@ export class ArchiveWriter {
       // Without a first snapshot, nothing can be restored.
       if (isLast) return !line.hasSnapshot && (await line.copySnapshot());
       await line.review();
-      return (await line.copySnapshot()) || (await line.tendSorted()) || (await this.#cleaner.step());
+      if (this.#ports.nowMs() >= this.#nextNamesakesMs) await this.#checkLines(name);
+      return (await line.copySnapshot()) || (await line.tendSorted()) || (await this.#cleaner.step(name));
     } catch (error) {
       // Reopen the line in the next step, which detects the gap if the node has removed files that were not read yet.
-      if (!(error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE")) this.#line = undefined;
+      if (!(error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE")) this.#open = undefined;
       throw error;
     }
   }
 
-  async #open(): Promise<OpenLine> {
+  async #openLine(): Promise<{ readonly line: OpenLine; readonly name: ArchiveLine }> {
     const { name, incarnation, disk, directory, store, nowMs, takeSnapshot, onLine } = this.#ports;
     const { salt } = readManifest(disk, directory)!;
-    const mine = linesIn(await store.folders()).findLast(
-      (line) => line.node === name && incarnation.startsWith(line.incarnation),
-    );
+    const own = await this.#checkLines();
+    const mine = own.findLast((line) => isWrittenBy(line, this.#ports));
     const continued = mine && (await this.#continue(mine.folder, salt));
-    if (continued !== undefined) return continued;
+    if (continued !== undefined) return { line: continued, name: mine! };
     const isResumed = mine !== undefined && (await this.#hasOnlyUploads(mine.folder));
-    const { folder } = isResumed ? mine : lineOf(name, nowMs(), incarnation);
+    // A node's lines keep their order even if its clock has gone back.
+    const begun = isResumed ? mine : lineOf(name, Math.max(nowMs(), (own.at(-1)?.beganMs ?? 0) + 1), incarnation);
+    const { folder } = begun;
     await store.makeFolder(folder);
     const hasGap = mine !== undefined && !isResumed && (await this.#linkTo(mine.folder, folder));
     const files = await listFiles(store, folder);
     await takeSnapshot();
     const line = OpenLine.begin(this.#ports, files, salt);
     onLine(hasGap);
-    return line;
+    return { line, name: begun };
+  }
+
+  /**
+   * Returns the node's own lines, and reports those of other nodes with its name. A line that began after the `open` one is that
+   * of a copy of this node.
+   */
+  async #checkLines(open?: ArchiveLine): Promise<ArchiveLine[]> {
+    const { name, disk, directory, store, nowMs, onNamesakes } = this.#ports;
+    const { owner } = ownerIn(readManifest(disk, directory)!);
+    const lines = linesIn(await store.folders()).filter(({ node }) => node === name);
+    const unknown = lines.filter((line) => !isWrittenBy(line, this.#ports));
+    const isForeign = (line: OwnedLine): boolean => line.owner !== undefined && line.owner !== owner;
+    const foreign = (await withOwners(store, unknown)).filter(isForeign).map(({ folder }) => folder);
+    const last = open ?? lines.findLast((line) => isWrittenBy(line, this.#ports));
+    const later = lines.filter(({ beganMs }) => beganMs > (last?.beganMs ?? Infinity)).map(({ folder }) => folder);
+    const news = [...new Set([...foreign, ...later])].filter((folder) => !this.#namesakes.has(folder));
+    for (const folder of news) this.#namesakes.add(folder);
+    if (news.length > 0) onNamesakes?.(news);
+    this.#nextNamesakesMs = nowMs() + namesakeIntervalMs;
+    return lines.filter(({ folder }) => !foreign.includes(folder));
   }
 
   /**

@@ -3,10 +3,11 @@
  * warns the operator when archiving fails. The log keeps the files that the thread has not read yet
  * (log/disk/kept-for-archive.ts).
  */
+import { once } from "node:events";
+import { isDeepStrictEqual } from "node:util";
 import type { Worker } from "node:worker_threads";
 import { type DurationLike, durationRemedy, millisecondsOf } from "../base/duration.ts";
 import { MaceKenError, messageOf } from "../base/error.ts";
-import { nameOfPart } from "../base/part.ts";
 import type { SortedFileId } from "../base/sorted-files.ts";
 import { delay, wallMs } from "../base/timers-node.ts";
 import { formatGiven } from "../base/visible-text.ts";
@@ -15,13 +16,16 @@ import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { KeptForArchive } from "../log/disk/kept-for-archive.ts";
 import { endThread, expectEnd, startThread } from "../system/threads.ts";
 import { openStore } from "./archive-location.ts";
-import type { FromThread, ThreadData, ToThread } from "./archive-thread.ts";
+import type { CurrentFacts, FromThread, NameCheck, NameCheckResult, ThreadData, ToThread } from "./archive-thread.ts";
 import type { ArchiveOptions } from "./archive-options.ts";
+import { type KnownPart, knownParts } from "./line-owners.ts";
 
 /** The shortest retention period. A snapshot is taken eight times per period, so a shorter one would be too costly. */
 const minKeepMs = 3_600_000;
 /** The timeout for the archive to catch up when the node stops. The remainder is archived after the next start. */
 const stopTimeoutMs = 2_000;
+/** How long the first start of a node waits for its archive. */
+const checkTimeoutMs = 10_000;
 
 export class Archiving {
   readonly kept = new KeptForArchive();
@@ -29,7 +33,11 @@ export class Archiving {
   readonly #keepMs: number | undefined;
   readonly #onNote: (note: Note) => void;
   readonly #also: readonly string[];
-  #node: Omit<ThreadData, "location" | "keepMs" | "listed"> | undefined;
+  #node: Omit<ThreadData, "location" | "keepMs" | "current"> | undefined;
+  /** A node without data may start beside the lines that had begun by this time. */
+  readonly #consentMs: number;
+  #hasCheckedName = false;
+  #parts: () => readonly KnownPart[] | undefined = () => undefined;
   #listed: () => readonly SortedFileId[] | undefined = () => undefined;
   #takeSnapshot: () => Promise<void> = () => Promise.resolve();
   #thread: Worker | undefined;
@@ -42,7 +50,7 @@ export class Archiving {
    * `also`: files of other rooms in the data directory that a restored node needs. Errors: MK_USAGE, MK_PACKAGE_MISSING.
    */
   constructor(
-    { archive, keepArchive: keep }: ArchiveOptions<DurationLike>,
+    { archive, keepArchive: keep, startEmpty }: ArchiveOptions<DurationLike>,
     also: readonly string[],
     onNote: (note: Note) => void,
   ) {
@@ -60,6 +68,7 @@ export class Archiving {
         `keepArchive is a time such as "30 d", an hour at least, not ${formatGiven(keep)}`,
         { remedy: durationRemedy },
       );
+    this.#consentMs = startEmpty ? parseConsent(startEmpty) : -Infinity;
     this.#onNote = onNote;
     this.kept.onOpen = () => this.#start();
     this.kept.onClose = () => {
@@ -69,13 +78,39 @@ export class Archiving {
     };
   }
 
+  /**
+   * Call this before a node without data is created. If the archive does not answer, the node may start, and the thread looks again
+   * before it writes. Errors: MK_ARCHIVE_OTHER_NODE.
+   */
+  async requireUnusedName(name: string, directory: string): Promise<void> {
+    if (this.#hasCheckedName) return;
+    this.#hasCheckedName = true;
+    const { beganMs, lastMs, trouble } = await checkName({ location: this.#location, checkedName: name }, directory);
+    if (trouble !== undefined)
+      this.#onNote({
+        level: "warn",
+        code: "MK_ARCHIVE_UNAVAILABLE",
+        message: `${name} starts without data, and cannot tell whether its archive has some: ${trouble}`,
+      });
+    if (beganMs === undefined || beganMs <= this.#consentMs) return;
+    const startEmpty = new Date(lastMs!).toISOString();
+    throw new MaceKenError(
+      "MK_ARCHIVE_OTHER_NODE",
+      `${name} has no data, but the archive in ${this.#location} has turns of a node with that name`,
+      {
+        details: { startEmpty },
+        remedy: `If the node has lost its data, run \`maceken restore\` with this archive. If this is another node, give it another archive or name. To start empty nevertheless, add --start-empty ${startEmpty}, or startEmpty: "${startEmpty}" in startNode.`,
+      },
+    );
+  }
+
   /** Call this when the node is ready and its log is open. */
   begin(kernel: KernelView, directory: string, takeSnapshot: () => Promise<void>): void {
     const { incarnation, state } = kernel;
     const { name, part } = kernel.options;
-    const parts = part && Array.from({ length: part.count }, (_, index) => nameOfPart(part.node, index));
+    this.#parts = () => part && knownParts(kernel, part.node);
     const grownAfterTurn = state.restoredWith?.grownAfterTurn;
-    this.#node = { name, parts, incarnation, grownAfterTurn, directory, also: this.#also };
+    this.#node = { name, incarnation, grownAfterTurn, directory, also: this.#also };
     this.#listed = () => kernel.state.sorted?.files;
     this.#takeSnapshot = takeSnapshot;
     this.#runsPreloads = !kernel.options.app.defaults.isolatesThreads;
@@ -84,9 +119,12 @@ export class Archiving {
 
   #start(): void {
     if (this.#node === undefined) return;
-    let sent = this.#listed();
-    const listed = (): SortedFileId[] => Array.from(sent ?? [], ({ number, salt }) => ({ number, salt }));
-    const data: ThreadData = { ...this.#node, location: this.#location, keepMs: this.#keepMs, listed: listed() };
+    const current = (): CurrentFacts => ({
+      listed: Array.from(this.#listed() ?? [], ({ number, salt }) => ({ number, salt })),
+      parts: this.#parts(),
+    });
+    let sent = current();
+    const data: ThreadData = { ...this.#node, location: this.#location, keepMs: this.#keepMs, current: sent };
     let thread: Worker;
     try {
       thread = startThread(new URL("./archive-thread.js", import.meta.url), {
@@ -103,15 +141,16 @@ export class Archiving {
     thread.on("message", (message: FromThread) => {
       // Ignore an earlier thread, which may still be finishing after the log was reopened.
       if (thread !== this.#thread) return;
-      if (sent !== this.#listed()) {
-        sent = this.#listed();
-        thread.postMessage({ listed: listed() } satisfies ToThread);
+      if (!isDeepStrictEqual(sent, current())) {
+        sent = current();
+        thread.postMessage(sent satisfies ToThread);
       }
       if (message.say === "progress") this.#onProgress(message.progress);
       else if (message.say === "take snapshot")
         void this.#takeSnapshot().then(() => thread.postMessage("snapshot taken" satisfies ToThread));
       else if (message.say === "only hidden") this.#noteVersions();
       else if (message.say === "lost") this.#noteLost(message.names);
+      else if (message.say === "namesakes") this.#noteNamesakes(message.folders);
       else if (!message.hasGap)
         this.#onNote({ level: "info", message: `from now on, every turn is archived in ${this.#location}` });
       else
@@ -143,6 +182,15 @@ export class Archiving {
       code: "MK_ARCHIVE_DAMAGED",
       message: `the archive in ${this.#location} has lost files, which are uploaded again: ${names[0]}${others}`,
       fields: { remedy: "Remove any rule of the store that deletes old objects, and run `maceken archive --verify`." },
+    });
+  }
+
+  #noteNamesakes(folders: readonly string[]): void {
+    const others = folders.length === 1 ? "" : ` and ${folders.length - 1} more`;
+    this.#onNote({
+      level: "warn",
+      code: "MK_ARCHIVE_OTHER_NODE",
+      message: `the archive in ${this.#location} has turns of another node called ${this.#node!.name}: ${folders.at(-1)}${others}`,
     });
   }
 
@@ -188,4 +236,31 @@ export class Archiving {
     await Promise.race([this.#ended, delay(stopTimeoutMs, undefined, { ref: false })]);
     await endThread(this.#thread);
   }
+}
+
+/** A thread does this, so that the client of S3 stays out of the node's heap, and a request that hangs can be ended. */
+async function checkName(workerData: NameCheck, directory: string): Promise<NameCheckResult> {
+  let thread: Worker | undefined;
+  try {
+    thread = startThread(new URL("./archive-thread.js", import.meta.url), { name: "archive", directory, workerData });
+    expectEnd(thread);
+    const answered = once(thread, "message", { signal: AbortSignal.timeout(checkTimeoutMs) });
+    const ended = once(thread, "exit").then(() => [{ trouble: "the thread that reads it has ended" }]);
+    const [result] = await Promise.race([answered, ended]);
+    return result;
+  } catch (error) {
+    const isLate = (error as Error).name === "AbortError";
+    return { trouble: isLate ? `it has not answered for ${checkTimeoutMs / 1_000} s` : messageOf(error) };
+  } finally {
+    await endThread(thread);
+  }
+}
+
+/** Errors: MK_USAGE. */
+function parseConsent(given: string): number {
+  const ms = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(given) ? Date.parse(given) : Number.NaN;
+  if (!Number.isNaN(ms)) return ms;
+  throw new MaceKenError("MK_USAGE", `--start-empty and \`startEmpty\` take a time, unlike ${formatGiven(given)}`, {
+    remedy: "Start the node without the option. If the option is needed, the error has its value.",
+  });
 }

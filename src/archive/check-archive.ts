@@ -3,7 +3,7 @@
  * fetches each snapshot with its log as a restore does, has the turns loaded, and checks the files that any of them names.
  * Objects that no restore needs are not read. A *stretch* is a range of turns that the archive offers (stretches.ts).
  */
-import type { MaceKenError } from "../base/error.ts";
+import { MaceKenError } from "../base/error.ts";
 import { nameOfPart } from "../base/part.ts";
 import { readManifest } from "../log/disk/data-directory.ts";
 import { NodeDisk, removeTree } from "../log/disk/disk-node.ts";
@@ -12,6 +12,7 @@ import { makeTemporaryDirectory } from "../log/disk/temporary-directory-node.ts"
 import type { SnapshotObject } from "./archive-names.ts";
 import { damagedBeforeUpload, ObjectCheck } from "./check-objects.ts";
 import { fetchMoment } from "./fetch-moment.ts";
+import { withOwners } from "./line-owners.ts";
 import { archiveDamaged, type ObjectStore, problemOf } from "./object-store.ts";
 import {
   type FileListing,
@@ -68,7 +69,29 @@ export async function checkArchive(
       await addUnlessExpired(stretch.folder, snapshot, await check.turns(stretch, listing, snapshot, lastTurn));
     }
   }
+  if (problems.length === 0) problems.push(...(await unrestorableNodes(store, survey)));
   return [...new Map(problems.map((problem) => [problem.message, problem])).values()];
+}
+
+/** An unfinished line is no damage, unless its node has nothing else. */
+async function unrestorableNodes(store: ObjectStore, survey: ArchiveSurvey): Promise<MaceKenError[]> {
+  if (survey.lines.length === 0)
+    return [
+      new MaceKenError("MK_ARCHIVE_DAMAGED", `nothing can be restored, because ${store.shown} has no archive`, {
+        remedy: "Check the path or the prefix, that the volume is mounted, and that the node runs with this --archive.",
+      }),
+    ];
+  const lines = await withOwners(store, survey.lines);
+  const whole = lines.filter((line) => survey.stretches.some(({ folder }) => folder === line.folder));
+  return lines
+    .filter(({ node, owner }) => !whole.some((each) => each.node === node && (owner ?? each.owner) === each.owner))
+    .map(({ folder, node }) => {
+      const hasSnapshot = survey.stranded.some((each) => each.folder === folder && each.snapshot !== undefined);
+      const missing = `${folder}/${hasSnapshot ? "log" : "snapshot"}-…`;
+      return new MaceKenError("MK_ARCHIVE_DAMAGED", `nothing of ${node} can be restored: ${missing} is missing`, {
+        remedy: "If the node has just begun to archive, try again later. If it no longer exists, remove that folder.",
+      });
+    });
 }
 
 class ArchiveCheck {

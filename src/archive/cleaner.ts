@@ -5,8 +5,9 @@
  */
 import { MaceKenError, messageOf } from "../base/error.ts";
 import { delay } from "../base/timers-node.ts";
-import { linesIn } from "./archive-names.ts";
+import { type ArchiveLine, isFirstChunk, linesIn } from "./archive-names.ts";
 import type { ObjectCheck } from "./check-objects.ts";
+import { type KnownPart, lastLineOf, withOwners } from "./line-owners.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { type Superfluous, successorCheck, superfluousObjects } from "./retention.ts";
 
@@ -18,9 +19,8 @@ export interface Cleaned {
 }
 
 export interface CleanerPorts {
-  readonly name: string;
-  /** The names of all parts, if the node has several. */
-  readonly parts?: readonly string[] | undefined;
+  /** All parts, if the node has several. Nothing is removed until this part has met the others. */
+  parts?(): readonly KnownPart[] | undefined;
   readonly store: ObjectStore;
   readonly keepMs: number | undefined;
   nowMs(): number;
@@ -47,10 +47,12 @@ export class Cleaner {
   }
 
   /** Starts a cleanup if one is due, and waits for it for at most a second. Returns true if it is still running. */
-  async step(): Promise<boolean> {
+  async step(open: ArchiveLine): Promise<boolean> {
     const { keepMs, nowMs, onCleaned } = this.#ports;
+    const parts = this.#ports.parts?.() ?? [{ name: open.node, incarnation: open.incarnation, key: "" }];
+    if (parts.some(({ incarnation }) => incarnation === "")) return false;
     if (keepMs === undefined || (this.#running === undefined && nowMs() < this.#nextCleanupMs)) return false;
-    this.#running ??= this.#clean(keepMs)
+    this.#running ??= this.#clean(keepMs, open, parts)
       .catch(formatTrouble)
       .then((trouble) => {
         this.#running = undefined;
@@ -68,13 +70,18 @@ export class Cleaner {
    * Returns the store's first refusal, or null. A store may lock objects for longer than `keepMs`, so after a refusal
    * only objects of twice the age are tried.
    */
-  async #clean(keepMs: number): Promise<string | null> {
-    const { name, parts = [name], store, nowMs } = this.#ports;
-    const archived = new Set(linesIn(await store.folders()).map(({ node }) => node));
-    if (parts.find((part) => archived.has(part)) !== name) return null;
+  async #clean(keepMs: number, own: ArchiveLine, parts: readonly KnownPart[]): Promise<string | null> {
+    const { store, nowMs } = this.#ports;
+    const lines = linesIn(await store.folders());
+    const open: ArchiveLine[] = [];
+    for (const part of parts) {
+      const line = part.name === own.node ? own : await openLineOf(store, part, lines);
+      if (line !== undefined) open.push(line);
+      if (open.length > 0 && open[0] !== own) return null;
+    }
     let refusal: string | null = null;
     for (let ageMs = keepMs; ageMs < nowMs(); ageMs *= 2) {
-      const superfluous = await superfluousObjects(store, parts, nowMs() - ageMs, this.#check);
+      const superfluous = await superfluousObjects(store, open, nowMs() - ageMs, this.#check);
       try {
         await this.#remove(superfluous);
         break;
@@ -87,7 +94,8 @@ export class Cleaner {
 
   async #remove(all: readonly Superfluous[]): Promise<void> {
     const { store } = this.#ports;
-    const kindOf = ({ name }: Superfluous): string => name.slice(0, name.indexOf("-"));
+    const kindOf = ({ name }: Superfluous): string =>
+      isFirstChunk({ name }) ? "first chunk" : name.slice(0, name.indexOf("-"));
     for (let at = 0; at < all.length; ) {
       // Remove one kind at a time, so that a snapshot that cannot be removed keeps its chunks and its log.
       const next = all.slice(at, at + removedAtOnce);
@@ -99,6 +107,20 @@ export class Cleaner {
       at += some.length;
     }
   }
+}
+
+/** Undefined if the part does not write to this store, or if its lines cannot be told from those of another node. */
+async function openLineOf(
+  store: ObjectStore,
+  part: KnownPart,
+  all: readonly ArchiveLine[],
+): Promise<ArchiveLine | undefined> {
+  const lines = await withOwners(
+    store,
+    all.filter(({ node }) => node === part.name),
+  );
+  const hasOneOwner = new Set(lines.flatMap(({ owner }) => owner ?? [])).size === 1;
+  return lastLineOf(part, lines) ?? (part.key === "" && hasOneOwner ? lines.at(-1) : undefined);
 }
 
 function formatTrouble(error: unknown): string {

@@ -20,8 +20,8 @@ export interface ObjectStore {
   list(folder: string, prefix: string, after?: string): Promise<StoredObject[]>;
   /** The object is durable when the promise resolves. An object of the same name is replaced. */
   put(folder: string, name: string, bytes: Uint8Array): Promise<void>;
-  /** Returns undefined if there is no such object. */
-  get(folder: string, name: string): Promise<Uint8Array | undefined>;
+  /** Returns undefined if there is no such object. With `firstBytes`, a store may leave out what comes after that many. */
+  get(folder: string, name: string, firstBytes?: number): Promise<Uint8Array | undefined>;
   /** Returns "hidden" if a versioned store keeps the object as an old version, which still takes space. */
   remove(folder: string, name: string): Promise<"hidden" | void>;
   /** Removes what killed processes have left half written, and the folder if nothing else is in it. */
@@ -36,7 +36,7 @@ export function storeWith(store: ObjectStore, own: Partial<Pick<ObjectStore, "li
     makeFolder: (folder) => store.makeFolder(folder),
     list: (folder, prefix, after) => store.list(folder, prefix, after),
     put: (folder, name, bytes) => store.put(folder, name, bytes),
-    get: (folder, name) => store.get(folder, name),
+    get: (folder, name, firstBytes) => store.get(folder, name, firstBytes),
     remove: (folder, name) => store.remove(folder, name),
     tidy: (folder) => store.tidy(folder),
     ...own,

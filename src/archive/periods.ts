@@ -4,7 +4,8 @@
  * part 0, whose next stretch says that the node has grown. Only names are read, no objects.
  */
 import { maxParts, nameOfPart } from "../base/part.ts";
-import { isSameIncarnation, type Stretch } from "./stretches.ts";
+import { isSameIncarnation } from "./archive-names.ts";
+import type { Stretch } from "./stretches.ts";
 
 /** The time from one birth, restore or growth of a node to the next. */
 export interface Period {

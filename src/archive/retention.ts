@@ -1,17 +1,25 @@
 /**
  * The retention policy: finds the objects that are not needed to restore any moment since a given time. These are whole
  * lines (folders with a gapless sequence of turns) that a later line had replaced by that time, and in the other lines
- * everything before the last snapshot that is old enough. The newest line keeps its newest snapshot and the log after it,
- * however old they are.
+ * everything before the last snapshot that is old enough. The open line keeps its newest snapshot and the log after it,
+ * however old they are. The lines of other nodes, and those that began after the open one, are left alone.
  *
  * The snapshot that takes the place of older turns is their *successor*. Nothing expires until all that the successor needs
  * has been read back and found whole.
  */
 import type { MaceKenError } from "../base/error.ts";
-import { type ArchiveLine, linesIn, type SnapshotObject } from "./archive-names.ts";
+import { type ArchiveLine, isFirstChunk, linesIn, type SnapshotObject } from "./archive-names.ts";
 import { ObjectCheck } from "./check-objects.ts";
+import { withOwners } from "./line-owners.ts";
 import { archiveDamaged, type ObjectStore, problemOf } from "./object-store.ts";
-import { listSnapshots, namedBySnapshot, type SnapshotNeeds, snapshotNeeds, supersededBy } from "./restore-needs.ts";
+import {
+  listPieces,
+  listSnapshots,
+  namedBySnapshot,
+  type SnapshotNeeds,
+  snapshotNeeds,
+  supersededBy,
+} from "./restore-needs.ts";
 import { readSnapshotObject } from "./snapshot-copy.ts";
 
 export interface Superfluous {
@@ -27,21 +35,26 @@ export function successorCheck(store: ObjectStore): ObjectCheck {
 }
 
 /**
- * Returns the objects in the order in which to remove them, so that the remainder is consistent at any time. `names` are
- * those of all parts of a node, because the older turns of one part are of no use without those of the others. `sinceMs` is
- * in ms since 1970. Errors: MK_ARCHIVE_UNAVAILABLE, and the damage of a successor.
+ * Returns the objects in the order in which to remove them, so that the remainder is consistent at any time. `open` has the
+ * line to which each part of a node writes, because the older turns of one part are of no use without those of the others.
+ * `sinceMs` is in ms since 1970. Errors: MK_ARCHIVE_UNAVAILABLE, and the damage of a successor.
  */
 export async function superfluousObjects(
   store: ObjectStore,
-  names: readonly string[],
+  open: readonly ArchiveLine[],
   sinceMs: number,
   check = successorCheck(store),
 ): Promise<Superfluous[]> {
   const all = linesIn(await store.folders());
   const found: Superfluous[][] = [];
-  for (const name of names) {
-    const lines = all.filter(({ node }) => node === name);
-    found.push(await superfluousIn(store, lines, sinceMs, check));
+  for (const line of open) {
+    const earlier = all.filter(({ node, beganMs }) => node === line.node && beganMs < line.beganMs);
+    if (earlier.length > 0 && line.beganMs <= sinceMs && (await listSnapshots(store, line.folder)).length === 0)
+      throw archiveDamaged(`${line.folder} has no snapshot yet`);
+    const lines = await withOwners(store, [...earlier, line]);
+    const { owner } = lines.at(-1)!;
+    const own = owner === undefined ? [line] : lines.filter((each) => each.owner === owner);
+    found.push(await superfluousIn(store, own, sinceMs, check));
   }
   return found.flat();
 }
@@ -60,19 +73,21 @@ async function superfluousIn(
       found.unshift(Array.from(new Set(objects.map(({ name }) => name)), (name) => ({ folder, name })));
     };
     if (isReplaced) {
-      add([...snapshots, ...(await store.list(folder, ""))]);
+      // The node that this one was copied from may still write to the line, or a clock may have been wrong.
+      if ([...snapshots, ...(await listPieces(store, folder))].some(({ ms }) => ms > sinceMs)) continue;
+      // The first chunks go last, because they say whose line this is.
+      const objects = await store.list(folder, "");
+      add([...snapshots, ...objects.filter((each) => !isFirstChunk(each)), ...objects.filter(isFirstChunk)]);
       continue;
     }
     const replacesLines = at > 0 && beganMs <= sinceMs;
     const [oldest] = snapshots;
-    if (oldest === undefined && replacesLines && at === lines.length - 1)
-      throw archiveDamaged(`${folder} has no snapshot yet`);
     const successor = snapshots.findLast(({ ms }) => ms <= sinceMs) ?? (replacesLines ? oldest : undefined);
     if (successor === undefined) continue;
     const needs = await snapshotNeeds(store, folder, successor);
     if (replacesLines) await requireWhole(check, needs);
     else if (successor !== oldest) await requireWhole(check, await withoutFilesOf(store, oldest!, needs));
-    add(await supersededBy(store, needs));
+    if (successor.ms <= sinceMs) add(await supersededBy(store, needs));
     isReplaced = replacesLines;
   }
   return found.flat();

@@ -78,10 +78,11 @@ export class S3Store implements ObjectStore {
       : { ContentMD5: digest("md5") };
   }
 
-  get(folder: string, name: string): Promise<Uint8Array | undefined> {
+  get(folder: string, name: string, firstBytes?: number): Promise<Uint8Array | undefined> {
+    const range = firstBytes === undefined ? {} : { Range: `bytes=0-${firstBytes - 1}` };
     return this.#request(async ({ s3, client }, request) => {
       try {
-        const command = new s3.GetObjectCommand(this.#object(folder, name));
+        const command = new s3.GetObjectCommand({ ...this.#object(folder, name), ...range });
         const { Body } = await client.send(request.bound(command, true), request.options);
         return await Body!.transformToByteArray();
       } catch (error) {

@@ -7,6 +7,7 @@
 import { MaceKenError } from "../base/error.ts";
 import {
   type ArchiveLine,
+  isSameIncarnation,
   linesIn,
   type LogPiece,
   type Moment,
@@ -135,10 +136,6 @@ export function gapsBetween(stretches: readonly Stretch[]): Gap[] {
     if (last === undefined || next.from.turn <= last.to.turn + 1 || next.grownAfterTurn === last.to.turn) return [];
     return [{ node: next.node, after: last.to, before: next.from }];
   });
-}
-
-export function isSameIncarnation(a: ArchiveLine, b: ArchiveLine): boolean {
-  return a.node === b.node && a.incarnation === b.incarnation;
 }
 
 /**

@@ -319,6 +319,9 @@ export const errorCodes = {
   MK_ARCHIVE_DAMAGED: code(
     "Put back the object that the message names, from a copy of the archive or an older version of the bucket's object. Otherwise restore to a turn that does not need this object.",
   ),
+  MK_ARCHIVE_OTHER_NODE: code(
+    "If this node has lost its data, stop it and restore them from the archive. Otherwise give each node an archive or a name of its own, and remove the other node's folders when you no longer need them.",
+  ),
   MK_LOG_ROLLED_BACK: code(
     "The database has lost commits that it had acknowledged, for instance in a failover to a replica that lagged behind. If a server still has these commits, make it the primary. Otherwise run `maceken restore --log URL` to continue without them.",
     false,

@@ -18,6 +18,8 @@ import { watchNativeTimers } from "./watching/native-timers.ts";
 import { idleTakeBackNote } from "../executor/start/upgrade-facts.ts";
 import type { KernelOptions } from "../kernel/contract/kernel-options.ts";
 import type { KernelEffect, Note } from "../kernel/contract/kernel-effect.ts";
+import { isUnused } from "../log/disk/data-directory.ts";
+import { withLogErrors } from "../log/disk/log-error.ts";
 import { SortedFiles } from "../log/sorted/sorted-files.ts";
 import type { HostPort } from "../transport/transport.ts";
 import { watchAbsentPeers, ConnectionNotes } from "./watching/peer-notes.ts";
@@ -118,6 +120,11 @@ export async function start<S>(
     onFatal: (error) => node.failed(error),
   });
   storage.log?.whenLost((error) => driver.fail(error));
+
+  // A node that is refused before its manifest exists leaves the directory empty for a restore.
+  const guardedArchive = app.defaults.refusesUsedArchive ? storage.archive : undefined;
+  if (guardedArchive && old === undefined && isUnused(withLogErrors(() => storage.disk.list(directory))))
+    await guardedArchive.requireUnusedName(name, directory);
 
   // Read the log without writing. Its manifest has the key by which peers know this node.
   const lockedLog = new LockedLog(name, storage, driver, onNote);
@@ -221,6 +228,7 @@ export async function start<S>(
       onNote: options.onStartNote,
     }));
   node.isNew = recoveryEffects === undefined;
+  if (node.isNew) await guardedArchive?.requireUnusedName(name, directory);
   if (node.isNew && kernelOptions.takesBack === true) onNote(idleTakeBackNote);
 
   // Bind addresses before a new node is created: a start that fails because a port is taken must not create one.

@@ -1,5 +1,6 @@
 /** One start of a node: loads the app's retired modules, runs the steps of node.ts, and cleans up after a failure. */
 import { enterEmptyContext } from "../base/async-context.ts";
+import { MaceKenError } from "../base/error.ts";
 import { useInstancesOf } from "../heap/classes/module-instances.ts";
 import { AppDefinition, notAnApp } from "../service/app.ts";
 import type { MaceNode } from "./clients/mace-node.ts";
@@ -38,6 +39,10 @@ export async function startOnce<S>(
   } catch (error) {
     await enterEmptyContext(() => opened.close());
     if (error instanceof StartAgain) return startOnce({ ...options, ...error.options }, earlier);
+    const isRefused = error instanceof MaceKenError && error.code === "MK_ARCHIVE_OTHER_NODE";
+    // The restore that the error asks for needs an empty directory.
+    if (isRefused && options.data !== undefined)
+      await (await import("./discovery/parts-directory.ts")).unclaimParts(options.data);
     throw error;
   }
 }

@@ -244,6 +244,12 @@ export const defaultsTable = {
     after: [true, "no thread of the node runs a preloaded module"],
     keep: "for a proxy to S3, set `MACEKEN_ARCHIVE_PROXY`",
   },
+  refusesUsedArchive: {
+    since: "0.9",
+    before: [false, "a node without data starts with a warning if its archive has turns under its name"],
+    after: [true, "a node without data refuses to start if its archive has turns under its name"],
+    keep: "`--start-empty`, with the time that the refusal names",
+  },
 } as const satisfies Record<string, DefaultRow>;
 
 type Table = typeof defaultsTable;

@@ -9,7 +9,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { DirectoryStore } from "#maceken/archive/directory-store.js";
 import { fetchMoment } from "#maceken/archive/fetch-moment.js";
-import { superfluousObjects } from "#maceken/archive/retention.js";
 import { gapsBetween } from "#maceken/archive/stretches.js";
 import type { SortedFileId } from "#maceken/base/sorted-files.js";
 import { startNode } from "#maceken/index.js";
@@ -23,6 +22,7 @@ import {
   counterApp,
   day,
   disk,
+  expiredIn,
   fetchedSorted,
   isCode,
   problemsIn,
@@ -302,7 +302,7 @@ test("a sorted file stays in the archive as long as a turn that is kept may list
   assert.deepEqual(await fetchedSorted(archived, replaced), sortedContent(replaced));
   await archiveWith(later);
   rmSync(sortedPath(archived, later));
-  const superfluous = await superfluousObjects(archived.store, ["counter"], Date.now() + day);
+  const superfluous = await expiredIn(archived.store, Date.now() + day);
   await archived.node.stop();
   for (const { folder, name } of superfluous) await archived.store.remove(folder, name);
   await assert.rejects(fetchedSorted(archived, replaced), isCode("MK_ARCHIVE_DAMAGED"));

@@ -6,7 +6,8 @@ import { ArchiveWriter } from "#maceken/archive/archive-writer.js";
 import { checkArchive } from "#maceken/archive/check-archive.js";
 import { fetchFiles, fetchMoment } from "#maceken/archive/fetch-moment.js";
 import { type Stretch, stretchWith, surveyArchive, type Wanted } from "#maceken/archive/stretches.js";
-import { sortedLabel } from "#maceken/archive/archive-names.js";
+import { type Superfluous, superfluousObjects } from "#maceken/archive/retention.js";
+import { linesIn, sortedLabel } from "#maceken/archive/archive-names.js";
 import type { ObjectStore } from "#maceken/archive/object-store.js";
 import { loadTurns, namedByState } from "#maceken/cli/data/named-files.js";
 import { MaceKenError } from "#maceken/base/error.js";
@@ -34,7 +35,7 @@ export const counterApp = appOf({ counter: Counter, echo: Echo, talker: Talker }
 
 /** A node whose turns are archived when the test says so. */
 export class Archived {
-  readonly store = new MemoryStore();
+  readonly store: MemoryStore;
   directory = mkdtempSync(join(root, "node-"));
   readonly #options: { readonly keepMs?: number; readonly batchBytes?: number };
   node!: MaceNode<{ counter: Counter; echo: Echo; talker: Talker }>;
@@ -45,6 +46,7 @@ export class Archived {
   damage: string | null = null;
   firstDamage: string | null = null;
   readonly lost: string[] = [];
+  readonly namesakes: string[] = [];
   /** The sorted files that the writer takes for listed. */
   readonly listed: SortedFileId[] = [];
   /** How much later it is for the writer. */
@@ -52,7 +54,8 @@ export class Archived {
   /** The count after each turn. */
   readonly values = new Map<number, number>();
 
-  constructor(options: { readonly keepMs?: number; readonly batchBytes?: number } = {}) {
+  constructor(options: { readonly keepMs?: number; readonly batchBytes?: number } = {}, store = new MemoryStore()) {
+    this.store = store;
     this.#options = options;
   }
 
@@ -82,6 +85,7 @@ export class Archived {
       onProgress: ({ waitingSinceMs, damage }) =>
         void Object.assign(this, { waitingSinceMs, damage, firstDamage: this.firstDamage ?? damage }),
       onLost: (names) => void this.lost.push(...names),
+      onNamesakes: (folders) => void this.namesakes.push(...folders),
       onCleaned: ({ trouble }) => void (this.uncleaned = trouble),
       onLine: (hasGap) => void (this.gaps += Number(hasGap)),
     });
@@ -98,7 +102,8 @@ export class Archived {
   async archive(): Promise<void> {
     for (;;) {
       while (await this.writer.step().catch(unlessReplaced));
-      const last = (await stretchesIn(this.store)).at(-1);
+      const { incarnation } = nodeInternals(this.node).kernel.view;
+      const last = (await stretchesIn(this.store)).findLast((each) => incarnation.startsWith(each.incarnation));
       if (last !== undefined && last.to.turn >= this.node.turn) return;
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
@@ -125,10 +130,10 @@ export class Archived {
   }
 
   /** Goes on from there, as a new incarnation. */
-  async startRestored(wanted: Wanted): Promise<void> {
+  async startRestored(wanted: Wanted, restoredAs = "feedfeedfeedfeed"): Promise<void> {
     const { directory } = await this.restore(wanted);
     const { backup: _, ...manifest } = readManifest(disk, directory)!;
-    writeManifest(disk, directory, { ...manifest, restoredAs: "feedfeedfeedfeed" });
+    writeManifest(disk, directory, { ...manifest, restoredAs });
     await this.start(directory);
   }
 }
@@ -164,6 +169,12 @@ export async function fetchedSorted({ store }: Archived, id: SortedFileId): Prom
 
 export async function stretchesIn(store: ObjectStore): Promise<readonly Stretch[]> {
   return (await surveyArchive(store)).stretches;
+}
+
+/** What retention would remove, if each name in the store were a part that writes to its last line. */
+export async function expiredIn(store: ObjectStore, sinceMs: number): Promise<Superfluous[]> {
+  const open = new Map(linesIn(await store.folders()).map((line) => [line.node, line]));
+  return superfluousObjects(store, [...open.values()], sinceMs);
 }
 
 /** What `maceken archive --verify` finds. */

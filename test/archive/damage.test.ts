@@ -7,12 +7,12 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { superfluousObjects } from "#maceken/archive/retention.js";
 import { surveyArchive } from "#maceken/archive/stretches.js";
 import { nodeInternals } from "#maceken/node/node.js";
 import {
   Archived,
   day,
+  expiredIn,
   fetchedSorted,
   isCode,
   problemsIn,
@@ -76,7 +76,7 @@ test("a hole is damage also before a later snapshot, and a retention that ends a
   store.objects.delete(key);
   assert.deepEqual([(await stretchesIn(store)).length, (await problemsIn(store)).length], [3, 1]);
   store.objects.set(key, bytes);
-  const superfluous = await superfluousObjects(store, ["counter"], Date.now() + day);
+  const superfluous = await expiredIn(store, Date.now() + day);
   assert.equal(new Set(superfluous.map((each) => each.folder)).size, 2);
   for (const { folder, name } of superfluous) {
     await store.remove(folder, name);
@@ -146,7 +146,7 @@ test("nothing expires, in any part, while an object of a successor is damaged or
   const { store } = archived;
   const { objects } = store;
   for (const [key, bytes] of [...objects]) objects.set(key.replace("counter-", "counter.1-"), bytes);
-  const expire = () => superfluousObjects(store, ["counter", "counter.1"], Date.now() + day);
+  const expire = () => expiredIn(store, Date.now() + day);
   const superfluous = new Set((await expire()).map(({ folder, name }) => `${folder}/${name}`));
   assert.ok(superfluous.size > 0);
   const needed = [...objects].filter(([key]) => /^counter\.1-.*\/(part|sorted)-/.test(key) && !superfluous.has(key));

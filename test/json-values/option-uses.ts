@@ -37,7 +37,7 @@ async function startWith(root: string, options: object): Promise<void> {
 const nodeOptions =
   `app name part parts listen http httpKeepAliveMs admin adminToken supportToken keepAnswers peers accept insecurePlaintext durable audit
 awakeMemoryBytes outboxQuotaBytes answersQuotaBytes historyQuotaBytes maxMessageBytes slowTurnMs waitForDirectoryMs takeOver takeBack standbyReads
-onTakenOver onMoved takeOverGraceMs serverReady signal followEdits drainFrames onNote onFatal keepArchive repeatUpgrade`.replaceAll(
+onTakenOver onMoved takeOverGraceMs serverReady signal followEdits drainFrames onNote onFatal keepArchive repeatUpgrade startEmpty`.replaceAll(
     "\n",
     " ",
   );

@@ -482,6 +482,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "archiving",
     "check-archive",
     "fetch-moment",
+    "line-owners",
     "object-store",
     "periods",
     "readable-objects",

@@ -41,6 +41,7 @@ const byCode: Partial<Record<ErrorCode, number>> = {
   MK_LOG_DAMAGED: exitCode.logDamaged,
   MK_LOG_ROLLED_BACK: exitCode.logDamaged,
   MK_ARCHIVE_DAMAGED: exitCode.logDamaged,
+  MK_ARCHIVE_OTHER_NODE: exitCode.logDamaged,
   MK_LOG_SYNC_FAILED: exitCode.diskFailed,
   MK_LOG_WRITE_FAILED: exitCode.diskFailed,
   MK_LOG_READ_FAILED: exitCode.diskFailed,

@@ -23,6 +23,7 @@ import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { print, printError, printJson, table } from "../command/output.ts";
+import { linesToCompare, namesakeWarning } from "./namesakes.ts";
 import { describeStranded } from "./stranded-turns.ts";
 
 export const command: CommandSpec = {
@@ -37,9 +38,11 @@ export const command: CommandSpec = {
     "archive of an idle part ends with its last turn, so later times may be restorable too.",
     "",
     "--verify loads every turn as a restore would, so it needs as much memory as the node, and room in TMPDIR for one snapshot",
-    "and its log. If it ends with 0, every listed turn can be restored. Gaps and unfinished uploads are not damage.",
+    "and its log. If it ends with 0, every listed turn can be restored. Gaps and unfinished uploads are not damage,",
+    "but it fails if the archive is empty, or if nothing of one of its nodes can be restored.",
     "",
-    "Several nodes can share an archive. It contains their private TLS keys: keep it as private as the data directories.",
+    "Nodes with different names can share an archive. The command warns if several nodes have used one name.",
+    "An archive contains the private TLS keys: keep it as private as the data directories.",
     "",
     "S3 and compatible stores need `npm install @aws-sdk/client-s3`. Region, credentials and address come from ~/.aws/config,",
     "or from AWS_REGION, AWS_PROFILE, AWS_ENDPOINT_URL_S3 and the like. The node must be allowed to list the bucket, to get and",
@@ -73,6 +76,7 @@ async function run(input: CommandInput): Promise<number> {
   const problems = input.flags["verify"] === true ? await verify(store, survey) : [];
   const sortedBytes = await sortedBytesByFolder(store, stretches);
   const parts = nodesInParts(stretches);
+  const warnings = await namesakeWarnings(store, survey);
   if (input.flags["json"] === true)
     await printJson({
       archive: store.shown,
@@ -90,6 +94,7 @@ async function run(input: CommandInput): Promise<number> {
         before: { turn: before.turn, at: timeOf(before.ms) },
       })),
       ...(stranded.length > 0 && { stranded }),
+      ...(warnings.length > 0 && { warnings }),
       parts,
       problems: problems.map(({ code, message, remedy }) => ({ code, message, remedy })),
     });
@@ -104,6 +109,7 @@ async function run(input: CommandInput): Promise<number> {
         `gap: turns ${after.turn + 1} to ${before.turn - 1} of ${node} are missing, ${timeOf(after.ms)} to ${timeOf(before.ms)}\n`,
       );
     for (const { isHole, message } of stranded) await print(`${isHole ? "hole" : "unfinished"}: ${message}\n`);
+    for (const warning of warnings) await print(`WARNING: ${warning}\n`);
     for (const problem of problems) printError(problem, false);
   }
   return problems.length === 0 ? exitCode.ok : exitCodeOf(problems[0]);
@@ -113,13 +119,22 @@ async function verify(store: ObjectStore, survey: ArchiveSurvey): Promise<MaceKe
   const { loadTurns } = await import("./named-files.ts");
   const progress = new ByteProgress("checked");
   const counted = storeWith(store, {
-    async get(folder, name) {
-      const bytes = await store.get(folder, name);
+    async get(folder, name, firstBytes) {
+      const bytes = await store.get(folder, name, firstBytes);
       progress.add(bytes?.length ?? 0);
       return bytes;
     },
   });
   return checkArchive(counted, survey, { temporary: tmpdir(), loadTurns }).finally(() => progress.end());
+}
+
+/** Parts are left out, because they are restored with their part 0. */
+async function namesakeWarnings(store: ObjectStore, survey: ArchiveSurvey): Promise<string[]> {
+  const names = [...new Set(survey.lines.map(({ node }) => node))];
+  const warnings: (string | undefined)[] = [];
+  for (const name of names.filter((each) => wholeNodeOf(each, names) === each))
+    warnings.push(namesakeWarning(await linesToCompare(store, survey, name)));
+  return warnings.filter((warning) => warning !== undefined);
 }
 
 /** Has only the folders with sorted files. */

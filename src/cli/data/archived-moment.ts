@@ -9,15 +9,16 @@ import { mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { openStore } from "../../archive/archive-location.ts";
+import { isSameIncarnation } from "../../archive/archive-names.ts";
 import { partMissing } from "../../archive/check-archive.ts";
 import { fetchFiles, fetchMoment, fetchReadable } from "../../archive/fetch-moment.ts";
+import { knownParts } from "../../archive/line-owners.ts";
 import { type ObjectStore, problemOf } from "../../archive/object-store.ts";
 import { periodsOf } from "../../archive/periods.ts";
 import { ReadableObjects } from "../../archive/readable-objects.ts";
 import type { NamedFiles } from "../../archive/restore-needs.ts";
 import {
   type ArchiveSurvey,
-  isSameIncarnation,
   strandedAfter,
   type Stretch,
   stretchWith,
@@ -38,6 +39,7 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart } from "../command/each-part.ts";
 import { parseMoment } from "../command/moment-option.ts";
 import { usage } from "../command/parse.ts";
+import { linesToCompare, namesakeWarning, requireClearChoice, withIncarnation, withOwnPart } from "./namesakes.ts";
 import { findCut } from "./parts-cut.ts";
 import { describeStranded, type StrandedTurns } from "./stranded-turns.ts";
 
@@ -56,6 +58,8 @@ export interface ArchivedMoment {
   readonly completeUntilMs: number;
   /** Later turns that the archive cannot restore. */
   readonly stranded: readonly StrandedTurns[];
+  /** Says that another node has the same name in the archive. Only part 0 has it. */
+  readonly warning?: string | undefined;
   /** By peer, the sequence numbers after the last turn in the archive. Empty if that turn cannot be read. */
   readonly peers: ReadonlyMap<string, PeerMarks>;
   /**
@@ -121,11 +125,21 @@ async function withMoments<T>(
   action: (moments: readonly ArchivedMoment[]) => Promise<T>,
 ): Promise<T> {
   const skipsDamage = input.flags["skip-damaged"] === true;
-  const survey = await surveyArchive(store);
+  let survey = await surveyArchive(store);
   const name = nodeIn(command, survey, input.values["name"]);
   const wanted = parseMoment(command, input.values["at"]);
-  // This call refuses a moment that the archive does not have, before anything is written.
-  stretchOf(store, survey, name, wanted);
+  const dataId = input.values["data-id"];
+  const lines = await linesToCompare(store, survey, name);
+  if (dataId !== undefined) {
+    const chosen = withIncarnation(survey, lines, name, dataId);
+    if (chosen === undefined)
+      throw usage(command, `the archive has no data id ${dataId} of ${name}: \`maceken archive\` lists them`);
+    survey = chosen;
+  }
+  // These calls refuse a moment that the archive does not have, or has twice, before anything is written.
+  const stretch = stretchOf(store, survey, name, wanted);
+  if (dataId === undefined) requireClearChoice(lines, stretch);
+  const warning = dataId === undefined ? namesakeWarning(lines, stretch) : undefined;
   const parent = target === undefined ? tmpdir() : dirname(target);
   mkdirSync(parent, { recursive: true });
   // Only its owner may read the temporary directory, because it gets the node's key.
@@ -138,13 +152,18 @@ async function withMoments<T>(
     });
   try {
     const moments = [await fetchPart(0, false)];
+    const act = (): Promise<T> => action(moments.with(0, { ...moments[0]!, warning }));
     const hasParts = survey.lines.some(({ node }) => node !== name && node.startsWith(`${name}.`));
-    const count = hasParts ? (readDirectory(moments[0]!.directory).kernel.view.state.part?.count ?? 1) : 1;
-    if (count === 1) return await action(moments);
+    const parts = hasParts ? knownParts(readDirectory(moments[0]!.directory).kernel.view, name) : [];
+    const count = parts.length;
+    if (count <= 1) return await act();
     if (wanted !== undefined && "turn" in wanted)
       throw usage(command, `each part of ${name} counts its own turns: give --at a time, as \`maceken log\` shows it`);
-    for (let index = 1; index < count; index++)
+    const isInDoubt = (dataId ?? namesakeWarning(lines)) !== undefined;
+    for (let index = 1; index < count; index++) {
       if (!survey.lines.some(({ node }) => node === nameOfPart(name, index))) throw partMissing(name, index);
+      survey = await withOwnPart(store, survey, parts[index]!, isInDoubt);
+    }
     const fetchFrom = async (first: number, isEarly: boolean): Promise<void> => {
       for (let index = first; index < count; index++)
         moments[index] = await fetchPart(index, isEarly).catch((error: unknown) => {
@@ -160,7 +179,7 @@ async function withMoments<T>(
       ).fits
     )
       await fetchFrom(0, true);
-    return await action(moments);
+    return await act();
   } finally {
     withLogErrors(() => removeTree(below));
   }

@@ -8,7 +8,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
-import { readManifest, writeManifest } from "../../log/disk/data-directory.ts";
+import { readManifest, temporaryName, writeManifest } from "../../log/disk/data-directory.ts";
 import { type DirectoryLock, lockDirectory } from "../../log/disk/directory-lock-node.ts";
 import { type Disk, writeWholeFile } from "../../log/disk/disk.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
@@ -104,14 +104,16 @@ export async function planGrowth(
 export function markReplaced(disk: Disk, directory: string, growth: GrowthPlan | undefined): void {
   const marker = join(directory, unfinishedName);
   const text = growth?.fingerprint ?? "";
-  const found = readMarker(directory);
-  if (found === text) return;
-  if (found !== undefined) disk.unlink(marker);
-  writeWholeFile(disk, marker, [Buffer.from(text)]);
+  if (readMarker(directory) === text) return;
+  // A rename replaces an earlier marker, so that the target is never without one.
+  const temporary = join(directory, temporaryName);
+  if (disk.kind(temporary) !== null) disk.unlink(temporary);
+  writeWholeFile(disk, temporary, [Buffer.from(text)]);
+  disk.rename(temporary, marker);
   disk.syncDirectoryNow(directory);
 }
 
-function readMarker(directory: string): string | undefined {
+export function readMarker(directory: string): string | undefined {
   const marker = join(directory, unfinishedName);
   return existsSync(marker) ? retryWhileHeld(() => readFileSync(marker, "utf8")) : undefined;
 }

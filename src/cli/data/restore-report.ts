@@ -78,6 +78,8 @@ export interface Restored {
   readonly until?: string;
   /** Later turns that have reached the archive, and that it cannot restore. */
   readonly stranded?: readonly StrandedTurns[];
+  /** Says that another node has the same name in the archive. */
+  readonly warnings?: readonly string[];
   /** The damaged data that were skipped. */
   readonly lost?: readonly LostData[];
   /** Why objects of the archive were left out. */
@@ -130,6 +132,7 @@ export function formatRestored(restored: Restored): string {
       ? `This is no restore: ${name} was stopped cleanly and has not run since, so it keeps its data id. Its peers see only a delay, and calls go on.`
       : `Everything that ${name} did after ${that} is lost${lostTurns === 0 ? "" : `: the archive has ${turns}, until ${until}`}.`,
   );
+  for (const warning of restored.warnings ?? []) lines.push(`WARNING: ${warning}`);
   for (const message of restored.skipped ?? []) lines.push(`SKIPPED: ${message}`);
   for (const { message, isHole } of restored.stranded ?? [])
     lines.push(`WARNING: later turns are left behind${isHole ? " a hole" : ""}: ${message}.`);

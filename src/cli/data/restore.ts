@@ -1,8 +1,8 @@
 /**
  * `maceken restore`: creates a new data directory from a backup or an archive. The node continues from there as a new
  * incarnation: its data get a new ID, by which peers notice the restore. The exception is a node that only gets more
- * parts (growth.ts). Everything is read and checked before anything is written. The manifest is written last, so an
- * interrupted restore is never mistaken for the directory of a node.
+ * parts (growth.ts). Everything is read and checked before any data are written. An empty target is marked first
+ * (early-mark.ts) and the manifest is written last, so an interrupted restore is never mistaken for the directory of a node.
  */
 import { dirname, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
@@ -21,6 +21,7 @@ import { print, printJson } from "../command/output.ts";
 import { logOption } from "../command/log-option.ts";
 import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { numberIn, usage } from "../command/parse.ts";
+import { withEarlyMark } from "./early-mark.ts";
 import { skipDamagedOption } from "./losses.ts";
 import { checkedKeyFiles } from "./named-files.ts";
 import { planCopy } from "./restore-plan.ts";
@@ -32,8 +33,9 @@ export const command: CommandSpec = {
   summary: "create a data directory from a backup or an archive",
   description: [
     "BACKUP comes from `maceken backup`, or is the data directory of a node that is not running, or an archive: a directory or",
-    "s3://BUCKET/PREFIX. All of BACKUP is checked before anything is written.",
+    "s3://BUCKET/PREFIX. All of BACKUP is checked before any data are written.",
     "DIR must be empty or not exist. With --keep-old or --log it may contain this node's data, if the node is not running.",
+    "If the command is killed, repeat it. Until then no node starts in DIR, unless its old data are still untouched.",
     "",
     "Everything that the node did after the restored state is lost. Its peers notice this at the next contact: calls between",
     "them and the node that have no answer yet fail with MK_PEER_LOST. Never start the old directory",
@@ -52,6 +54,9 @@ export const command: CommandSpec = {
     "in place of a damaged one, and ends before a damaged piece of the log. It needs free space for one more copy of the state.",
     "If the archive has later turns that cannot be restored, the command says so (`stranded` with --json), and ends with 0.",
     "",
+    "If several nodes have used one name in an archive, the command takes the one that began last, and warns (`warnings` with",
+    "--json). If they ran at the same time, it refuses. In both cases, --data-id chooses one.",
+    "",
     "Restoring from an archive needs free space for twice the state, beside the new directory.",
     "Times are those of the node's own clock. If its machine's clock was ever wrong, they can be minutes off, even after the",
     "clock was corrected. In that case, look the turn up with `maceken log`, and pass its number to --at.",
@@ -67,6 +72,11 @@ export const command: CommandSpec = {
       help: 'from an archive: the state after this turn, or at this time, such as "2026-12-01 14:00"; default the last turn',
     },
     name: { type: "string", value: "NAME", help: "the node, if the archive has several" },
+    "data-id": {
+      type: "string",
+      value: "ID",
+      help: "from an archive: use only the turns with this data id, as `maceken archive` lists it",
+    },
     parts: {
       type: "string",
       value: "COUNT",
@@ -110,17 +120,25 @@ async function run(input: CommandInput): Promise<number> {
   if (backup === undefined && log !== undefined && !isDry) return runRenewal(log, input.flags["json"] === true);
   if (backup === undefined || (directory === undefined && !isDry))
     throw usage(command, `${backup === undefined ? "BACKUP" : "DIR"} is missing`);
+  const restoreAll = (): Promise<number> => restoreFrom(input, backup, count);
+  return isDry ? restoreAll() : withEarlyMark(input, restoreAll);
+}
+
+async function restoreFrom(input: CommandInput, backup: string, count: number | undefined): Promise<number> {
   const parts =
     input.values["at"] === undefined && !backup.includes("://") ? await partsAt(backup, undefined) : undefined;
   const { isArchive, withArchived } = await import("./archived-moment.ts");
   if (parts !== undefined || !(await isArchive(backup, input))) {
-    if (input.values["name"] !== undefined) throw usage(command, "--name is for archives: a backup has one node");
+    for (const option of ["name", "data-id"])
+      if (input.values[option] !== undefined)
+        throw usage(command, `--${option} is for archives: a backup has one node`);
     const sources = (parts?.places ?? [backup]).map((each) => ({ directory: each }));
     return restore(input, sources, count);
   }
   const { installRuntime } = await import("../../async/install.ts");
   installRuntime();
-  const beside = isDry || log !== undefined ? undefined : resolve(directory!);
+  const isBeside = input.flags["dry-run"] !== true && input.values["log"] === undefined;
+  const beside = isBeside ? resolve(input.arguments["DIR"]!) : undefined;
   return withArchived(command, input, backup, beside, (moments, skipped) =>
     restore(
       input,
@@ -258,6 +276,7 @@ async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[
   const turn = sum(plan.turns);
   const archiveEnds = sources.flatMap(({ archived }) => archived?.last ?? []);
   const stranded = sources.flatMap(({ archived }) => archived?.stranded ?? []);
+  const warnings = sources.flatMap(({ archived }) => archived?.warning ?? []);
   return {
     name,
     turn,
@@ -267,6 +286,7 @@ async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[
       until: new Date(Math.max(...archiveEnds.map(({ ms }) => ms))).toISOString(),
     }),
     ...(stranded.length > 0 && { stranded }),
+    ...(warnings.length > 0 && { warnings }),
     ...(pausesEffects && { pausesEffects }),
     ...plan.forPeers,
     ...(written && {

@@ -70,6 +70,11 @@ export const command: CommandSpec = {
       value: "TIME",
       help: 'how long the archive can restore every turn, such as "30 d"; default for ever',
     },
+    "start-empty": {
+      type: "string",
+      value: "TIME",
+      help: "start without data although the archive has turns under this name; the refusal names the value",
+    },
     listen: {
       type: "string",
       value: "HOST:PORT",
@@ -325,6 +330,7 @@ function optionsOf(input: CommandInput): RunOptions {
     log,
     archive: values["archive"],
     keepArchive: values["keep-archive"] as RunOptions["keepArchive"],
+    startEmpty: values["start-empty"],
     listen,
     http: httpAddress(input, "http"),
     admin: httpAddress(input, "admin"),

@@ -65,6 +65,7 @@ const affectedBy: Readonly<Record<DefaultName, Affected>> = {
   closesTypedStreams: () => false,
   overridesKeepAlive: () => false,
   isolatesThreads: hasPreloads,
+  refusesUsedArchive: () => false,
   refusesChangedSteps: () => true,
   blamesAppForFrames: () => true,
   assertionsEndNode: () => true,

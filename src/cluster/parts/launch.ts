@@ -25,6 +25,7 @@ export type RunOptions = Pick<
   | "log"
   | "archive"
   | "keepArchive"
+  | "startEmpty"
   | "listen"
   | "peers"
   | "accept"

@@ -19,7 +19,8 @@ import {
   type Manifest,
 } from "./manifest.ts";
 
-const temporaryName = `${manifestName}.tmp`;
+/** The name of a manifest or a marker while it is written. */
+export const temporaryName = `${manifestName}.tmp`;
 const probeName = "maceken.probe";
 /** This file holds the owner's process id, for people to read. */
 export const ownerName = "maceken.owner";
@@ -202,6 +203,11 @@ export function refuseForeignFiles(
       details: { names: foreign.slice(0, 20) },
     },
   );
+}
+
+/** Whether a directory with these files has neither the data of a node nor an unfinished copy. */
+export function isUnused(names: readonly string[]): boolean {
+  return !names.some((name) => name === manifestName || name === unfinishedName || isLogFile(name));
 }
 
 export function unfinishedCopyError(path: string): MaceKenError {

@@ -54,6 +54,11 @@ export function encodeManifest(disk: Disk, manifest: Manifest): Uint8Array {
   return ascii(`${fromAscii(body)}crc ${crc}\n`);
 }
 
+/** The length of the manifest with which these bytes begin. */
+export function manifestLength(bytes: Uint8Array): number {
+  return fromAscii(bytes).indexOf("\ncrc ") + 1 + crcLineBytes;
+}
+
 /** Reads a manifest. If it has another format, only the format's number is returned, and `manifest` is null. */
 export function decodeManifest(disk: Disk, bytes: Uint8Array): { format: number; manifest: Manifest | null } {
   const bodyBytes = Math.max(0, bytes.length - crcLineBytes);

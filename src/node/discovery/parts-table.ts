@@ -8,7 +8,8 @@ import { findLogId, withSession } from "../../database/claim.ts";
 import { errorStateOf } from "../../database/failures.ts";
 import { type LogUrl, parseLogUrl } from "../../database/log-url.ts";
 import type { DatabaseSession } from "../../database/session.ts";
-import { manifestName } from "../../log/disk/manifest.ts";
+import { unfinishedCopyError } from "../../log/disk/data-directory.ts";
+import { manifestName, unfinishedName } from "../../log/disk/manifest.ts";
 import { answerMs, hintTableError, makeTable, rowsIfThere } from "./hint-tables.ts";
 
 /** `id` is that of the log of part 0. A row counts only while that log exists, so one that is left over from a removed node does no harm. */
@@ -39,7 +40,7 @@ export async function partsInDatabase(log: string, name: string): Promise<number
 /**
  * Stores the number of parts of a new node, or checks that of a known one; 1 stands for a node in one piece. `waitMs`
  * is how long to wait for a database that is away, and `goesOn` says whether to wait longer. Errors: MK_PARTS_DIFFER,
- * MK_DATABASE_TABLE, MK_DATABASE_UNAVAILABLE, MK_USAGE.
+ * MK_COPY_UNFINISHED, MK_DATABASE_TABLE, MK_DATABASE_UNAVAILABLE, MK_USAGE.
  */
 export async function claimPartsInDatabase(
   log: string,
@@ -59,6 +60,10 @@ export async function claimPartsIn(session: DatabaseSession, url: LogUrl, name: 
     await isKnown(session, await readableCounts(session, [name, whole]), url, name, 1);
     return;
   }
+  // A restore marks only the log of part 0, and completes that one last.
+  const files = await filesOf(session, name);
+  if (files.includes(unfinishedName) && !files.includes(manifestName))
+    throw unfinishedCopyError(`the log of ${name} in ${url.shown}`);
   const isNew = async (): Promise<boolean> => {
     // The order of these reads matters, because the row is written before any part has a log.
     const used = await usedOf(session, name, count);
@@ -106,6 +111,16 @@ export async function replacePartsInDatabase(log: string, name: string, count: n
       throw hintTableError(error, url, "maceken_parts");
     }
   });
+}
+
+/** Returns the names of the files in a log, without claiming it. Errors: MK_USAGE, MK_DATABASE_UNAVAILABLE. */
+export function filesInDatabase(log: string, name: string): Promise<string[]> {
+  return withSession(parseLogUrl(log), 0, (session) => filesOf(session, name));
+}
+
+async function filesOf(session: DatabaseSession, node: string): Promise<string[]> {
+  const rows = await rowsIfThere(session, "SELECT name FROM maceken_files WHERE node = $1", [node]);
+  return rows.map(({ name }) => name as string);
 }
 
 function namesOf(name: string, count: number): string[] {

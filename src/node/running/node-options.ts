@@ -246,6 +246,7 @@ export type LaterNodeOption =
   | "log"
   | "archive"
   | "keepArchive"
+  | "startEmpty"
   | "part"
   | "parts"
   | "admin"

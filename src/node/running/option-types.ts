@@ -4,6 +4,7 @@ import { AppDefinition } from "../../service/app.ts";
 import {
   aNumber,
   aNumberOrDigits,
+  aString,
   type OptionType,
   type OptionTypes,
   screenOptions,
@@ -36,6 +37,7 @@ const nodeOptionTypes: OptionTypes<GivenNodeOptions<unknown>> = {
   takeBackFrom: aNumberOrDigits,
   repeatUpgrade: ["a string", (value) => typeof value === "string"],
   keepArchive: aDuration,
+  startEmpty: aString,
   keepAnswers: aDuration,
   httpKeepAliveMs: aDuration,
   waitForDirectoryMs: aDuration,
