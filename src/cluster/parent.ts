@@ -145,6 +145,7 @@ class Parent {
       onNote: this.#options.onNote,
       listen: (former) => this.#listen(former),
       takenOver: () => this.#takenOver(),
+      failed: (error) => this.#fail(error),
     });
     await this.#directory.start();
   }

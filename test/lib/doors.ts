@@ -530,6 +530,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "merge-answers",
     "method-proxy",
     "mismatch-reports",
+    "new-process",
     "node",
     "node-http",
     "node-options",

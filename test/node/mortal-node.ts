@@ -6,7 +6,7 @@
 import { createServer } from "node:http";
 import { OwnedLog } from "#maceken/database/owned-log.js";
 import { startNode } from "#maceken/index.js";
-import { HandleChannel } from "#maceken/node/handover/handle-channel.js";
+import { SendingChannel } from "#maceken/node/handover/handle-channel.js";
 import { LineChannel } from "#maceken/node/handover/line-channel.js";
 import { RenewableLock } from "#maceken/node/process/renewable-lock.js";
 import { appOf, Recorder } from "../lib/services.ts";
@@ -16,7 +16,7 @@ let last = firstStep;
 process.on("message", (step: string) => (last = step));
 
 const { send } = LineChannel.prototype;
-const { sendHandle } = HandleChannel.prototype;
+const { sendHandle } = SendingChannel.prototype;
 const { take, release } = RenewableLock.prototype;
 function reach(step: string): void {
   if (step === last) process.kill(process.pid, "SIGKILL");
@@ -26,7 +26,7 @@ LineChannel.prototype.send = function (message: { say?: string }) {
   reach(`says ${message.say}`);
   send.call(this, message);
 };
-HandleChannel.prototype.sendHandle = function (message: { say?: string }, handle) {
+SendingChannel.prototype.sendHandle = function (message: { say?: string }, handle) {
   reach(`says ${message.say}`);
   return sendHandle.call(this, message, handle);
 };

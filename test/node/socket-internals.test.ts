@@ -182,7 +182,9 @@ describe("Node still has", () => {
     receiver.connect(path).write("here");
 
     const original = await listening(t, createServer());
-    await openHandleSender(await sender)("listener", handleOf(original)!);
+    const { socket, attach } = openHandleSender(await sender);
+    t.after(() => void socket.destroy());
+    socket.write("listener", attach("listener", handleOf(original)!));
     assert.equal(await nextText(receiver), "listener");
     const copy = createServer().listen(await received);
     t.after(() => void copy.close());

@@ -43,6 +43,7 @@ export interface DirectoryHost {
    */
   listen(former?: HttpAddresses): Promise<HttpPort[]>;
   takenOver(): void;
+  failed(error: unknown): void;
 }
 
 export class DirectoryParent {
@@ -55,6 +56,8 @@ export class DirectoryParent {
   #control: ControlSocket | undefined;
   /** Set until this parent has told the former one that the handover is complete. */
   #takeOver: { readonly former: FormerParent; readonly deployment: DirectoryDeployment } | undefined;
+  /** Set from then on. */
+  #former: FormerParent | undefined;
   /** Set while this parent finishes the deployment of another one. */
   #resumed: DirectoryDeployment | undefined;
 
@@ -122,8 +125,8 @@ export class DirectoryParent {
     if (former.canFinish) await delay(probationMs);
     await processes.until(() => processes.ownsAll && !processes.isLeaving);
     this.#takeOver = undefined;
-    former.done();
-    await this.#lock.take(lockTimeoutMs);
+    this.#former = former;
+    await former.done(() => this.#lock.take(lockTimeoutMs));
   }
 
   async #awaitSuccessor(): Promise<void> {
@@ -133,7 +136,7 @@ export class DirectoryParent {
         ports,
         began: () => this.#suspendDeployment(),
         take: (index) => this.#giveUpPart(index, generations),
-        takenOver: (given) => void this.#takenOver(given),
+        takenOver: (given) => void this.#takenOver(given).catch(this.#host.failed),
         leftAlone: (launch) => (launch === undefined ? this.#resumeOwnParts() : void this.#finishDeployment(launch)),
       });
     } catch (error) {
@@ -220,6 +223,7 @@ export class DirectoryParent {
   async close(isRefused: boolean): Promise<void> {
     if (this.#takeOver !== undefined) this.#noteUnfinished(this.#takeOver.former, this.#takeOver.deployment, isRefused);
     await this.#release();
+    if (!isRefused) await this.#former?.leave();
     // The claim is undone so that the next start can choose another number of parts.
     if (isRefused && this.#isNew) await unclaimParts(this.#directory);
   }

@@ -7,7 +7,10 @@
  */
 import type { Socket } from "node:net";
 import { MaceKenError } from "../../base/error.ts";
-import { connectWithHandles, HandleChannel } from "../../node/handover/handle-channel.ts";
+import { delay } from "../../base/timers-node.ts";
+import { lockOwner } from "../../log/disk/directory-lock-node.ts";
+import { connectWithHandles, ReceivingChannel, SendingChannel } from "../../node/handover/handle-channel.ts";
+import { failedAfterTakeOver } from "../../node/handover/new-process.ts";
 import {
   controlLine,
   controlPaths,
@@ -31,19 +34,28 @@ const command = "take over parts";
  * The timeout for the old parent's answer. That parent has nothing else to do, so it is only late if it is suspended.
  */
 const answerTimeoutMs = 10_000;
+/** After the new parent has died, the time for its lock to become free. */
+const afterDeathMs = 500;
 
 type FromOldParent =
   /** These messages carry a handle. */
   | { readonly say: "listener" | "connection"; readonly port: HttpPort }
-  /** A parent of 0.3.0 names no protocol. */
-  | { readonly say: "ports"; readonly addresses: HttpAddresses; readonly childProtocol?: number }
+  /** A parent of 0.3.0 names no protocol. `wantsReports` asks for "received" after "done", and for "leaving". */
+  | {
+      readonly say: "ports";
+      readonly addresses: HttpAddresses;
+      readonly childProtocol?: number;
+      readonly wantsReports?: true;
+    }
   /** The control socket itself sends this answer. */
   | { readonly say?: undefined; readonly error?: SentError };
 
 type FromNewParent =
   | { readonly say: "commit"; readonly launch: Launch }
   | { readonly say: "take"; readonly index: number }
-  | { readonly say: "received" | "done" };
+  | { readonly say: "done"; readonly reports?: boolean }
+  /** "leaving" says that the new parent ends without a failure. */
+  | { readonly say: "received" | "leaving" };
 
 export interface OldParent {
   readonly ports: SharedPorts;
@@ -51,7 +63,7 @@ export interface OldParent {
   began(): void;
   /** Called when the new parent takes this part, which must not be restarted here. */
   take(index: number): void;
-  /** Called when the new parent has all parts. `given` resolves when it has all connections too. */
+  /** Called when the new parent has all parts. `given` resolves when it has all connections too, and rejects if it has failed. */
   takenOver(given: () => Promise<void>): void;
   /**
    * Called when the new parent has ended before it had all parts. `launch` describes its version, if parts may already
@@ -72,38 +84,41 @@ export function awaitNewParent(directory: string, old: OldParent): Promise<Contr
       });
     if (isBusy) throw failed("another process is taking it over");
     isBusy = true;
-    return new Conversation((socket) => void handOver(socket, old).then(() => (isBusy = false)));
+    return new Conversation((socket) => void handOver(directory, socket, old).then(() => (isBusy = false)));
   });
 }
 
 /** Resolves when the new parent has ended, or when the handover is complete. */
-async function handOver(socket: Socket, old: OldParent): Promise<void> {
+async function handOver(directory: string, socket: Socket, old: OldParent): Promise<void> {
   const { ports } = old;
   let launch: Launch | undefined;
   let isDone = false;
-  let isReceived = false;
+  let hasLeft = false;
   let sent = Promise.resolve();
   const send = (port: HttpPort, handle: SocketHandle): void => {
-    sent = sent.then(async () => {
-      isReceived = false;
-      await channel.sendHandle({ say: "connection", port }, handle);
-      while (!isReceived && channel.isOpen) await channel.news();
-      handle.close();
-    });
+    sent = sent.then(() => channel.sendConnection({ say: "connection", port }, handle)).then(() => handle.close());
   };
-  const channel = new HandleChannel<FromOldParent, FromNewParent>(socket, (message) => {
-    if (message.say === "received") isReceived = true;
+  const given = async (): Promise<void> => {
+    await sent;
+    await channel.allReceived();
+    if (channel.isOpen || hasLeft) return;
+    await delay(afterDeathMs);
+    if (channel.hasStalled || (await lockOwner(directory)) === undefined) throw failedAfterTakeOver();
+  };
+  const channel = new SendingChannel<FromOldParent, FromNewParent>(socket, (message) => {
+    if (message.say === "leaving") hasLeft = true;
     else if (message.say === "commit") launch = message.launch;
     else if (message.say === "take") old.take(message.index);
     else if (message.say === "done") {
       isDone = true;
       ports.close();
-      old.takenOver(() => sent);
+      if (message.reports === true) channel.expectReceipt();
+      old.takenOver(given);
     }
   });
   old.began();
   for (const [port, listener] of ports.listeners) await channel.sendHandle({ say: "listener", port }, listener);
-  channel.send({ say: "ports", addresses: ports.addresses, childProtocol });
+  channel.send({ say: "ports", addresses: ports.addresses, childProtocol, wantsReports: true });
   ports.elsewhere = send;
   await new Promise<void>((resolve) => channel.onClose(resolve));
   ports.elsewhere = undefined;
@@ -112,11 +127,12 @@ async function handOver(socket: Socket, old: OldParent): Promise<void> {
 
 /** The old parent, as the new one sees it. */
 export class FormerParent implements OldVersion {
-  readonly #channel: HandleChannel<FromNewParent, FromOldParent>;
+  readonly #channel: ReceivingChannel<FromNewParent, FromOldParent>;
   readonly #listeners: (readonly [HttpPort, SocketHandle])[] = [];
   #addresses: HttpAddresses | undefined;
   #childProtocol: number | undefined;
   #refusal: SentError | undefined;
+  #reports = false;
 
   /** Returns undefined if no parent can be reached. Errors: MK_TAKE_OVER_FAILED, MK_USAGE. */
   static async reach(directory: string, ports: SharedPorts): Promise<FormerParent | undefined> {
@@ -137,7 +153,7 @@ export class FormerParent implements OldVersion {
   }
 
   private constructor(socket: Socket, ports: SharedPorts) {
-    this.#channel = new HandleChannel(socket, (message, handle) => {
+    this.#channel = new ReceivingChannel(socket, (message, handle) => {
       if (message.say === undefined) {
         // The parent may also answer that it runs another directory, of which this one is a copy.
         this.#refusal = message.error;
@@ -145,11 +161,12 @@ export class FormerParent implements OldVersion {
       } else if (message.say === "ports") {
         this.#addresses = message.addresses;
         this.#childProtocol = message.childProtocol;
+        this.#reports = message.wantsReports === true;
       } else if (message.say === "listener") this.#listeners.push([message.port, handle!]);
       else {
         this.#channel.send({ say: "received" });
-        if (ports.addresses[message.port] === undefined) handle!.close();
-        else ports.accept(message.port, handle!);
+        if (ports.addresses[message.port] === undefined) handle?.close();
+        else if (handle !== undefined) ports.accept(message.port, handle);
       }
     });
   }
@@ -207,9 +224,18 @@ export class FormerParent implements OldVersion {
     this.#channel.send({ say: "take", index });
   }
 
-  /** Tells the old parent to release the directory, and to end after its children. */
-  done(): void {
-    this.#channel.send({ say: "done" });
+  /** Tells the old parent to release the directory, and to end after its children. `takeLock` waits for the directory. */
+  async done(takeLock: () => Promise<void>): Promise<void> {
+    this.#channel.send({ say: "done", reports: this.#reports });
+    await takeLock();
+    if (this.#reports) this.#channel.send({ say: "received" });
+  }
+
+  /** Tells the old parent, if it is still there, that this one ends without a failure. */
+  async leave(): Promise<void> {
+    if (!this.#reports) return;
+    this.#channel.send({ say: "leaving" });
+    await this.#channel.end();
   }
 }
 

@@ -11,7 +11,8 @@
  * 4. The new process takes the log and reads the last turns. If it fails now, the old one takes the log back and goes
  *    on.
  * 5. "begun": its first record is durable. The old process gives it the listeners and connections, or passes requests
- *    on to the other machine, and ends when its last client has an "answer".
+ *    on to the other machine, and ends when its last client has an "answer". It ends with an error if the channel closes
+ *    before that without "leaving", and no process has the node.
  *
  * A node in the program's own server (server/program-server.ts) has a further step before the connections move:
  * "serving" says that the new program has come up. If it dies before that, the old process starts the node again from the
@@ -20,6 +21,7 @@
  * The parts of a node go through these steps together (deployment-gate.ts). So an old part may be left with a "request"
  * for another part that was already paused, and gives it to its new process.
  */
+import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { ExcessError, Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
@@ -32,11 +34,12 @@ import {
 import { backpressureOutcome } from "../../kernel/contract/kernel-input.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { AcceptsAnswer } from "../../turn/contract/turn-input.ts";
-import { encodeAnswer } from "../../turn/state/kept-answers.ts";
-import { copiedBytes, copyValue, unreadable } from "../../turn/state/payload.ts";
+import { encodeStoredOutcome } from "../../turn/state/kept-answers.ts";
+import { unreadable } from "../../turn/state/payload.ts";
 import { lostInJson } from "../http/http-answer.ts";
 import { defaultHttpLimits } from "../http/http-limits.ts";
 import type { HttpAddresses, HttpPort } from "../server/node-http.ts";
+import type { LineChannel } from "./line-channel.ts";
 import type { SentError } from "../operators/control-socket.ts";
 
 export type FromNew =
@@ -59,12 +62,18 @@ export type FromNew =
       readonly http: HttpAddresses;
       readonly takesRequests?: true;
       readonly saysServing?: boolean;
+      /** Whether the new process sends the reports that the old one has asked for with `wantsReports`. */
+      readonly reports?: boolean;
     }
   /** The program's server reads requests. It is sent if both processes have such a server. */
   | { readonly say: "serving" }
   | { readonly say: "received" }
+  /** The new process ends without a failure: it was stopped, or a later one has taken over. */
+  | { readonly say: "leaving" }
   /** Answers a request that came to the old process. `outcome` is encoded like a stored answer, in base64. */
   | { readonly say: "answer"; readonly request: number; readonly outcome: string };
+
+export type Begun = Extract<FromNew, { say: "begun" }>;
 
 export type FromOld =
   /** The answer to the command "take over". */
@@ -83,6 +92,8 @@ export type FromOld =
       readonly hasServer?: boolean;
       /** Whether that server has a handler for requests, and not only for WebSockets. */
       readonly hasRequestHandler?: boolean;
+      /** Asks for "received" when the new process has the listeners, and for "leaving". */
+      readonly wantsReports?: true;
     }
   /** The lock is free, or the log in a database may be claimed. `turn` is the last turn of the old process. */
   | { readonly say: "ended"; readonly turn: number }
@@ -100,11 +111,25 @@ export interface HandedRequest {
   readonly bytes: string;
 }
 
-/** Errors: MK_VALUE_NOT_SENDABLE. */
+/** In base64, this many bytes still fit into a string of the engine. */
+const maxHandedBytes = 400_000_000;
+
+function base64Of(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
+}
+
+function tooLong(what: "call" | "answer", { length }: Uint8Array): MaceKenError {
+  const message = `the ${what} has ${length} bytes, and a take-over passes on at most ${maxHandedBytes}`;
+  const remedy = "Repeat the call in the new process, or divide it.";
+  return new MaceKenError("MK_TOO_LARGE", message, { remedy, certainlyDidNotRun: what === "call" });
+}
+
+/** Errors: MK_VALUE_NOT_SENDABLE, MK_TOO_LARGE. */
 export function requestMessage(request: number, asked: OutsideRequest, app: AppDefinition): HandedRequest {
   const writer = new Writer(1024);
   writeRequest(writer, asked, app);
-  return { say: "request", request, bytes: Buffer.from(writer.copy()).toString("base64") };
+  if (writer.length > maxHandedBytes) throw tooLong("call", writer.view());
+  return { say: "request", request, bytes: base64Of(writer.view()) };
 }
 
 /** Says "begun", and later "serving" if the old process waits for that. */
@@ -115,25 +140,41 @@ export function sayBegun(
   old: Extract<FromOld, { say: "read" }> | undefined,
 ): void {
   const serving = old?.hasServer ? server?.serving(old.hasRequestHandler === true) : undefined;
-  send({ say: "begun", http, takesRequests: true, saysServing: serving !== undefined });
+  send({
+    say: "begun",
+    http,
+    takesRequests: true,
+    saysServing: serving !== undefined,
+    reports: old?.wantsReports === true,
+  });
   void serving?.then(() => send({ say: "serving" }));
+}
+
+/** Ends the channel of a new process. If that process has begun, the old one first gets the answers that are ready. */
+export async function endConversation(
+  channel: LineChannel<FromNew, FromOld>,
+  node: RequestTaker | undefined,
+  old: Extract<FromOld, { say: "read" }> | undefined,
+): Promise<void> {
+  if (node === undefined) return channel.close();
+  if (node.hasEndedCleanly && old?.wantsReports) channel.send({ say: "leaving" });
+  await channel.end();
 }
 
 const acceptsJson: AcceptsAnswer = (value) => lostInJson(value, defaultHttpLimits.maxDepth);
 
-/** Runs a request of the old process in the new one, and resolves with the message that answers it. */
-export async function answerHanded({ request, bytes }: HandedRequest, node: RequestTaker): Promise<FromNew> {
+/** Runs a request of the old process in the new one, and resolves with its outcome. */
+export async function runHanded({ request, bytes }: HandedRequest, node: RequestTaker): Promise<Outcome<unknown>> {
   const { app } = node.kernel.view.options;
   let received: ReceivedRequest;
   try {
     received = readRequest(new Reader(Buffer.from(bytes, "base64")), request, acceptsJson, app);
   } catch (error) {
     if (!(error instanceof ExcessError)) throw error;
-    return answerMessage(request, { ok: false, error: unreadable("the request", error) });
+    return { ok: false, error: unreadable("the request", error) };
   }
-  if (received.isAmbiguous)
-    return answerMessage(request, backpressureOutcome(received.request, "the node is being upgraded"));
-  return answerMessage(request, await node.submit(received.request));
+  if (received.isAmbiguous) return backpressureOutcome(received.request, "the node is being upgraded");
+  return node.submit(received.request);
 }
 
 export type Submit = (request: OutsideRequest, answered: (outcome: Outcome<unknown>) => void) => void;
@@ -142,11 +183,12 @@ export interface RequestTaker {
   readonly kernel: { readonly view: { readonly options: { readonly app: AppDefinition } } };
   /** The program's own server, if the node runs in one. */
   readonly server: { serving(expectsHandler: boolean): Promise<void> } | undefined;
+  readonly hasEndedCleanly: boolean;
   submit(request: OutsideRequest): Promise<Outcome<unknown>>;
 }
 
 export function answerMessage(request: number, outcome: Outcome<unknown>): FromNew {
-  copyValue(outcome.ok ? outcome.value : outcome.error, "answer");
-  const bytes = encodeAnswer(outcome, copiedBytes());
-  return { say: "answer", request, outcome: Buffer.from(bytes).toString("base64") };
+  const bytes = encodeStoredOutcome(outcome);
+  if (bytes.length > maxHandedBytes) return answerMessage(request, { ok: false, error: tooLong("answer", bytes) });
+  return { say: "answer", request, outcome: base64Of(bytes) };
 }

@@ -1,9 +1,10 @@
 /**
  * A channel between two processes of this machine that carries lines of JSON and, in one direction, file descriptors:
- * the old process of a node passes its listeners and connections to the new one. It needs POSIX, and does not interpret
- * the messages.
+ * the old process of a node passes its listeners and connections to the new one. The new one answers each connection
+ * with the message "received". The channel needs POSIX, and interprets no other message.
  */
 import type { Socket } from "node:net";
+import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
 import { LineChannel } from "./line-channel.ts";
 import {
   createHandleReceiver,
@@ -13,29 +14,83 @@ import {
   type SocketHandle,
 } from "../server/socket-internals.ts";
 
-export class HandleChannel<Sent extends object, Received extends object> extends LineChannel<Sent, Received> {
-  readonly #socket: Socket;
-  #sender: HandleSender | undefined;
+/** The operating system limits how many sockets may be in transit. */
+const maxInFlight = 32;
+/** A process that takes nothing for this long hangs. It is longer than a turn may take by default. Tests shorten it. */
+export const stallTimeout: { ms: number } = { ms: 40_000 };
 
-  /** `socket` was accepted by a server, or comes from `connectWithHandles`. */
+type Carrying<Message> = Message & { readonly sent?: true };
+
+/** The side of the new process. */
+export class ReceivingChannel<Sent extends object, Received extends object> extends LineChannel<Sent, Received> {
+  /** `socket` comes from `connectWithHandles`. A handle is missing if this process has no descriptor left for it. */
   constructor(socket: Socket, onMessage: (message: Received, handle: SocketHandle | undefined) => void) {
     const arrived: SocketHandle[] = [];
-    super(socket, (received) => {
-      const { sent, ...message } = received as Received & { sent?: true };
-      onMessage(message as Received, sent === true ? arrived.shift() : undefined);
-    });
-    this.#socket = socket;
+    super(socket, (message: Carrying<Received>) => onMessage(message, message.sent ? arrived.shift() : undefined));
     onHandleReceived(socket, (handle) => arrived.push(handle));
   }
 
-  /**
-   * Sends a copy of the handle, and resolves when this process may close its own. Only the side that accepted the
-   * connection can do this.
-   */
-  sendHandle(message: Sent, handle: SocketHandle): Promise<void> {
-    if (!this.isOpen) return Promise.resolve();
-    this.#sender ??= openHandleSender(this.#socket);
-    return this.#sender(`${JSON.stringify({ ...message, sent: true })}\n`, handle);
+  /** Releases up to 0.8.0 may write the line of a handle into the middle of a long line. */
+  protected override startOfMessage(line: string): number {
+    return line.endsWith(',"sent":true}') ? line.lastIndexOf('{"say":') : 0;
+  }
+}
+
+/** The side of the old process. */
+export class SendingChannel<Sent extends object, Received extends object> extends LineChannel<Sent, Received> {
+  /** Whether the channel was closed because the other process hangs. */
+  hasStalled = false;
+  readonly #sender: HandleSender;
+  /** How many messages "received" are still to come. */
+  #inFlight = 0;
+
+  /** `accepted` was accepted by a server, and is not usable afterwards. */
+  constructor(accepted: Socket, onMessage: (message: Received) => void) {
+    const sender = openHandleSender(accepted);
+    super(sender.socket, (message) => {
+      if ("say" in message && message.say === "received") this.#inFlight--;
+      else onMessage(message);
+    });
+    this.#sender = sender;
+    sender.socket.unref();
+  }
+
+  /** Sends a copy of the handle, and resolves when this process may close its own. */
+  async sendHandle(message: Sent, handle: SocketHandle): Promise<void> {
+    const line = `${JSON.stringify({ ...message, sent: true })}\n`;
+    const detach = this.#sender.attach(line, handle);
+    await this.#unlessStalled(new Promise((resolve) => this.write(line, resolve)));
+    detach();
+  }
+
+  /** Like `sendHandle`, but also waits while too many connections are on their way. */
+  async sendConnection(message: Sent, handle: SocketHandle): Promise<void> {
+    this.expectReceipt();
+    await this.sendHandle(message, handle);
+    await this.#unlessStalled(this.#drainTo(maxInFlight - 1));
+  }
+
+  expectReceipt(): void {
+    this.#inFlight++;
+  }
+
+  /** Resolves when the other process has received everything, or is gone. Closing the channel earlier would lose connections. */
+  allReceived(): Promise<void> {
+    return this.#unlessStalled(this.#drainTo(0));
+  }
+
+  async #drainTo(inFlight: number): Promise<void> {
+    while (this.#inFlight > inFlight && this.isOpen) await this.news();
+  }
+
+  /** Its timer also keeps this process alive, whose listeners may be closed. An exit would reset the connections on their way. */
+  async #unlessStalled(step: Promise<void>): Promise<void> {
+    const timer = setTimeout(() => {
+      this.hasStalled = true;
+      this.close();
+    }, stallTimeout.ms);
+    await step;
+    clearTimeout(timer);
   }
 }
 

@@ -13,11 +13,13 @@ import { type DirectServer, listenDirectly, type MeetingPoint } from "./direct-c
 import { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
 import {
-  answerHanded,
   answerMessage,
+  endConversation,
   type FromNew,
   type FromOld,
+  type HandedRequest,
   type RequestTaker,
+  runHanded,
   sayBegun,
 } from "./conversation.ts";
 
@@ -91,12 +93,17 @@ export class OwnerLine {
       this.takenOver = message.takenOver;
       this.#read = message;
     } else if (message.say === "ended") this.#phase = "ended";
-    else if (message.say === "request") void answerHanded(message, this.#node!).then((answer) => channel.send(answer));
+    else if (message.say === "request") this.#run(message);
     else if (message.say === "busy") {
       this.#noteNotYet(message.why);
       channel.close();
     }
     this.#wake();
+  }
+
+  #run(handed: HandedRequest): void {
+    const { request } = handed;
+    void runHanded(handed, this.#node!).then((outcome) => this.answer(request, outcome));
   }
 
   #noteNotYet(why: string): void {
@@ -156,11 +163,11 @@ export class OwnerLine {
   }
 
   answer(request: number, outcome: Outcome<unknown>): void {
-    this.#channel?.send(answerMessage(request, outcome));
+    this.#channel?.sendLazily(() => answerMessage(request, outcome));
   }
 
-  close(): void {
-    this.#channel?.close();
+  async close(): Promise<void> {
     void this.#server?.then((server) => server?.close());
+    if (this.#channel !== undefined) await endConversation(this.#channel, this.#node, this.#read);
   }
 }

@@ -381,8 +381,8 @@ export class Standby implements Predecessor {
   }
 
   async close(): Promise<void> {
-    this.#options.line?.close();
     this.#options.followed.close();
+    await this.#options.line?.close();
   }
 
   get isConnected(): boolean {

@@ -88,6 +88,13 @@ export function endedAfterFirstTurn(): MaceKenError {
   });
 }
 
+/** The error of an old process that has given its ports away, if the new one then dies or hangs. */
+export function failedAfterTakeOver(): MaceKenError {
+  return new MaceKenError("MK_TAKE_OVER_FAILED", "the process that took over the node has died, or does not answer", {
+    remedy: "Start the node again: nothing is lost.",
+  });
+}
+
 /** Thrown if the other process has changed since the start found it. The start then begins again with these options. */
 export class StartAgain extends Error {
   readonly options: {

@@ -18,16 +18,17 @@ import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { KnownSegments } from "../../log/format/scan.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
-import { connectWithHandles, HandleChannel } from "./handle-channel.ts";
+import { connectWithHandles, ReceivingChannel } from "./handle-channel.ts";
 import type { SocketHandle } from "../server/socket-internals.ts";
 import { controlLine, controlPaths, untilReached, errorOfNode } from "../operators/control-socket.ts";
 import type { HttpAddresses, HttpPort, NodeHttp } from "../server/node-http.ts";
 import {
-  answerHanded,
   answerMessage,
+  endConversation,
   type FromNew,
   type FromOld,
   type RequestTaker,
+  runHanded,
   sayBegun,
 } from "./conversation.ts";
 import { type DeploymentGate, gatePollMs } from "./deployment-gate.ts";
@@ -70,7 +71,7 @@ export class TakeOver implements Predecessor {
   #askedToEndAtMs = 0;
   readonly #disk = new NodeDisk();
   readonly #directory: string;
-  readonly #channel: HandleChannel<FromNew, FromOld>;
+  readonly #channel: ReceivingChannel<FromNew, FromOld>;
   readonly #received: FromOld[] = [];
   readonly #lock: RenewableLock;
   #gate: DeploymentGate | undefined;
@@ -150,23 +151,25 @@ export class TakeOver implements Predecessor {
   private constructor(directory: string, lock: RenewableLock, socket: Socket) {
     this.#directory = directory;
     this.#lock = lock;
-    this.#channel = new HandleChannel(socket, (message, handle) => this.#onMessage(message, handle));
+    this.#channel = new ReceivingChannel(socket, (message, handle) => this.#onMessage(message, handle));
   }
 
   #onMessage(message: FromOld, handle: SocketHandle | undefined): void {
     if ("say" in message && message.say === "connection") {
       this.#channel.send({ say: "received" });
+      if (handle === undefined) return;
       const accept = (http: NodeHttp): void => {
-        if (!http.accept(message.port, message.listener, handle!)) handle!.close();
+        if (!http.accept(message.port, message.listener, handle)) handle.close();
       };
       if (this.#http === undefined) this.#early.push(accept);
       else accept(this.#http);
       return;
     }
     if ("say" in message && message.say === "listener") this.#listeners.push([message.port, handle!]);
-    else if ("say" in message && message.say === "request")
-      void answerHanded(message, this.#node!).then((answer) => this.#channel.send(answer));
-    else this.#received.push(message);
+    else if ("say" in message && message.say === "request") {
+      const { request } = message;
+      void runHanded(message, this.#node!).then((outcome) => this.answer(request, outcome));
+    } else this.#received.push(message);
   }
 
   async #next<K extends "read" | "ended" | "listen">(
@@ -274,7 +277,11 @@ export class TakeOver implements Predecessor {
       if (this.#channel.isOpen) await this.#endOld(error);
       // The old process has died, so its ports are free.
     }
-    if (http === undefined) return;
+    if (http !== undefined) await this.#listen(http, addresses);
+    if (this.#old!.wantsReports) this.#channel.send({ say: "received" });
+  }
+
+  async #listen(http: NodeHttp, addresses: HttpAddresses): Promise<void> {
     for (const port of ["services", "operators"] as const) {
       const given = this.#listeners.filter(([each]) => each === port).map(([, listener]) => listener);
       const address = addresses[port];
@@ -295,12 +302,12 @@ export class TakeOver implements Predecessor {
   }
 
   answer(request: number, outcome: Outcome<unknown>): void {
-    this.#channel.send(answerMessage(request, outcome));
+    this.#channel.sendLazily(() => answerMessage(request, outcome));
   }
 
   async close(): Promise<void> {
     const goesOn = this.#hasEnded && this.#channel.isOpen;
-    this.#channel.close();
+    await endConversation(this.#channel, this.#node, this.#old);
     if (goesOn) await waitUntil(async () => (await lockOwner(this.#directory)) !== undefined, lockWaitMs);
   }
 }

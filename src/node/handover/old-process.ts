@@ -5,19 +5,27 @@
  */
 import { performance } from "node:perf_hooks";
 import { MaceKenError } from "../../base/error.ts";
-import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout, wallMs } from "../../base/timers-node.ts";
+import {
+  clearInterval,
+  clearTimeout,
+  delay,
+  setImmediate,
+  setInterval,
+  setTimeout,
+  wallMs,
+} from "../../base/timers-node.ts";
 import { decodeAnswer } from "../../turn/state/kept-answers.ts";
 import type { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses, NodeHttp } from "../server/node-http.ts";
 import { backpressureOutcome } from "../../kernel/contract/kernel-input.ts";
-import { type FromNew, type FromOld, requestMessage, type Submit } from "./conversation.ts";
+import { type Begun, type FromNew, type FromOld, requestMessage, type Submit } from "./conversation.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
 import type { OutsideRequest } from "../../driver/parts/forwarded-frames.ts";
 import type { ProgramServer } from "../server/program-server.ts";
-import { endedAfterFirstTurn } from "./new-process.ts";
+import { endedAfterFirstTurn, failedAfterTakeOver } from "./new-process.ts";
 import { ProgramWork } from "./program-work.ts";
 import { wouldUpgradeAgain } from "./way-back.ts";
 import { type CutOff, noteCutOff } from "./cut-off.ts";
@@ -38,7 +46,9 @@ const servingTimeoutMs = 15_000;
 /** How long the channel may stay open after the new process was killed. */
 const killTimeoutMs = 5_000;
 /** How long idle connections may take to move before the program is notified. */
-const idleMoveTimeoutMs = 1_000;
+const idleMoveTimeoutMs = 15_000;
+/** After the new process has died, the time for its lock to become free, for a spare to take it, and for the callers' errors to leave. */
+const afterDeathMs = 500;
 /** When the grace period is over, the time for the answers to calls that have just been passed on. */
 const lastAnswersMs = 1_000;
 /**
@@ -48,8 +58,6 @@ const lastAnswersMs = 1_000;
 const minGrowthBytes = 1024 * 1024 * 1024;
 const growthFactor = 4;
 const pollMs = 1_000;
-
-type Begun = Extract<FromNew, { say: "begun" }>;
 
 const underWay = new WeakSet<OldNode>();
 
@@ -74,6 +82,8 @@ export interface OldNode {
   readonly takenOver: number[];
   readonly waitsForProgram: boolean;
   readonly isStopWaiting: boolean;
+  readonly isStopAsked: boolean;
+  readonly isSupervised: boolean;
   postpone(until: Promise<void> | undefined): void;
   letGo(): Promise<void>;
   takeBack(): Promise<void>;
@@ -81,6 +91,7 @@ export interface OldNode {
   moved(forward: Submit | undefined, finished: Promise<void>): void;
   callOnMoved(): unknown;
   leave(): Promise<void>;
+  failed(error: unknown): void;
   giveWay(why: string): Promise<void>;
 }
 
@@ -93,8 +104,10 @@ export interface NewProcess {
   whyUnavailable(http: HttpAddresses | undefined): Promise<string | undefined>;
   /** Ends a new process that hangs. Nothing that it has made durable is lost. */
   end(): Promise<void>;
+  /** Whether the node is left without a process that serves. Call it if the channel has closed without "leaving". */
+  hasFailed(begun: Begun): Promise<boolean>;
   /** Lets the new process, which has begun, accept connections beside this one. */
-  shareListeners(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
+  shareListeners(http: NodeHttp | undefined, begun: Begun): Promise<void>;
   /** Serves clients for as long as they may still be sent to this process. */
   serveOn(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void>;
   /** Gives the clients to the new process, which has begun. Resolves when they no longer need this process. */
@@ -129,6 +142,7 @@ export class HandOver {
   #decided = (): void => {};
   #reversibleVersion: number | undefined;
   #isOtherServing = false;
+  #hasOtherLeft = false;
   /** Set when the node has moved, if the calls of the program are passed on. */
   #work: ProgramWork | undefined;
   /** The calls that were refused because the new process had ended. */
@@ -161,6 +175,7 @@ export class HandOver {
       takenOver: recentOf(this.#node),
       hasServer: this.#node.server !== undefined,
       hasRequestHandler: this.#node.server?.hasRequestHandler === true,
+      wantsReports: true,
     });
   }
 
@@ -192,6 +207,9 @@ export class HandOver {
         return this.#onBegun(message);
       case "serving":
         this.#isOtherServing = true;
+        return;
+      case "leaving":
+        this.#hasOtherLeft = true;
         return;
       case "answer":
         return this.#node.driver.answer(message.request, decodeAnswer(Buffer.from(message.outcome, "base64")));
@@ -325,12 +343,15 @@ export class HandOver {
 
   #handRequest(number: number, request: OutsideRequest): void {
     const { driver, kernel } = this.#node;
-    try {
-      this.#channel.send(requestMessage(number, request, kernel.view.options.app));
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-      driver.answer(number, { ok: false, error });
-    }
+    this.#channel.sendLazily(() => {
+      try {
+        return requestMessage(number, request, kernel.view.options.app);
+      } catch (error) {
+        if (!(error instanceof MaceKenError)) throw error;
+        driver.answer(number, { ok: false, error });
+        return undefined;
+      }
+    });
   }
 
   readonly #forward: Submit = (request, answered) => {
@@ -368,19 +389,31 @@ export class HandOver {
     });
   }
 
-  async #give({ http: successor, saysServing }: Begun): Promise<void> {
+  async #give(begun: Begun): Promise<void> {
     const { takenOver } = this.#node;
     const http = await this.#node.http.loaded;
-    await this.#other.shareListeners(http, successor);
-    if (saysServing === true && (await this.#diesBeforeServing())) {
+    await this.#other.shareListeners(http, begun);
+    if (begun.saysServing === true && (await this.#diesBeforeServing())) {
       takenOver.push(wallMs());
       return this.#restartOrThrow(endedAfterFirstTurn());
     }
     this.#decided();
-    await this.#drain(http, successor);
+    const drained = this.#drain(http, begun.http);
+    await Promise.race([drained, new Promise<void>((resolve) => this.#channel.onClose(resolve))]);
+    if (await this.#hasOtherFailed(begun)) return this.#node.failed(failedAfterTakeOver());
+    await drained;
     this.#channel.close();
     await this.#node.leave();
     this.#decided();
+  }
+
+  /** This process can no longer serve, so its error has to tell its supervisor that no process does. */
+  async #hasOtherFailed(begun: Begun): Promise<boolean> {
+    // The parent of a part replaces its process, and has the ports.
+    const isSupervisedPart = this.#node.isSupervised && this.#node.kernel.view.options.part !== undefined;
+    if (this.#channel.isOpen || this.#hasOtherLeft || isSupervisedPart) return false;
+    await delay(afterDeathMs);
+    return (await this.#other.hasFailed(begun)) && !this.#node.isStopAsked;
   }
 
   /** A program that hangs is killed, if this process can go on in its place. Otherwise it gets the clients anyway. */

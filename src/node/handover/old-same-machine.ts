@@ -8,16 +8,14 @@ import { delay } from "../../base/timers-node.ts";
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { Conversation } from "../operators/control-socket.ts";
 import { HandOver, type NewProcess, reserve, type OldNode } from "./old-process.ts";
-import { HandleChannel } from "./handle-channel.ts";
+import { SendingChannel } from "./handle-channel.ts";
 import type { HttpAddresses, NodeHttp, SendToPort } from "../server/node-http.ts";
-import type { FromNew, FromOld } from "./conversation.ts";
+import type { Begun, FromNew, FromOld } from "./conversation.ts";
 
 /** A log of this size is read in some milliseconds. */
 const shortLogBytes = 8 * 1024 * 1024;
 /** How long to wait for a snapshot. Without it, the new process has more to read. */
 const snapshotMs = 10_000;
-/** The operating system limits how many sockets may be in transit. */
-const maxInFlight = 32;
 
 /** Answers the command of a process that wants to take over the node. Errors: MK_TAKE_OVER_REFUSED, MK_TAKE_OVER_FAILED. */
 export function beginHandOver(node: OldNode): Conversation {
@@ -30,23 +28,12 @@ export function beginHandOver(node: OldNode): Conversation {
 }
 
 class NewProcessHere implements NewProcess {
-  readonly channel: HandleChannel<FromOld, FromNew>;
+  readonly channel: SendingChannel<FromOld, FromNew>;
   readonly #node: OldNode;
-  readonly #socket: Socket;
-  #onTheirWay = 0;
 
   constructor(node: OldNode, socket: Socket, onMessage: (message: FromNew) => void) {
     this.#node = node;
-    this.#socket = socket;
-    this.channel = new HandleChannel(socket, (message) => {
-      if (message.say === "received") this.#onTheirWay--;
-      else onMessage(message);
-    });
-  }
-
-  /** Resolves when at most this many connections are on their way, or when the other process is gone. */
-  async #drainTo(connections: number): Promise<void> {
-    while (this.#onTheirWay > connections && this.channel.isOpen) await this.channel.news();
+    this.channel = new SendingChannel(socket, onMessage);
   }
 
   async prepare(): Promise<void> {
@@ -70,10 +57,12 @@ class NewProcessHere implements NewProcess {
     }
   }
 
-  async shareListeners(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
-    // Once the listeners are closed, nothing else may keep this process alive, and its exit would reset the connections
-    // that are on their way.
-    this.#socket.ref();
+  async hasFailed(): Promise<boolean> {
+    return this.channel.hasStalled || (await lockOwner(this.#node.directory)) === undefined;
+  }
+
+  async shareListeners(http: NodeHttp | undefined, { http: successor, reports }: Begun): Promise<void> {
+    if (reports === true) this.channel.expectReceipt();
     // A new program without the option `server` binds the port by itself, as soon as its node has started.
     if (successor.services === undefined) this.#node.server?.stopListening();
     for (const [port, listener] of http?.listeners() ?? [])
@@ -85,13 +74,9 @@ class NewProcessHere implements NewProcess {
   async serveOn(): Promise<void> {}
 
   async give(http: NodeHttp | undefined, successor: HttpAddresses): Promise<void> {
-    const send: SendToPort = async (port, listener, connection) => {
-      await this.channel.sendHandle({ say: "connection", port, listener }, connection);
-      this.#onTheirWay++;
-      await this.#drainTo(maxInFlight - 1);
-    };
+    const send: SendToPort = (port, listener, connection) =>
+      this.channel.sendConnection({ say: "connection", port, listener }, connection);
     await http?.give(successor, send, this.#node.options.takeOverGraceMs);
-    // Connections that the other process has not received yet would be lost when this end of the channel closes.
-    await this.#drainTo(0);
+    await this.channel.allReceived();
   }
 }

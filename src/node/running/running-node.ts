@@ -88,6 +88,7 @@ export class RunningNode {
   readonly takenOver: number[] = [];
   /** Whether a stop waits for the end of a hand-over. */
   isStopWaiting = false;
+  isStopAsked = false;
   readonly #components: NodeComponents;
   readonly #statusOf: StatusChooser;
   readonly #keepAlive = new KeepAlive();
@@ -304,6 +305,11 @@ export class RunningNode {
     return this.#phase === "ready";
   }
 
+  /** Whether the node ends in this process because of a stop or a take-over, and not of a failure. */
+  get hasEndedCleanly(): boolean {
+    return this.#phase === "stopping" && this.driver.failure === undefined;
+  }
+
   /** The node listens at some addresses of a name, but not at this one. */
   noteRefused({ code, message }: MaceKenError): void {
     this.options.onNote({
@@ -410,6 +416,7 @@ export class RunningNode {
    */
   async stop(keepsCallers = false): Promise<void> {
     const { kernel, driver } = this;
+    this.isStopAsked = true;
     if (this.#finishesBeforeStop && !keepsCallers) {
       this.isStopWaiting = true;
       await this.#finished;

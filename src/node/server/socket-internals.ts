@@ -158,34 +158,62 @@ export function onHandleReceived(socket: Socket, take: (handle: SocketHandle) =>
   });
 }
 
-/** Writes the text together with a copy of the handle. Resolves when this process may close its own copy. */
-export type HandleSender = (text: string, handle: SocketHandle) => Promise<void>;
+export interface HandleSender {
+  readonly socket: Socket;
+  /**
+   * Makes the next write of this text carry a copy of the handle. Call the returned function when that write has ended.
+   * Closing the handle takes effect only then, because a write that waits would read its freed memory.
+   */
+  attach(text: string, handle: SocketHandle): () => void;
+}
 
 /**
- * A Unix socket that a server has accepted cannot carry handles, so this opens a second pipe over the same descriptor. That pipe is never
- * closed, because that would close the descriptor twice.
+ * A Unix socket that a server has accepted cannot carry handles, so this destroys it, and opens one that can over the same descriptor.
+ * The two cannot work side by side, because the event loop watches a descriptor for one handle only.
  */
-export function openHandleSender(socket: Socket): HandleSender {
-  const accepted = nativeOf(socket)!;
-  const pipe = new (accepted.constructor as PipeConstructor)(ipcPipe);
-  // The event loop watches a descriptor for one handle only. The new pipe never waits: it writes little at a time.
-  accepted.readStop();
-  const code = pipe.open(accepted.fd);
-  accepted.readStart();
-  if (code !== 0) throw new Error(`a connection that carries sockets cannot be opened: ${code}`);
-  let next: SocketHandle | undefined;
+export function openHandleSender(accepted: Socket): HandleSender {
+  const pipe = reopenForHandles(accepted);
+  accepted.destroy();
+  if (pipe === undefined) return { socket: accepted, attach: () => () => {} };
+  const attached: { readonly text: string; readonly handle: SocketHandle }[] = [];
   const write = pipe.writeUtf8String;
   pipe.writeUtf8String = (request, text) => {
-    const result = write.call(pipe, request, text, next);
+    const result = write.call(pipe, request, text, text === attached[0]?.text ? attached.shift()!.handle : undefined);
     // Node has put the sent handle there, and expects the pipe when the write completes.
     if (request !== null) request.handle = pipe;
     return result;
   };
-  const sender = socketOver(pipe);
-  sender.on("error", () => {});
-  return (text, handle) =>
-    new Promise((resolve) => {
-      next = handle;
-      sender.write(text, () => resolve());
-    });
+  return {
+    // Writes that wait must not be merged, because each carries its own handle.
+    socket: Object.assign(socketOver(pipe), { _writev: undefined }),
+    attach(text, handle) {
+      attached.push({ text, handle });
+      return postponeClose(handle);
+    },
+  };
+}
+
+/** Returns undefined if the connection has ended, or still has something to write. */
+function reopenForHandles(accepted: Socket): PipeHandle | undefined {
+  if (!accepted.writable || accepted.writableLength > 0) return undefined;
+  const native = nativeOf(accepted)!;
+  const pipe = new (native.constructor as PipeConstructor)(ipcPipe);
+  native.readStop();
+  const code = pipe.open(native.fd);
+  if (code !== 0) throw new Error(`a connection that carries sockets cannot be opened: ${code}`);
+  // The first handle is never closed, because that would close the descriptor twice.
+  Object.assign(accepted, { _handle: null });
+  return pipe;
+}
+
+function postponeClose(handle: SocketHandle): () => void {
+  const { close } = handle;
+  let closing: Parameters<typeof close> | undefined;
+  handle.close = (...given) => {
+    closing = given;
+  };
+  return () => {
+    handle.close = close;
+    if (closing !== undefined) handle.close(...closing);
+  };
 }
