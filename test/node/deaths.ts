@@ -82,7 +82,8 @@ async function survive(
       const [, signal] = (await once(dying, "exit")) as [number | null, string | null];
       assert.equal(signal, "SIGKILL", what);
       if (isLeft === undefined) {
-        await hasEnded;
+        const [code] = await hasEnded;
+        assert.notEqual(code, 0, `${what}, and the other one reports no failure`);
         current = start();
         await ready(current);
       } else current = other;
