@@ -13,6 +13,7 @@ import { gunzipSync } from "node:zlib";
 import { olderServicesModule } from "../lib/harness.ts";
 import { releases, releasesToRun } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
+import { allTraffic, type Client, smallCalls, startServer, Traffic, writeSite } from "../lib/heavy-traffic.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { eventually, Installation, type RunningNode, whenReady } from "../lib/installation.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
@@ -95,6 +96,30 @@ test("the program's own server inherits the port of the last release and gives i
   assertEachOnce(await stop());
   await third.kill();
 });
+
+for (const { release, installed } of older.filter((each) => !each.release.isBefore("0.7.0"))) {
+  const startSite = (build: Installation, directory: string): Promise<RunningNode> => {
+    writeSite(build, 1, "0.7");
+    return whenReady(startServer(build, join(data, directory)));
+  };
+  const takeOver = async (from: Installation, to: Installation, clients: readonly Client[], name: string) => {
+    const old = await startSite(from, name);
+    const traffic = await Traffic.start((old.ready["http"] as { port: number }).port, clients);
+    const next = await startSite(to, name);
+    await traffic.useIdleConnections();
+    await traffic.progress();
+    await traffic.stop();
+    assert.equal((await old.process.ended).code, 0);
+    await next.kill();
+  };
+
+  test(`${release.version} takes over the program's own server under any load, and no request fails`, () =>
+    takeOver(newest, installed, allTraffic, `load to ${release.version}`));
+
+  // A release may stop passing connections on if its calls fill the channel, which no later version can prevent.
+  test(`the program's own server of ${release.version} is taken over under many small calls, and no request fails`, () =>
+    takeOver(installed, newest, smallCalls, `load from ${release.version}`));
+}
 
 test("0.1.0 cannot hand a node over: it goes on, and the newest build says what to do", async () => {
   const [first] = releases();

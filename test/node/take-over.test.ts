@@ -7,6 +7,7 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import { Agent, request } from "node:http";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { describe, it, type TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -64,10 +65,7 @@ function post(port: number, method: string, args: unknown[], agent?: Agent): Pro
         headers: { "content-type": "application/json" },
       },
       (response) => {
-        let text = "";
-        response.on("data", (piece: Buffer) => (text += String(piece)));
-        response.on("end", () => (response.statusCode === 200 ? resolve(Number(text)) : reject(new Error(text))));
-        response.on("error", reject);
+        text(response).then((body) => (response.statusCode === 200 ? resolve(Number(body)) : reject(new Error(body))), reject);
       },
     );
     asked.on("error", reject);
@@ -96,6 +94,20 @@ describe("A node that another process takes over", { skip: process.platform === 
     assertEachOnce([...answers, await slow]);
     await Promise.all([first.taken, second.taken]);
     await third.node.stop();
+  });
+
+  it("answers a request whose body is still arriving", async () => {
+    const first = await start("upload", 1);
+    const headers = { "content-type": "application/json", expect: "100-continue" };
+    const upload = request({ port: first.port, host: "127.0.0.1", method: "POST", path: "/counter/add", headers });
+    await once(upload, "continue");
+    upload.write("[");
+    const second = await start("upload", 2, { takeOver: true });
+    const [response] = await once(upload.end("7]"), "response");
+    assert.deepEqual([response.statusCode, await text(response)], [200, "7"]);
+    await first.taken;
+    assert.equal(await post(second.port, "add", []), 8);
+    await second.node.stop();
   });
 
   it("shows in its metrics how long clients waited for the hand-over", async () => {

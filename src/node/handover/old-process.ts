@@ -368,7 +368,7 @@ export class HandOver {
     if (begun.takesRequests === true)
       for (const [number, request] of driver.takeForwarded()) this.#handRequest(number, request);
     if (waitsForProgram) this.#work = this.#watchProgram();
-    const forward = begun.takesRequests === true && this.#work !== undefined ? this.#forward : undefined;
+    const forward = begun.takesRequests === true ? this.#forward : undefined;
     let onFinished!: () => void;
     this.#node.moved(forward, new Promise((resolve) => (onFinished = resolve)));
     await this.#give(begun).finally(onFinished);

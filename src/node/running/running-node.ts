@@ -102,6 +102,8 @@ export class RunningNode {
   #finished: Promise<void> | undefined;
   /** Takes the calls of a program with `server` or `onMoved`, once the node has moved. */
   #forward: Submit | undefined;
+  /** In any program, takes the HTTP requests whose heads were accepted before the node moved, such as uploads. */
+  #forwardAccepted: Submit | undefined;
   #isKeyQuoted: ReturnType<typeof quotedKeys>;
   #commands: Promise<Commands> | undefined;
   #control: Promise<() => Promise<void>> | undefined;
@@ -123,7 +125,7 @@ export class RunningNode {
     return new LazyHttp({
       app: kernel.view.options.app,
       kernel: kernel.view,
-      submit: (request, answered) => this.#ask(request, answered, true),
+      submit: (request, answered) => this.#ask(request, answered, true, true),
       live: {
         read: (request, answered) => this.#ask(request, answered, false),
         turn: () => (this.#phase === "starting" ? kernel.view.executed : kernel.view.durable),
@@ -199,13 +201,14 @@ export class RunningNode {
   }
 
   /** `more` says that further requests may follow in this round of the event loop (see `Driver.submit`). */
-  #ask(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void, more: boolean): void {
+  #ask(request: SubmittedRequest, answered: (outcome: Outcome<unknown>) => void, more: boolean, isHttp = false): void {
     const { old } = this.storage;
     if (this.#undecided !== undefined) {
       this.#postponedCalls++;
-      return void this.#undecided.then(() => this.#ask(request, answered, more));
+      return void this.#undecided.then(() => this.#ask(request, answered, more, isHttp));
     }
     if (this.#forward !== undefined && !(request.mustRead instanceof LiveRead)) return this.#forward(request, answered);
+    if (this.#phase === "moved" && isHttp && this.#forwardAccepted) return this.#forwardAccepted(request, answered);
     if (this.#phase === "moved") return answered(backpressureOutcome(request, hasMoved));
     if (old?.answersReads !== true) return this.driver.submit(request, answered, more);
     this.#components.watch.stepBegins(performance.now());
@@ -368,10 +371,11 @@ export class RunningNode {
     }
   }
 
-  /** The node is in another process. Calls go to `forward`, or are refused without it. */
+  /** The node is in another process. Calls go to `forward`, or are refused without it or `waitsForProgram`. */
   moved(forward: Submit | undefined, finished: Promise<void>): void {
     this.#finished = finished;
-    this.#forward = forward;
+    this.#forward = this.waitsForProgram ? forward : undefined;
+    this.#forwardAccepted = forward;
     this.#phase = "moved";
     this.driver.stopForwarding();
     this.#components.transport.stop();
