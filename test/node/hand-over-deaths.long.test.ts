@@ -35,9 +35,14 @@ test("with the program's own server, a process is left whichever one dies", {
   skip: process.platform === "win32",
 }, async () => {
   const ofOld = deaths.filter(([dies]) => dies === "old");
-  const ofNew = ["says end", "has locked", "says begun", "says received", "has started", "says serving (suspended)"].map(
-    (step): Death => ["new", step, "old"],
-  );
+  const ofNew = [
+    "says end",
+    "has locked",
+    "says begun",
+    "says received",
+    "has started",
+    "says serving (suspended)",
+  ].map((step): Death => ["new", step, "old"]);
   await dieAt(ofNew, `${data}/server-new`, await freePorts(1), "server");
   await dieAt(ofOld, `${data}/server-old`, await freePorts(1), "server");
 });

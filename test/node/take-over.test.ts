@@ -65,7 +65,10 @@ function post(port: number, method: string, args: unknown[], agent?: Agent): Pro
         headers: { "content-type": "application/json" },
       },
       (response) => {
-        text(response).then((body) => (response.statusCode === 200 ? resolve(Number(body)) : reject(new Error(body))), reject);
+        text(response).then(
+          (body) => (response.statusCode === 200 ? resolve(Number(body)) : reject(new Error(body))),
+          reject,
+        );
       },
     );
     asked.on("error", reject);
