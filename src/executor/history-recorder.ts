@@ -24,6 +24,7 @@ import { HistoryRules, isRecordedTry } from "../turn/history/history-rules.ts";
 import { errorInHistory } from "../turn/history/history-values.ts";
 import { type ActiveTurn, activeTurn } from "../turn/running/active-turn.ts";
 import type { LostCalls } from "../turn/running/async-turn.ts";
+import type { EnteredKey } from "../turn/current/entered-keys.ts";
 import { isUpkeep, keyToWake } from "../turn/running/upkeep-messages.ts";
 import type { WaitingReplies } from "../turn/running/waiting-replies.ts";
 import { spaceOf } from "../turn/sorted/sleeper-format.ts";
@@ -116,23 +117,23 @@ export class HistoryRecorder {
     const { store } = this.#node.sleepers;
     if (history === undefined) return;
     for (const key of history.keys.values()) {
-      const { name, rows, snapshot } = key;
+      const { name, rows, snapshots } = key;
       if (entered.isErasing(name, this.#kinds) || erasureOf(state, this.#kinds, name) !== undefined) continue;
-      const used = snapshot && entered.find(snapshot.service);
-      // The birth of the key was rolled back, or the key is not kept.
-      if (snapshot !== undefined && (used === undefined || (used.isNew && !used.mayHaveChanged))) continue;
+      const kept = snapshots.filter(({ service }) => isKept(entered.find(service)));
+      if (snapshots.length > 0 && kept.length === 0) continue;
+      const isNew = kept.some(({ service }) => entered.find(service)!.isNew);
       if (history.isBatch && rows.length === 0) continue;
       const entry = historyRange(name).from + positionOfTurn(now, turnNumber);
       // Nothing else says whose a reply is while no code waits for it.
       for (const reply of key.replies) if (!reply.claimed || reply.forward !== null) touch(reply).recordedIn = entry;
       if (!store.isAvailable) continue;
-      key.addChanges();
-      if (rows.length === 0 && used?.isNew !== true) continue;
+      key.addChanges(kept);
+      if (rows.length === 0 && !isNew) continue;
       const stored = state.keyHistories!.get(spaceOf(name))!;
       if (stored.trimmedAt === undefined) touch(stored).trimmedAt = now;
       raiseFormatForHistories(state);
       store.openBuffer();
-      const value = encodeTurn([state.version, Number(key.isBirth || used?.isNew === true), rows]);
+      const value = encodeTurn([state.version, Number(key.isBirth || isNew), rows]);
       store.put(entry, value);
     }
   }
@@ -284,4 +285,9 @@ function noteTimer(draft: HistoryDraft, key: KeyDraft, { service, method, args }
   const step = stepOfPromise(service);
   if (step !== undefined) draft.noteResult(step, outcome);
   else if (service instanceof Deadline) key.addInput("timer", ["within"], [service.delayMs]);
+}
+
+/** False if the birth of the key was rolled back, or if a new key has only been read. */
+function isKept(key: EnteredKey | undefined): boolean {
+  return key !== undefined && (!key.isNew || key.mayHaveChanged);
 }

@@ -58,8 +58,8 @@ function* faultsOf(ledger: Ledger, key: string, history: ReadHistory): Iterable<
     if (confirm === undefined) yield ["a step is missing", entry];
     else {
       const wasSent = !traces("noRoom").some(({ attempt }) => attempt === entry.attempt);
-      const later = own.filter(({ attempt, at }) => attempt === entry.attempt && at > entry.at);
-      for (const rule of wasSent ? faultsOfStep(entry, later, confirm, rows) : []) yield [rule, entry];
+      const turn = own.filter(({ attempt }) => attempt === entry.attempt);
+      for (const rule of wasSent ? faultsOfStep(entry, turn, confirm, rows) : []) yield [rule, entry];
     }
   }
   if (!history.isWhole) yield ["it is not whole", rows[0]];
@@ -75,19 +75,25 @@ function* faultsOf(ledger: Ledger, key: string, history: ReadHistory): Iterable<
   }
 }
 
-/** `later` has the entries that the key has written after this one in the same turn. */
-function* faultsOfStep(entry: Entry, later: readonly Entry[], confirm: Row, rows: readonly Row[]): Iterable<string> {
+/** `turn` has the entries that the key has written in the turn of this one. */
+function* faultsOfStep(entry: Entry, turn: readonly Entry[], confirm: Row, rows: readonly Row[]): Iterable<string> {
   const { what, id, value, life } = entry;
-  const ofTurn = rows.filter(({ turn }) => turn === confirm.turn);
-  const changeOf = (field: string) => ofTurn.findLast(({ type, name }) => type === "change" && name === field)?.value;
+  const later = turn.filter(({ at }) => at > entry.at);
+  const lives = new Set(turn.map((each) => each.life)).size;
+  const ofTurn = rows.filter((row) => row.turn === confirm.turn);
+  const changesOf = (field: string) =>
+    ofTurn.filter(({ type, name }) => type === "change" && name === field).map((row) => row.value);
+  // The call of an ended key may reach the key's successor, and then the turn has the changes of both.
+  const candidatesOf = (field: string) => (lives > 1 ? changesOf(field) : changesOf(field).slice(-1));
   if (Date.parse(confirm.at) !== entry.now) yield "a turn has the wrong time";
   if (what in rowTypes && !ofTurn.some(({ type, args }) => type === rowTypes[what] && args[0] === id))
     yield `a row of the type ${rowTypes[what]} is missing`;
-  if (later.length === 0 && changeOf("count") !== entry.count) yield "a change is missing or wrong";
+  if (later.length === 0 && !candidatesOf("count").includes(entry.count)) yield "a change is missing or wrong";
   const isLast = !later.some((each) => each.what === what || each.life !== life);
-  if (what === "write" && isLast && (changeOf("text") ?? value) !== value) yield "a change is missing or wrong";
-  if (what === "label" && (changeOf("label") ?? "[hidden]") !== "[hidden]") yield "a hidden field is shown";
-  const results = rows.filter(({ type, turn }) => type === "result" && turn <= confirm.turn);
+  const texts = candidatesOf("text");
+  if (what === "write" && isLast && texts.length > 0 && !texts.includes(value)) yield "a change is missing or wrong";
+  if (what === "label" && changesOf("label").some((shown) => shown !== "[hidden]")) yield "a hidden field is shown";
+  const results = rows.filter((row) => row.type === "result" && row.turn <= confirm.turn);
   const hasValue = ["effectDone", "outcome", "event", "returned"].includes(what) && value !== undefined;
   if (hasValue && !results.some((row) => row.value === value || row.isCut)) yield "a result is missing";
   if (what === "slept" && !ofTurn.some(({ type, name }) => type === "result" && name === "sleep"))

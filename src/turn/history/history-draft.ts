@@ -71,7 +71,8 @@ export class KeyDraft {
   readonly rows: HistoryRow[] = [];
   /** The replies of its calls, and the one that its handler has returned. */
   readonly replies: ReplyState[] = [];
-  snapshot: FieldSnapshot | undefined;
+  /** One for each service that has run under the key's name. The call of a key that has ended may reach its successor. */
+  readonly snapshots: FieldSnapshot[] = [];
   /** The key did not exist before the turn. */
   isBirth = false;
   hidesChanges = false;
@@ -118,10 +119,11 @@ export class KeyDraft {
   }
 
   /** Call it once, when the turn's code has run. */
-  addChanges(): void {
-    for (const { path, value, isHidden } of this.snapshot?.findChanges(this.hidesChanges) ?? [])
+  addChanges(snapshots: readonly FieldSnapshot[]): void {
+    for (const { path, value, isHidden } of snapshots.flatMap((snapshot) => snapshot.findChanges(this.hidesChanges)))
       this.add("change", [path], isHidden ? hiddenText : value);
-    if (this.rows.length > 0 && (this.isCut || this.snapshot?.isPartial)) this.rows[0]![0] |= rowFlag.cut;
+    const isCut = this.isCut || snapshots.some(({ isPartial }) => isPartial);
+    if (this.rows.length > 0 && isCut) this.rows[0]![0] |= rowFlag.cut;
   }
 }
 
@@ -163,7 +165,8 @@ export class HistoryDraft {
   /** Call it before code of a key runs. */
   watch(service: object): void {
     const key = this.#turn.entered.isUpgrading ? undefined : this.keys.get(lastNameOf(service) ?? "");
-    if (key !== undefined && key.snapshot?.service !== service) key.snapshot = new FieldSnapshot(service, key.hides);
+    if (key === undefined || key.snapshots.some((snapshot) => snapshot.service === service)) return;
+    key.snapshots.push(new FieldSnapshot(service, key.hides));
   }
 
   // ---- messages
@@ -297,5 +300,5 @@ const saveRows = saverOf<KeyDraft>({
   hidesChanges: "restored",
   isCut: "restored",
   endedStep: "restored",
-  snapshot: "kept",
+  snapshots: "kept",
 });
