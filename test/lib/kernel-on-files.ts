@@ -100,6 +100,11 @@ export class KernelOnFiles {
     return shown(outcome());
   }
 
+  /** Queues an operator's command, and runs nothing yet. */
+  queue(operation: Operation): void {
+    this.#world.operate(this.#node, operation);
+  }
+
   operate(operation: Operation): void {
     const request = this.#world.operate(this.#node, operation);
     this.settle();

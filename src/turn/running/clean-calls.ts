@@ -13,6 +13,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import { KeyedChanges } from "../../heap/changes/keyed-changes.ts";
 import { childrenOfObject, type Heap } from "../../heap/heap.ts";
 import { isPersistent, isStored } from "../../heap/objects/mark.ts";
+import { asDroppedError } from "../state/dropped-errors.ts";
 import { type Origin, ReplyState, TimerState } from "../state/node-state.ts";
 import { withCertainty } from "../../codec/outcome-bytes.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
@@ -66,6 +67,11 @@ export class CleanCalls {
     this.#watched.set(call, { promises: new Set(promises), frames: [...framesBelow(call.promise)], objects });
   }
 
+  /** The turn drops the letter of the watched calls. Their callers must learn that, whatever error the calls end with. */
+  noteDrop(): void {
+    for (const call of this.#watched.keys()) touch(call).isDropped = true;
+  }
+
   /** Returns whether the caller's answer is left to `settle`, because the rest of the turn may still change something. */
   takesFailure(call: SuspendedCall, origin: Origin, error: MaceKenError): boolean {
     const watched = this.#watched.get(call);
@@ -81,7 +87,8 @@ export class CleanCalls {
       const isClean = isTurnClean && runsNothingElse(call, watched);
       if (watched.failure !== undefined) {
         const { origin, error } = watched.failure;
-        sendOutcome(turn, origin, { ok: false, error: withCertainty(error, isClean) }, call.what);
+        const told = call.isDropped === true ? asDroppedError(error) : error;
+        sendOutcome(turn, origin, { ok: false, error: withCertainty(told, isClean) }, call.what);
       } else if (call.promise.state !== pending) continue;
       else if (isClean) noteClean(call, watched, newborn?.objects ?? []);
       else if (call.clean !== undefined) touch(call).clean = undefined;

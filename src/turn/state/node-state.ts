@@ -119,6 +119,8 @@ export class NodeState {
    * Gone after the first turn of the next run of the process.
    */
   declare returned?: Map<number, DeadLetter | null>;
+  /** The dropped letters of sleeping keys. Each is back in `dead` between its key's waking and the turn that drops it, and must not be retried. */
+  declare droppingLetters?: Set<number>;
   /** The names of the effects that an operator has paused. Absent until there is one. */
   declare paused?: Set<string>;
   /** By owner: the effects that an operator has paused for it. An empty name stands for all. Absent until there is one. */

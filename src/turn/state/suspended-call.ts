@@ -29,6 +29,8 @@ export class SuspendedCall implements Waiter {
    * waits for, and the objects that only it can reach.
    */
   declare clean?: { readonly promises: readonly DurablePromise[]; readonly locals: readonly object[] } | undefined;
+  /** An operator has dropped the letter of this call while it was clean. */
+  declare isDropped?: true;
 
   constructor(origin: Origin | null, sender: Sender, what: string, since: number, promise: DurablePromise) {
     this.origin = origin;

@@ -17,6 +17,7 @@ import { classOfService } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { watchCallsAbove } from "../running/clean-calls.ts";
 import { hasFailed, runEffectAgain } from "./failed-effects.ts";
+import { droppedCallError, droppedRequestError } from "../state/dropped-errors.ts";
 import type { EndedCall, HeldCall, HeldRequest } from "../state/letter-inputs.ts";
 import {
   claim,
@@ -167,14 +168,10 @@ export function releaseHeld(turn: ActiveTurn, id: number, input: HeldRequest | H
 /** In a system turn: the caller of a held call is told that nothing will come. `catch` and `finally` blocks run. */
 export function dropHeld(turn: ActiveTurn, letter: DeadLetter, input: HeldRequest | HeldCall): void {
   const what = input.kind === "request" ? `${input.service}.${input.method}` : input.what;
-  const message = `${what} failed, and an operator has given it up`;
-  if (input.kind === "request") {
-    // Each of its tries was undone.
-    const undone = new MaceKenError("MK_PARKED", message, { certainlyDidNotRun: true });
-    return sendOutcome(turn, input.origin, { ok: false, error: undone }, what);
-  }
+  if (input.kind === "request")
+    return sendOutcome(turn, input.origin, { ok: false, error: droppedRequestError(what) }, what);
   if (turn.keys?.resumeCall(turn, input.promise) === false) return;
-  const error = new MaceKenError("MK_PARKED", message);
+  const error = droppedCallError(what);
   const hasCode = outdatedFramesOf(letter).length === 0;
   // Where nobody waits for the answer, the call ends without another letter.
   const hasCaller = callsAbove(input.promise).some(({ origin }) => hasWaitingCaller(turn, origin));

@@ -1,6 +1,7 @@
 /** What an operator can do with a dead letter: drop it, or retry it if the program still has the code for it. */
 import { assert } from "../../base/assert.ts";
 import { appended } from "../../base/short-list.ts";
+import { touch } from "../../heap/changes/barrier.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { removeLetter } from "../state/dead-letters.ts";
 import { type FailedCallback, type FailedRequest, type FailedTimer, readLetter } from "../state/letter-inputs.ts";
@@ -15,11 +16,19 @@ import { giveUp } from "./resending.ts";
 
 /** A letter that sleeps is dropped by a later turn, which wakes its key. */
 export function dropLetter(turn: ActiveTurn, id: number): void {
-  const letter = removeLetter(turn.state, id);
-  if (letter?.input.kind === "asleep") return sendUpkeep(turn, "dropLetter", [letter.key, id]);
-  if (letter === undefined || !isHeldLetter(letter)) return;
+  const { state } = turn;
+  const letter = removeLetter(state, id);
+  state.droppingLetters?.delete(id);
+  if (letter === undefined) return;
   const { kind, input } = readLetter(letter);
-  if (kind === "heldRequest" || kind === "heldCall") dropHeld(turn, letter, input);
+  if (kind === "asleep") {
+    if (state.droppingLetters === undefined) touch(state).droppingLetters = new Set([id]);
+    else state.droppingLetters.add(id);
+    return sendUpkeep(turn, "dropLetter", [letter.key, id]);
+  }
+  if ((kind === "heldRequest" || kind === "heldCall") && isHeldLetter(letter)) dropHeld(turn, letter, input);
+  // If the clean-up has thrown, this is the turn's second run, in which the call is held no more.
+  if (kind === "heldCall") turn.cleanCalls.noteDrop();
 }
 
 /**
@@ -31,7 +40,7 @@ export function dropLetter(turn: ActiveTurn, id: number): void {
 export function retryLetter(turn: ActiveTurn, id: number, by: Retrier): void {
   const { state } = turn;
   const letter = state.dead.get(id);
-  if (letter === undefined) return;
+  if (letter === undefined || state.droppingLetters?.has(id) === true) return;
   const { kind, input } = readLetter(letter);
   if (by === "node" && kind === "heldCall" && !isHeldLetter(letter)) giveUp(turn, input);
   else if (!canRetry(state, letter)) return;

@@ -17,6 +17,7 @@ import { namesMessage } from "../../service/refusal-texts.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { withoutFinalMark } from "../state/final-calls.ts";
 import { putLetter } from "../state/dead-letters.ts";
+import { isDroppedError } from "../state/dropped-errors.ts";
 import { keptMessage } from "../state/kept-messages.ts";
 import { type HeldCall, separateShares } from "../state/letter-inputs.ts";
 import { isHoldable } from "../state/mismatches.ts";
@@ -26,10 +27,10 @@ import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
 import { interestIn } from "../state/wanted-answers.ts";
 import { serviceOfPromise } from "./key-of-work.ts";
 
-/** The reply that has the message for which the promise waits, if this error proves that the message did not run. */
+/** The reply that has the message for which the promise waits, if this error proves that the message did not run and was not dropped. */
 export function unrunMessageOf({ source }: DurablePromise, error: unknown): ReplyState | undefined {
   if (!(source instanceof ReplyState) || keptMessage(source) === undefined) return undefined;
-  if (!isHoldable(error) || !error.certainlyDidNotRun) return undefined;
+  if (!isHoldable(error) || !error.certainlyDidNotRun || isDroppedError(error)) return undefined;
   const hasFailedFinally = isFinal(source) && (error.code === "MK_PARKED" || error.code === "MK_HANDLER_FAILED");
   return hasFailedFinally || namesMessage(error, source.what) ? source : undefined;
 }
