@@ -8,7 +8,8 @@ import { noCounts } from "./run.ts";
 const { points, seed, workers, replay } = campaignOptions({
   command: "npm run campaign -- crashpoints",
   about: `Crashes simulated kernels between any two effects and disk operations, with every possible content of the disk afterwards. After each crash
-the run continues to its end, and the invariants K1 to K10 of ARCHITECTURE.md must hold all the time.`,
+the run continues to its end, and the invariants K1 to K10 of ARCHITECTURE.md must hold all the time. Most crashes are of apps with the
+newest \`defaults\`, and each older setting gets a share, also an app without one.`,
   options: {
     points: { default: 1_000_000, help: "how many crashes" },
     seed: { default: randomSeed() % 1_000_000, help: "chooses among the crashes that are too many to try" },
@@ -56,7 +57,7 @@ async function explore(): Promise<void> {
       .join(", ");
   for (const [part, { crashes: count, runs, isWhole }] of parts)
     console.log(
-      `${part.padEnd(36)} ${String(count).padStart(8)} crashes in ${String(runs).padStart(7)} runs${isWhole ? ", all that there are" : ""}`,
+      `${part.padEnd(52)} ${String(count).padStart(8)} crashes in ${String(runs).padStart(7)} runs${isWhole ? ", all that there are" : ""}`,
     );
   console.log(`crashed before ${list(byKind)}`);
   console.log(`on the way ${list(seen)}`);

@@ -5,33 +5,28 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { newestDefaults, noDefaults } from "../lib/defaults.ts";
 import { again } from "./campaign-run.ts";
-import { sampleHalf, sampleSleeping } from "./campaign-sample.ts";
+import { describeCrashPoints } from "./campaign-sample.ts";
 import { noCounts } from "./run.ts";
-import { sleepingScenarios } from "./sleeping/scenarios.ts";
-import { runTrial, trialName, trialNamed } from "./trial.ts";
+import { trialName, trialNamed } from "./trial.ts";
 
-for (const half of [0, 1] as const)
-  test(`crash points: every boundary, every outcome, crashes in recoveries, storms; half ${half + 1}`, () =>
-    sampleHalf(half));
-
-test("crash points of sleeping keys: sweeps, visits, the write buffer, merges and direct calls", sampleSleeping);
-
-test("each scenario with sleeping keys meets what it was written for, on both disks", () => {
-  for (const scenario of sleepingScenarios)
-    for (const logged of [false, true]) {
-      const trial = { scenario, logged, strikes: [], departure: undefined };
-      const counts = noCounts();
-      runTrial(trial, counts, { comparesStates: true });
-      for (const event of scenario.meets) assert.ok(counts.seen.has(event), `${trialName(trial)}: no ${event}`);
-    }
-});
+describeCrashPoints(newestDefaults);
 
 test("a run has a name, by which it is run again in the same way", () => {
   const name = "snapshots, turn log, choice 3.1, crash 40.1, crash 52.0";
-  assert.equal(trialName(trialNamed(name)), name);
+  const older = `${name}, defaults none`;
+  for (const each of [name, older, `${name}, defaults 0.7`]) assert.equal(trialName(trialNamed(each)), each);
+  assert.deepEqual([trialNamed(name).defaults, trialNamed(older).defaults], [newestDefaults, noDefaults]);
   assert.throws(() => trialNamed("no such scenario"), /no scenario/);
-  for (const each of [name, "storm 7", "merges, turn log, crash 90.1", "sleeping: storm 2"]) {
+  for (const each of [
+    name,
+    older,
+    "storm 7",
+    "storm 7, defaults 0.6",
+    "merges, turn log, crash 90.1",
+    "sleeping: storm 2",
+  ]) {
     const tell = (): string => {
       const lines: string[] = [];
       again(each, noCounts(), (line) => void lines.push(line));

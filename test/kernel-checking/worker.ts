@@ -17,6 +17,7 @@ import {
   type Watch,
 } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
+import type { TestDefaults } from "../lib/defaults.ts";
 
 export interface Order {
   readonly kind:
@@ -379,6 +380,8 @@ export class Worker extends Service<typeof workerEffects> {
   }
 }
 
-export const workerApp = app({ version: 1 })
-  .service("worker", () => new Worker())
-  .outside(workerEffects) as unknown as AppDefinition;
+export function workerAppWith(defaults: TestDefaults): AppDefinition {
+  return app({ version: 1, defaults })
+    .service("worker", () => new Worker())
+    .outside(workerEffects) as unknown as AppDefinition;
+}

@@ -2,6 +2,7 @@
  * Draws a program from a seed. Each program uses only some of the operations and services (swarm testing), so that the few which it has
  * meet each other often. No program waits for ever or runs for ever: every wait ends by a time limit or by `release`.
  */
+import { weightedDefaults } from "../lib/defaults.ts";
 import { Random } from "../lib/random.ts";
 import { callees } from "./program.ts";
 import type {
@@ -107,15 +108,22 @@ const tinyLimits: Readonly<Record<string, readonly number[]>> = {
 };
 
 export function drawProgram(seed: number): Program {
-  const defaults = new Random(seed + 2 ** 28).from([undefined, undefined, "all", "odd", "even"] as const);
+  const settings = drawDefaults(new Random(seed + 2 ** 28));
   const drawing = new Drawing(seed);
   const recordsKeys = new Random(seed + 2 ** 26).chance(50);
   const overloaded = withOverload({ ...drawing.program(), recordsKeys }, new Random(seed + 2 ** 30));
-  const program = withImpatience({ ...overloaded, ...(defaults && { defaults }) }, drawing, new Random(seed + 2 ** 27));
+  const program = withImpatience({ ...overloaded, ...settings }, drawing, new Random(seed + 2 ** 27));
   const random = new Random(seed + 2 ** 29);
   if (random.chance(75)) return program;
   const at = random.below(program.history.length + 1);
   return { ...program, history: program.history.toSpliced(at, 0, ...readsDuringRebuild(random)) };
+}
+
+function drawDefaults(random: Random): Pick<Program, "defaults" | "alternate" | "peerDefaults"> {
+  const settings = { defaults: random.from(weightedDefaults), peerDefaults: random.from(weightedDefaults) };
+  if (random.chance(70)) return settings;
+  const others = weightedDefaults.filter((each) => each !== settings.defaults);
+  return { ...settings, alternate: { versions: random.from(["odd", "even"] as const), defaults: random.from(others) } };
 }
 
 /** Draws `fair`, a tiny budget for waiting work, pauses and backlogs. */
@@ -134,7 +142,7 @@ function withOverload(program: Program, random: Random): Program {
   return { ...program, fair, limits: { ...program.limits, ...budget }, history };
 }
 
-/** Draws clients that give up, and the setting under which the requests to one owner overtake those to another. */
+/** Draws clients that give up. */
 function withImpatience(program: Program, drawing: Drawing, random: Random): Program {
   if (random.chance(50)) return program;
   const history = [...program.history];
@@ -146,7 +154,7 @@ function withImpatience(program: Program, drawing: Drawing, random: Random): Pro
     const repeat = random.chance(60) && { repeatMs: random.from([0, 5, 2_000]) };
     history.splice(random.below(history.length + 1), 0, { op: "giveUp", calls, ...repeat, gap: random.below(30) });
   }
-  return { ...program, history, ...(random.chance(75) && { setting: "0.7" }) };
+  return { ...program, history };
 }
 
 /** A rebuild of so few keys is over before a request from outside arrives, so the upgrade itself sends the readers. */

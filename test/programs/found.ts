@@ -1,4 +1,7 @@
-/** Short programs that once broke a guarantee, by the behaviour that they now show. */
+/**
+ * Short programs that once broke a guarantee, by the behaviour that they now show. Each keeps the `defaults` with which it found its fault,
+ * so most have none.
+ */
 import type { Message, Method, Program, Script, Step } from "./program.ts";
 
 const plain: Program = {
@@ -267,8 +270,7 @@ export const found: Readonly<Record<string, Program>> = {
     ...plain,
     seed: 3,
     fair: true,
-    defaults: "all",
-    setting: "0.7",
+    defaults: "0.7",
     history: [
       { op: "giveUp", calls: ["orgs/a", "orgs/a", "orgs/b"].map((to) => ({ ...message(to, "plain"), parts: [0] })) },
     ],
@@ -292,6 +294,34 @@ export const found: Readonly<Record<string, Program>> = {
       { ...request("orgs/a", "waiting", { op: "flood", ...message("hub", "guarded", "read") }), client: "once" },
       { ...request("hub", "plain", { op: "onUpgrade", body: script(["release"]) }), client: "http" },
       { op: "upgrade", isClean: false },
+    ],
+  },
+  "a dropped message does not run when its held caller is retried": {
+    ...plain,
+    holds: true,
+    defaults: "0.8",
+    history: [
+      request("orgs/a", "waiting", { op: "call", ...message("orgs/b", "plain", "bug") }),
+      { op: "wait", ms: 2_000 },
+      { op: "dropLetters" },
+      { op: "wait", ms: 2_000 },
+      { op: "repair" },
+    ],
+  },
+  "a history has the turns in which the call of an ended key reaches its successor, or tries to make one": {
+    ...plain,
+    recordsKeys: true,
+    history: [
+      request(item, "plain"),
+      request(
+        "orgs/a",
+        "waiting",
+        "end",
+        { op: "sleep", ms: 0 },
+        { op: "direct", callee: "/items/1", body: [{ op: "tryDirect", callee: "", body: script(["refuse"]) }] },
+        { op: "call", ...message("orgs/a", "plain") },
+        { op: "direct", callee: "/items/1", body: [{ op: "direct", callee: "", body: [] }] },
+      ),
     ],
   },
 };

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { newestDefaults } from "../lib/defaults.ts";
 import { judgeHistories, type Row } from "./history-judge.ts";
 import { judge } from "./judge.ts";
 import { type Entry, Ledger } from "./ledger.ts";
@@ -18,6 +19,7 @@ const write = { op: "write" } as const;
 const transaction = ["/items/1", "/items/2"].map((callee) => ({ op: "direct", callee, body: [write] }) as const);
 const program: Program = {
   ...{ seed: 1, parts: 1, sleep: "never", holds: false, nightMs: 15_000, born: [] },
+  ...{ defaults: newestDefaults, peerDefaults: newestDefaults },
   ...{ fair: true, recordsKeys: true, limits: { backlogBytes: 8_000 } },
   effects: { rate: { count: 2, per: 10 } },
   history: [
@@ -38,17 +40,20 @@ const program: Program = {
     { op: "request", client: "key", to: "orgs/c/items/2", via: "plain", body: [write, write] },
     { op: "request", client: "key", to: "orgs/c", via: "plain", body: [...transaction, { op: "join" }] },
     { op: "request", client: "key", to: "hub", via: "plain", body: [{ op: "read" }] },
+    { op: "request", client: "key", to: "loose", via: "plain", body: [{ op: "everyByName", body: [] }] },
+    { op: "wait", ms: 300 },
+    { op: "request", client: "key", to: "loose", via: "plain", body: [{ op: "everyByName", body: [] }] },
   ],
 };
 const run = await runProgram(program);
 
 /** The rules that are broken when `plant` has changed a copy of the ledger. */
-function rulesAfter(plant: Plant, fair = true): string[] {
+function rulesAfter(plant: Plant, settings: Partial<Program> = {}): string[] {
   const ledger = Object.assign(new Ledger(() => 0), structuredClone({ ...run.ledger }));
   ledger.entries.length = ledger.entries.findIndex(({ id }) => id === "last");
   ledger.effectStarts.length = ledger.effectStarts.findIndex(({ id }) => id === "last.0");
   plant((what, id) => ledger.entries.find((entry) => entry.what === what && entry.id === id)!, ledger);
-  return judge(ledger, { ...program, fair }, run.final!).map(({ rule }) => rule);
+  return judge(ledger, { ...program, ...settings }, run.final!).map(({ rule }) => rule);
 }
 
 type Plant = (entry: (what: string, id: string) => Entry, ledger: Ledger) => unknown;
@@ -96,6 +101,7 @@ const plants: Readonly<Record<string, Plant>> = {
   "7: an effect has exceeded its rate": (_, { effectStarts }) =>
     effectStarts.unshift(effectStarts[0]!, effectStarts[0]!),
   "7: yielded values have come out of order": (entry) => set(entry("value", "r2.0.0 2"), { value: 3 }),
+  "8: a dropped message has run": (_, { droppedMessages }) => droppedMessages.add("r0.1"),
   "8: a message has failed unnoticed": (entry) => set(entry("begin", "r0.1"), { commits: 0 }),
   "12: a handler has read rows that differ from the keys": (entry) => set(entry("read", "r4.0"), { value: [] }),
   "13: code of an erased key has run": (entry) => set(entry("left", "r2.0"), { attempt: 999 }),
@@ -126,15 +132,26 @@ for (const [rule, plant] of Object.entries(plants))
 test("only with `fair` may a timer pass an earlier one of another owner", () => {
   const plant: Plant = (entry) => set(entry("timer", "r5.2"), { dueAt: 0 });
   const rule = "5: a timer has fired before an earlier one of its owner";
-  assert.deepEqual([rulesAfter(plant, true), rulesAfter(plant, false)], [[], [rule]]);
+  assert.deepEqual([rulesAfter(plant), rulesAfter(plant, { fair: false })], [[], [rule]]);
 });
 
-test("the judge and its ledger import nothing but each other and the types of programs", () => {
-  const texts = ["judge", "ledger", "program"].map((name) =>
+test('a named timer must continue the one that it replaces from "0.7" on, and start from now before', () => {
+  const rule = "5: a periodic timer is first due at the wrong time";
+  const continues: Plant = () => {};
+  const startsFromNow: Plant = (entry) =>
+    set(entry("every", "r13.0"), { dueAt: entry("every", "r13.0").now + program.nightMs / 2 });
+  const isNoticed = (settings: Partial<Program>) =>
+    [continues, startsFromNow].map((plant) => rulesAfter(plant, settings).includes(rule));
+  assert.deepEqual(isNoticed({}), [false, true]);
+  assert.deepEqual(isNoticed({ defaults: "0.6" }), [true, false]);
+});
+
+test("the judge and its ledger import nothing but each other, the types of programs and the values of `defaults`", () => {
+  const texts = ["judge", "ledger", "program", "../lib/defaults"].map((name) =>
     readFileSync(new URL(`${name}.ts`, import.meta.url), "utf8"),
   );
   const imported = new Set(texts.flatMap((text) => Array.from(text.matchAll(/ from "(.+)"/g), ([, path]) => path)));
-  assert.deepEqual([...imported].sort(), ["./ledger.ts", "./program.ts"]);
+  assert.deepEqual([...imported].sort(), ["../lib/defaults.ts", "./ledger.ts", "./program.ts"]);
 });
 
 test("the judge of histories notices rows that are lost, doubled or another key's", () => {

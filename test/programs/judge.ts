@@ -2,8 +2,9 @@
  * Judges a run of a generated program by its ledger and the numbered guarantees of docs/guarantees.md. It imports nothing of MaceKen, and
  * does not know the program: which keys exist, and what their lists hold, follows from the committed entries.
  */
+import { hasDefaults } from "../lib/defaults.ts";
 import type { Entry, FinalState, Ledger } from "./ledger.ts";
-import { burstLength, maxLockMs, type Program, streamLength } from "./program.ts";
+import { burstLength, defaultsOf, maxLockMs, periodMsOf, type Program, streamLength } from "./program.ts";
 
 export interface Violation {
   /** The same for all violations of one kind. A number in front is that of the guarantee. */
@@ -11,7 +12,7 @@ export interface Violation {
   readonly detail: string;
 }
 
-type Settings = Pick<Program, "sleep" | "parts" | "limits" | "effects" | "fair">;
+type Settings = Omit<Program, "born" | "history">;
 
 /** A service, from its first committed entry. */
 interface Life {
@@ -88,6 +89,7 @@ class Judge {
     this.#checkOutcomes();
     this.#checkCalls();
     this.#checkTimers();
+    this.#checkFirstTicks();
     this.#checkEffects();
     this.#checkEffectLimits();
     this.#checkRequests();
@@ -304,7 +306,9 @@ class Judge {
     for (const send of this.#all("send")) {
       const { id, to, relay, isOneWay } = send;
       if (this.#tries("noRoom", id).some(({ attempt }) => attempt === send.attempt)) continue;
-      if (this.#commit("begin", id) !== undefined || this.#ledger.parked.has(id)) continue;
+      const hasRun = this.#commit("begin", id) !== undefined;
+      this.#expect(!hasRun || !this.#ledger.droppedMessages.has(id), "8: a dropped message has run", send);
+      if (hasRun || this.#ledger.parked.has(id)) continue;
       const stops = relay === undefined ? [to!] : [relay, to!];
       if (stops.some((key) => this.#isErasedSince(key, send) || this.#isAbsentSince(key, send))) continue;
       const last = this.#tries("begin", id).at(-1);
@@ -504,6 +508,38 @@ class Judge {
         timer,
       );
     }
+  }
+
+  /** A periodic timer is first due after one period. From `defaults: "0.7"` on, a named one continues the timer that it replaces. */
+  #checkFirstTicks(): void {
+    const settings = this.#settings;
+    for (const timer of this.#all("every")) {
+      const defaults = timer.key === "peer" ? settings.peerDefaults : defaultsOf(settings, timer.version!);
+      const continues = timer.replaces !== undefined && hasDefaults(defaults, "0.7");
+      const earlier = continues ? this.#commit("every", timer.replaces!)! : undefined;
+      const startsFromNow = timer.dueAt === timer.now + periodMsOf(settings);
+      const isRight =
+        earlier === undefined
+          ? startsFromNow
+          : this.#continues(timer, earlier) || (startsFromNow && this.#mayBeStopped(earlier, timer));
+      this.#expect(isRight, "5: a periodic timer is first due at the wrong time", timer);
+    }
+  }
+
+  /** Whether the timer is due at the next time of the earlier one that has not fired. If that time has passed, it is due at once. */
+  #continues({ dueAt, now, at }: Entry, earlier: Entry): boolean {
+    const periodMs = periodMsOf(this.#settings);
+    // An operator may retry a failed tick at any time.
+    const ticks = this.#ledger.parked.has(earlier.id) ? [] : this.#tries("tick", earlier.id);
+    const isDoubled = ticks.some((tick) => tick.commits > 0 && tick.at < at && tick.now >= dueAt!);
+    const isOnTime = dueAt === now || (dueAt! - earlier.dueAt!) % periodMs === 0;
+    return isOnTime && !isDoubled && dueAt! >= Math.max(now, earlier.dueAt!) && dueAt! <= now + periodMs;
+  }
+
+  /** Whether an operator, or the end of its key, may have stopped the timer before the entry. */
+  #mayBeStopped({ id, life }: Entry, before: Entry): boolean {
+    const gone = this.#lives.get(life)?.gone;
+    return this.#ledger.retired.has(id) || (gone !== undefined && gone.at < before.at);
   }
 
   #checkEffectLimits(): void {

@@ -16,6 +16,10 @@ export interface Facts {
   /** The async call in which the entry was written, or which it cancels. */
   readonly call?: string;
   readonly dueAt?: number;
+  /** The ID of the earlier timer with the same name. */
+  readonly replaces?: string | undefined;
+  /** The version of the shop that has run last. */
+  readonly version?: number;
   readonly value?: unknown;
   readonly error?: Failure;
 }
@@ -120,6 +124,8 @@ export class Ledger {
   readonly parkedCalls = new Set<string>();
   /** The IDs of the dead letters that an operator has dropped. */
   readonly dropped = new Set<string>();
+  /** The IDs of the messages whose dead letters have certainly been dropped, and not retried. */
+  readonly droppedMessages = new Set<string>();
   /** The timers that an operator has cancelled, each with the number of entries when that was durable, or Infinity. */
   readonly retired = new Map<string, number>();
   readonly #attempt: () => number;

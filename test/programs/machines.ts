@@ -41,6 +41,8 @@ export class Machines {
   /** What the kernels have told their watches. The real stopwatch gets it afterwards, because it reads a real clock. */
   readonly #watched: ("begins" | "ends")[] = [];
   readonly #sleeps = new Set<SleepView | undefined>();
+  /** The letters for which a retry was asked, by machine and number. A later drop may come too late for them. */
+  readonly #retried = new Set<string>();
 
   constructor(program: Program, ledger: Ledger) {
     this.#program = program;
@@ -239,9 +241,10 @@ export class Machines {
 
   /** Reads the dead letters as an operator would, and retries or drops them all. Returns how many there were. */
   handleLetters(action: "retryDeadLetter" | "dropDeadLetter"): number {
-    const { parked, parkedCalls, dropped } = this.#ledger;
+    const { parked, parkedCalls, dropped, droppedMessages } = this.#ledger;
+    const messages = new Map<Operation, string>();
     let count = 0;
-    this.operate(this.all, ({ kernel }) =>
+    const operationsOf = ({ name, kernel }: SimulatedMachine): Operation[] =>
       Array.from(wholeLetters(kernel!.view.state), ([id, letter]) => {
         const { kind, args, context, effect } = letter.input as any;
         const step = (effect?.args ?? context ?? args)?.[0];
@@ -251,9 +254,14 @@ export class Machines {
         if (kind === "call")
           parkedCalls.add(formatName(nameOfLetter(letter) || (kernel!.view.options.name === "peer" ? "peer" : "hub")));
         count++;
-        return { kind: action, id };
-      }),
-    );
+        const operation = { kind: action, id };
+        if (action === "retryDeadLetter") this.#retried.add(`${name} ${id}`);
+        else if (kind === "request" && !this.#retried.has(`${name} ${id}`)) messages.set(operation, step);
+        return operation;
+      });
+    this.operate(this.all, operationsOf, (operation) => {
+      if (messages.has(operation)) droppedMessages.add(messages.get(operation)!);
+    });
     return count;
   }
 }

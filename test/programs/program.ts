@@ -2,6 +2,7 @@
  * What a generated program consists of: plain data that can be printed, shrunk and pasted into a test. services.ts interprets the
  * scripts, and run.ts plays the history.
  */
+import type { TestDefaults } from "../lib/defaults.ts";
 
 /** How many values the effect that yields has. */
 export const streamLength = 4;
@@ -170,10 +171,11 @@ export interface Program {
   readonly fair?: boolean;
   /** Whether the kinds have the option `history`. */
   readonly recordsKeys?: boolean;
-  /** The versions of the app that have `defaults`. With "odd" and "even", each upgrade adds the setting or takes it back. */
-  readonly defaults?: "all" | "odd" | "even" | undefined;
-  /** The value of `defaults` in those versions, if it is not "0.6". With `fair`, requests then go round robin. */
-  readonly setting?: "0.7" | undefined;
+  /** The setting of the shop. */
+  readonly defaults?: TestDefaults;
+  /** These versions of the shop have another setting, so each upgrade raises the setting or takes it back. */
+  readonly alternate?: { readonly versions: "odd" | "even"; readonly defaults?: TestDefaults };
+  readonly peerDefaults?: TestDefaults;
   /** A night is long enough for idempotency keys to expire after two of them, or it is short, which costs less. */
   readonly nightMs: number;
   /** The limits of the kernel that differ from the usual ones. */
@@ -183,6 +185,19 @@ export interface Program {
   readonly born: Script;
   /** `gap`: the next event comes after this many events of the simulator, instead of when the nodes are idle. */
   readonly history: readonly (Event & { readonly gap?: number })[];
+}
+
+/** The period of all periodic timers. */
+export function periodMsOf({ nightMs }: Pick<Program, "nightMs">): number {
+  return nightMs / 2;
+}
+
+/** The setting of this version of the shop. */
+export function defaultsOf(
+  { defaults, alternate }: Pick<Program, "defaults" | "alternate">,
+  version: number,
+): TestDefaults {
+  return alternate?.versions === (version % 2 === 1 ? "odd" : "even") ? alternate.defaults : defaults;
 }
 
 /** One line that is also an expression of JavaScript. */

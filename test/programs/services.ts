@@ -17,10 +17,21 @@ import {
   type Outcome,
   type Timer,
 } from "#maceken/index.js";
+import { newestDefaults } from "../lib/defaults.ts";
 import { Cell } from "./first-writes.ts";
 import type { Facts, Failure, Ledger } from "./ledger.ts";
 import { Meter, meterEffects } from "./meters.ts";
-import { callees, maxLockMs, type Message, type Program, type Script, type Step, streamLength } from "./program.ts";
+import {
+  callees,
+  defaultsOf,
+  maxLockMs,
+  type Message,
+  periodMsOf,
+  type Program,
+  type Script,
+  type Step,
+  streamLength,
+} from "./program.ts";
 
 /** What the services know of the present run. */
 export const outside = {
@@ -395,13 +406,14 @@ class Actor extends Service<typeof effects> {
         return this.note("timer", id, { dueAt: this.turn.now() + step.ms! });
       case "every":
       case "everyByName": {
-        const periodMs = outside.program.nightMs / 2;
+        const periodMs = periodMsOf(outside.program);
         // A timer with a name replaces the earlier one of that name.
-        if (op === "everyByName" && this.ticker?.hasName === true) this.note("cancelTimer", this.ticker.id);
+        const replaces = op === "everyByName" && this.ticker?.hasName === true ? this.ticker.id : undefined;
+        if (replaces !== undefined) this.note("cancelTimer", replaces);
         else this.stopTicker();
         const timer = this.turn.every(this.tick, op === "every" ? periodMs : { periodMs, name: "ticker" }, id, body);
         this.ticker = { id, timer, hasName: op === "everyByName", ticks: 0 };
-        return this.note("every", id, { dueAt: this.turn.now() + periodMs });
+        return this.note("every", id, { dueAt: timer.dueAt, replaces, version: outside.version });
       }
       case "cancelTimer":
         if (this.timer === null) return;
@@ -729,10 +741,8 @@ const lists = editions.map(({ own, all }) => ({
 }));
 const listsOf = (version: number) => lists[version % lists.length]!;
 
-export function shopOf(
-  version: number,
-  { sleep: when, holds, fair = false, defaults: versions, setting, recordsKeys, effects: setup = {} }: Program,
-) {
+export function shopOf(version: number, program: Program) {
+  const { sleep: when, holds, fair = false, recordsKeys, effects: setup = {} } = program;
   const { concurrency, rate, markStarts, lanes } = setup;
   const perKey = lanes === undefined ? undefined : { key: (id: string) => `${id.length % lanes}`, concurrency: 1 };
   const work = effect(async (_, _id: string) => {}, { tries: 3, concurrency, rate, markStarts, perKey });
@@ -741,8 +751,7 @@ export function shopOf(
   Org.lists = listsOf(version).orgs;
   Item.lists = listsOf(version).items;
   Task.lists = listsOf(version).tasks;
-  const defaults =
-    versions === "all" || versions === (version % 2 === 1 ? "odd" : "even") ? (setting ?? "0.6") : undefined;
+  const defaults = defaultsOf(program, version);
   /** Leaves an option that is true to the setting, if there is one. */
   const option = (value: boolean): boolean | undefined => (value && defaults !== undefined ? undefined : value);
   return app({ version, defaults, fair: option(fair), failure: holds ? "hold" : "answer" })
@@ -757,8 +766,10 @@ export function shopOf(
     .outside({ ...effects, work });
 }
 
-export const peerApp = app({ version: 1 })
-  .service("peer", () => new Hub("peer"))
-  .outside(effects);
+export function peerOf({ peerDefaults }: Program) {
+  return app({ version: 1, defaults: peerDefaults })
+    .service("peer", () => new Hub("peer"))
+    .outside(effects);
+}
 
-export const witnessApp = app({ version: 1 }).service("witness", () => new Witness());
+export const witnessApp = app({ version: 1, defaults: newestDefaults }).service("witness", () => new Witness());

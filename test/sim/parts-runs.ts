@@ -11,7 +11,9 @@ import { drawPlan, type PlannedFault } from "#maceken/sim/faults/fault-plan.js";
 import { drawSettings } from "#maceken/sim/machines/world-settings.js";
 import { between, oneOf, SeededChoices } from "#maceken/sim/time/choices.js";
 import type { TraceLine } from "#maceken/sim/time/timeline.js";
+import { findAnyService } from "#maceken/sim/world/whole-state.js";
 import { World } from "#maceken/sim/world.js";
+import { weightedDefaults } from "../lib/defaults.ts";
 import { cartsOf, keys, type Talker, talkers } from "./parts-world.ts";
 
 interface Asked {
@@ -44,11 +46,12 @@ const tight = {
   outboxSpareBytes: 50,
   maxWaitingRequests: 4,
 };
-const next = cartsOf(2) as unknown as AppDefinition;
 
 export async function deployedRun(seed: number, trace?: (line: TraceLine) => void): Promise<DeployedRun> {
   const choices = new SeededChoices(seed);
   const count = oneOf(choices, [2, 4], "parts");
+  const defaults = oneOf(choices, weightedDefaults, "defaults");
+  const next = cartsOf(2, defaults) as unknown as AppDefinition;
   const parts = Array.from({ length: count }, (_, index) => nameOfPart("carts", index));
   const drawn = drawSettings(choices, oneOf(choices, [300, 3_000], "horizon"));
   const settings = { ...drawn, limits: { ...drawn.limits, ...oneOf(choices, [{}, tight], "limits") } };
@@ -62,7 +65,7 @@ export async function deployedRun(seed: number, trace?: (line: TraceLine) => voi
       downMs: 100,
     }),
   );
-  const run: World = new World(talkers(count), {
+  const run: World = new World(talkers(count, { defaults }), {
     choices,
     settings,
     plan: [...drawPlan(choices, { nodes: [...parts, "shop"], parts, kinds, horizonMs, maxFaults: 10 }), ...moves],
@@ -129,7 +132,7 @@ export async function deployedRun(seed: number, trace?: (line: TraceLine) => voi
 
   const notesOf = (key: string): readonly string[] => {
     const { state } = machines.get(parts[key === "list" ? 0 : partOf(key, count)]!)!.kernel!.view;
-    return ((state.services.get(key) ?? state.keyed!.get(key)) as Talker | undefined)?.notes ?? [];
+    return (findAnyService(state, key) as Talker | undefined)?.notes ?? [];
   };
   if (run.violation !== undefined) wrong = `${run.violation.property}: ${run.violation.what}`;
   for (const request of asked) wrong ||= mistakeIn(request, asked, notesOf(request.key));

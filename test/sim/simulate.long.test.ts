@@ -29,6 +29,7 @@ import {
 import { World } from "#maceken/sim/world.js";
 import { drawSettings } from "#maceken/sim/machines/world-settings.js";
 import { startSystem } from "#maceken/testing/testing.js";
+import { newestDefaults, noDefaults, type TestDefaults } from "../lib/defaults.ts";
 import { shops } from "./worlds.ts";
 import { appOf, Clock, Counter, EffectUser, Relay, script, Scripted } from "../lib/services.ts";
 import { RecordedChoices, ReplayedChoices } from "./recorded-choices.ts";
@@ -157,7 +158,7 @@ test("a node that is restored from a backup has forgotten what came after it, an
 
 test("two nodes that meet for the first time, and dial each other at the same time, refuse nothing", async () => {
   const talker = (other: string) =>
-    app({ version: 1 }).service("talker", () => {
+    app({ version: 1, defaults: newestDefaults }).service("talker", () => {
       ref<Counter>(`${other}/talker`).add();
       return new Counter();
     });
@@ -297,26 +298,52 @@ describe("a handler that looks behind the world's back", () => {
   const doings: Readonly<Record<string, () => unknown>> = {
     setTimeout: () => setTimeout(() => {}, 1),
     "performance.now": () => performance.now(),
-    "crypto.randomUUID": () => crypto.randomUUID(),
-    "randomUUID of node:crypto": () => randomUUID(),
     fetch: () => void fetch("http://localhost:1"),
     queueMicrotask: () => queueMicrotask(() => {}),
+  };
+  const randomIds: Readonly<Record<string, () => string>> = {
+    "crypto.randomUUID": () => crypto.randomUUID(),
+    "randomUUID of node:crypto": () => randomUUID(),
   };
   const look = script(
     ({ kept }) => void kept.push(Date.now(), new Date().getTime(), Math.random(), new Date(5).getTime()),
   );
   const count = script(() => ++outside);
-  const worldOf = (script: number) =>
+  const worldOf = (script: number, { defaults }: { defaults: TestDefaults } = { defaults: newestDefaults }) =>
     world({
-      nodes: { only: app({ version: 1 }).service("peeper", () => new Scripted([])) },
+      nodes: { only: app({ version: 1, defaults }).service("peeper", () => new Scripted([])) },
       clients: { ann: Array.from({ length: 5 }, () => call<Scripted>("only/peeper").run(script)) },
     });
 
-  for (const [what, does] of Object.entries(doings)) {
-    test(`is told that ${what} is not the world's, with its line`, async () => {
-      const { violation } = await simulate(worldOf(script(() => void does())), { seeds: 1, faults: [] });
-      assert.equal(violation?.property, "MK_NONDETERMINISTIC");
-      assert.match(violation.what, /only: peeper\.run: a handler used .*simulate\.long\.test\.ts:\d+/);
+  async function assertRefused(does: () => unknown, defaults: TestDefaults): Promise<void> {
+    const definition = worldOf(
+      script(() => void does()),
+      { defaults },
+    );
+    const { violation } = await simulate(definition, { seeds: 1, faults: [] });
+    assert.equal(violation?.property, "MK_NONDETERMINISTIC");
+    assert.match(violation.what, /only: peeper\.run: a handler used .*simulate\.long\.test\.ts:\d+/);
+  }
+
+  for (const [what, does] of Object.entries(doings))
+    test(`is told that ${what} is not the world's, with its line`, () => assertRefused(does, newestDefaults));
+
+  for (const [what, makeId] of Object.entries(randomIds)) {
+    test(`is told without \`defaults\` that ${what} is not the world's, with its line`, () =>
+      assertRefused(makeId, noDefaults));
+
+    test(`gets the values of ${what} from the seed`, async () => {
+      const ids: string[] = [];
+      const definition = worldOf(script(() => void ids.push(makeId())));
+      const idsOf = async (seed: number): Promise<string[]> => {
+        const { violation } = await simulate(definition, { seed, seeds: 1, faults: [] });
+        assert.equal(violation, undefined, violation?.what);
+        return [...new Set(ids.splice(0))];
+      };
+      const first = await idsOf(3);
+      assert.equal(first.length, 5);
+      assert.deepEqual(await idsOf(3), first);
+      assert.notDeepEqual(await idsOf(4), first);
     });
   }
 

@@ -1,4 +1,4 @@
-/** Goal: a step that moves and changes is refused only under 0.7, and gets a note elsewhere. Method: the edits in changed-steps.ts. */
+/** Goal: a step that moves and changes is refused only from 0.7 on, and gets a note elsewhere. Method: the edits in changed-steps.ts. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { changedSteps, shop, verdictOf } from "./changed-steps.ts";

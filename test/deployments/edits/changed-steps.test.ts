@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { exitCodeOf } from "#maceken/cli/command/exit-codes.js";
 import { errorOfRefusal, refusalOfError } from "#maceken/cluster/parts/part-messages.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { changedSteps, shop, verdictOf } from "./changed-steps.ts";
 import { finish, repeats, suspended } from "./places.ts";
 
@@ -17,8 +18,9 @@ it("a changed await that has left its branch is not taken for the one in its pos
   assert.match(verdictOf(before, shop('if (!p) { A("y", 1); A("x", 1) }'), false), /another such call is in its place/);
 });
 
-it("a refusal has the exit code 6 only under 0.7, also if it comes from a part", () => {
+it("a refusal has the exit code 6 only from 0.7 on, also if it comes from a part", () => {
   for (const [options, code] of [
+    [`defaults: "${newestDefaults}"`, 6],
     ['defaults: "0.7"', 6],
     ['defaults: "0.6"', 1],
   ] as const) {
@@ -35,8 +37,8 @@ for (const sleeps of [false, true])
     const resuming = `${late} static resume = { "work#1": "rest" }; async rest(_, reply) { await reply; Y }`;
 
     it("an older program goes on with all its values, and has its note once", () => {
-      const node = suspended(shop(early, { options: "" }), sleeps);
-      assert.equal(node.deploy(shop(resuming, { options: "" })), undefined);
+      const node = suspended(shop(early, { options: "defaults: undefined" }), sleeps);
+      assert.equal(node.deploy(shop(resuming, { options: "defaults: undefined" })), undefined);
       assert.match(node.notes("warn").join(), repeats);
       assert.equal(finish(node, shop(late)), "x a1 a2 x b1");
     });

@@ -10,6 +10,12 @@ import { advance, describeCases, finish, program, repeats, retry, skips, suspend
 
 describeCases(false);
 
+it("without `defaults`, a write in a `const` that has moved past the await gets only a note", () => {
+  const older = { options: "defaults: undefined" };
+  const node = suspended(program("const n = X; A; B(n)", older), true);
+  assert.equal(finish(node, program("A; const n = X; B(n)", older)), "x a x b3 (note)");
+});
+
 for (const sleeps of [false, true])
   describe(`a key that is ${sleeps ? "asleep" : "awake"}`, () => {
     it("is taken back over swapped steps, with or without a lower version, but only once", () => {

@@ -107,7 +107,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ["const n = ++p; A; B(n)", "A; const n = ++p; B(n)", "|", repeats, "a b3"],
     ["let n = 1; A; n = 2; B(n)", "let n = 1; n = 2; A; B(n)", "|", skips, "a b1"],
     ["const r = this.a(); B; await r", "B; const r = this.a(); await r", "|", repeats, "a b a"],
-    ["const n = X; A; B(n)", "A; const n = X; B(n)", "|", "x a x b3 (note)", "x a x b3"],
+    ["const n = X; A; B(n)", "A; const n = X; B(n)", "|", repeats, "x a x b3"],
     ["const n = p + 1; A; B(n)", "A; const n = p + 1; B(n)", "|", "a b2"],
     ["A; if (this.no) return; B", "if (this.no) return; A; B", "|", "a b (note)", "a b"],
     ["if (p) A; if (!p) B", "if (!p) B; if (p) A", "|", "a (note)"],

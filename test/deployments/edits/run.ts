@@ -1,5 +1,6 @@
 /** Suspends a drawn method at each of its awaits, deploys a drawn commit, and compares what the call does with the judge. */
 import assert from "node:assert/strict";
+import { type TestDefaults, weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { VersionedNode } from "../../keys/sleep/versions.ts";
 import { drawWorkflow, flagCount } from "./draw.ts";
@@ -22,6 +23,7 @@ interface Trial extends Inputs {
   readonly sleeps: boolean;
   /** Whether the frame is stored as 0.5.0 does it, if the edit allows that. */
   readonly isOlder: boolean;
+  readonly defaults: TestDefaults;
 }
 
 export type Outcome = "continued" | "refused" | "taken back";
@@ -71,6 +73,7 @@ function drawTrials(workflow: Workflow, random: Random): Trial[] {
         stepsBeforeTakeBack,
         sleeps: random.chance(40),
         isOlder: random.chance(40),
+        defaults: random.from(weightedDefaults),
       };
       byStep.set(id, [...(byStep.get(id) ?? []), trial]);
     }
@@ -97,10 +100,10 @@ function membersOf(workflow: Workflow): string {
 }
 
 const maxSteps = 500;
-const options = 'defaults: "0.7"';
 
 function runTrial(commit: Commit, trial: Trial): Outcome {
   const { before, after } = commit;
+  const options = `defaults: ${JSON.stringify(trial.defaults)}`;
   const judged = new JudgedCall(before, trial);
   const isOlder = trial.isOlder && commit.edits.every(({ fitsOlderFrames }) => fitsOlderFrames);
   const node = new VersionedNode(

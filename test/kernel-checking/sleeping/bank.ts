@@ -4,6 +4,7 @@
  */
 import { app, direct, effect, list, type Messages, Rejection, Service } from "#maceken/index.js";
 import type { AppDefinition } from "#maceken/service/app.js";
+import type { TestDefaults } from "../../lib/defaults.ts";
 import { Worker, workerEffects } from "../worker.ts";
 import { type Audit, type BankOrder, capital, maxBalance } from "./bank-model.ts";
 
@@ -178,8 +179,10 @@ class Bank extends Service {
 }
 
 /** It has the worker too, so that a storm can mix both kinds of clients. */
-export const bankApp = app({ version: 1 })
-  .service("worker", () => new Worker())
-  .keyed("banks/:bank", Bank)
-  .keyed("banks/:bank/accounts/:id", Account)
-  .outside(effects) as unknown as AppDefinition;
+export function bankAppWith(defaults: TestDefaults): AppDefinition {
+  return app({ version: 1, defaults })
+    .service("worker", () => new Worker())
+    .keyed("banks/:bank", Bank)
+    .keyed("banks/:bank/accounts/:id", Account)
+    .outside(effects) as unknown as AppDefinition;
+}

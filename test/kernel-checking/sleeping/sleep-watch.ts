@@ -12,7 +12,7 @@ import type { SimulatedNode, SimulatedNodeOptions } from "../../lib/kernel-world
 import type { KernelWorld } from "../../lib/kernel-world/world.ts";
 import type { SleepScript } from "../scenario.ts";
 import { hold } from "../witness.ts";
-import { bankApp, chargeIntervalMs } from "./bank.ts";
+import { chargeIntervalMs } from "./bank.ts";
 import type { TellerPorts } from "./teller.ts";
 
 /** Figures of a kernel. Each rise of one counts as events of that name. */
@@ -57,7 +57,7 @@ export class SleepWatch implements TellerPorts {
     const sorted = logged === undefined ? new PlainSortedFiles() : new LoggedSortedFiles(logged, name);
     sorted.isSlow = hasSlowReads;
     const sleepsNow = (): boolean => sweeps === "always" || this.#requestedSweeps.delete(name);
-    return { app: bankApp, sorted, kernelOptions: { sleepsNow } };
+    return { sorted, kernelOptions: { sleepsNow } };
   }
 
   requestSweep(node: SimulatedNode): void {

@@ -1,4 +1,5 @@
 /** A drawn history of deployments that edit lists, their helpers and `upgraded`, with writes, reads and kills during each pass. */
+import { type TestDefaults, weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { shorter } from "../shrink.ts";
 
@@ -41,7 +42,7 @@ export type Event =
 
 export interface Program {
   readonly seed: number;
-  readonly defaults: "0.6" | "0.7";
+  readonly defaults?: TestDefaults;
   readonly staleReads: boolean;
   readonly parts: number;
   readonly keys: number;
@@ -97,7 +98,7 @@ export function drawProgram(seed: number): Program {
     history.push({ op: "deploy", edit: edit() }, ...Array.from({ length: random.below(8) }, meanwhile));
     if (random.chance(50)) history.push({ op: "audit" });
   }
-  const defaults = random.chance(60) ? "0.7" : "0.6";
+  const defaults = random.from(weightedDefaults);
   return { seed, defaults, parts, keys, batchSize: random.from([2, 3, 7]), history, staleReads: random.chance(40) };
 }
 

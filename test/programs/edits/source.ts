@@ -82,7 +82,7 @@ export function sourceOf(edition: Edition, { defaults, staleReads }: Program): M
         ids() { return idsOf(Item.lists.all); }
         read() { return rowsOf(Item.lists.all); }
       }
-      exports.default = app({ version: ${steps.length + 1}, defaults: "${defaults}" })
+      exports.default = app({ version: ${steps.length + 1}, defaults: ${JSON.stringify(defaults)} })
         .keyed("owners/:owner", Owner).keyed("owners/:owner/items/:id", Item).service("desk", () => new Desk());`,
   };
 }

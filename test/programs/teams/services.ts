@@ -3,6 +3,7 @@
  * number of each of its entries to a witness on a third node, so an entry counts only if its turn has survived.
  */
 import { app, finalCall, MaceKenError, peerKeys, ref, Service } from "#maceken/index.js";
+import { newestDefaults } from "../../lib/defaults.ts";
 import type { Facts, Ledger, What } from "./ledger.ts";
 import type { AppName, Message, Refusable, Release, Script, Team, Via, Wait } from "./program.ts";
 
@@ -237,12 +238,12 @@ function answersIn(result: unknown): string[] {
   return result === undefined ? [] : answersIn((result as { value?: unknown }).value);
 }
 
-export function appOf({ holds, sleep }: Team, release: Release, version: number): any {
+export function appOf({ holds, defaults, sleep }: Team, release: Release, version: number): any {
   const hasDesk = !release.refuses.includes("service");
   const options = { sleep: sleep !== undefined };
   let built: any = app({
     version,
-    defaults: holds === "nowhere" ? "0.7" : "0.8",
+    defaults,
     failure: holds === "app" ? "hold" : "answer",
     removed: hasDesk ? [] : ["desk"],
   });
@@ -251,4 +252,4 @@ export function appOf({ holds, sleep }: Team, release: Release, version: number)
   return hasDesk ? built.service("desk", () => new Desk()) : built;
 }
 
-export const witnessApp = app({ version: 1 }).service("witness", () => new Witness());
+export const witnessApp = app({ version: 1, defaults: newestDefaults }).service("witness", () => new Witness());

@@ -1,4 +1,5 @@
 /** The programs that shrinking (../shrink.ts) tries in place of a program of two teams. */
+import { newestDefaults } from "../../lib/defaults.ts";
 import { shorter, without } from "../shrink.ts";
 import { appNames, type Event, type Program, type Release, type Script, type Team, type Wait } from "./program.ts";
 
@@ -18,7 +19,8 @@ function withoutEach<T extends object>(object: T, ...names: string[]): T[] {
 
 function* simplerTeams(team: Team): Iterable<Team> {
   yield* withoutEach(team, "parts", "sleep", "maxDeadLetters");
-  if (team.holds !== "app") yield { ...team, holds: "app" };
+  if (team.defaults !== newestDefaults) yield { ...team, defaults: newestDefaults };
+  else if (team.holds !== "app") yield { ...team, holds: "app" };
   for (const first of simplerReleases(team.first)) yield { ...team, first };
 }
 

@@ -2,6 +2,7 @@
  * Draws a program for the twins from a seed. As in ../draw.ts, each program has only a few themes and keys, so that they meet often.
  * Loops are not nested, and those over many keys call no further ones, so no turn comes near a limit of `direct`.
  */
+import { weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { members, moments, owners, paths } from "./program.ts";
 import type { Event, Kill, Message, Program, Query, Script, Selection, Step } from "./program.ts";
@@ -102,7 +103,7 @@ class Drawing {
         ...births,
         ...this.#some(6, 18, () => ({ ...this.#event(), ...(random.chance(20) && { kill: this.#kill() }) })),
       ],
-      ...(random.chance(50) && { defaults: random.from(["0.7", "0.8", "0.8"] as const) }),
+      defaults: random.from(weightedDefaults),
     };
   }
 

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { newestDefaults } from "../../lib/defaults.ts";
 import { allowedDifferences, type Observation } from "./differences.ts";
 import { findDifference } from "./judge.ts";
 import { Model } from "./model.ts";
@@ -15,7 +16,7 @@ function seen(line: string, rest: Partial<Observation> = {}): Observation[] {
 }
 
 function modelAfter(body: Script): Model {
-  const model = new Model({ seed: 1, watched: [], history: [] });
+  const model = new Model({ seed: 1, defaults: newestDefaults, watched: [], history: [] });
   model.deliver("turn", { to: "a/items/1", via: "make", body });
   return model;
 }
@@ -37,7 +38,7 @@ test("the model and the judge import nothing of MaceKen", () => {
   const files = new Set(["./model.ts", "./judge.ts"]);
   for (const file of files)
     for (const [, imported] of read(file).matchAll(/^import (?!type )[^;]*"(.+)";/gm)) {
-      assert.match(imported!, /^\.\/[\w-]+\.ts$/, file);
+      assert.match(imported!, /^(?:\.\/[\w-]+|\.\.\/\.\.\/lib\/defaults)\.ts$/, file);
       files.add(imported!);
     }
   assert.ok(files.has("./interpreter.ts"));

@@ -36,10 +36,10 @@ export const searches: Readonly<Record<string, readonly string[] | null>> = {
   "印刷 rint": ["印 刷*", "rint*"],
 };
 
-/** What some of them mean for these topics under `defaults: "0.8"`. */
+/** What some of them mean for these topics from `defaults: "0.8"` on. */
 const respelled: typeof searches = { "INV2024-017 pr\u02bcint": ["inv 2024 17", "print*"], "۲۰۲۴": ["2024*"] };
 
-/** Under "0.8", some keys have different rows in their two groups. */
+/** From "0.8" on, some keys have different rows in their two groups. */
 export const valueIn = (group: number, { value, topic }: Omit<Searchable, "path">): number =>
   topic % 4 === 1 ? value + group : value;
 /** A key with an odd topic is in both groups. */

@@ -14,6 +14,7 @@ import {
   volatile,
   watch,
 } from "#maceken/index.js";
+import { hasDefaults } from "../../lib/defaults.ts";
 import { convert, Data, groupOf, orderOf, show } from "./data.ts";
 import {
   type Call,
@@ -232,8 +233,8 @@ class Member extends Service<typeof effects> {
       }
       case "alarm": {
         const tick = this.alarm?.tick ?? alarmTickAfter(this.tick);
-        // With "0.7", another period counts from when the timer was first set, so it may differ only by a millisecond.
-        const continued = outside.stage.program.defaults !== undefined ? this.alarm : undefined;
+        // From "0.7" on, another period counts from when the timer was first set, so it may differ only by a millisecond.
+        const continued = hasDefaults(outside.stage.program.defaults, "0.7") ? this.alarm : undefined;
         const periodMs = continued === undefined ? this.msUntil(tick, moments.alarms) : continued.periodMs ^ 1;
         this.alarm = { tick, periodMs, timer: this.turn.every(this.ring, { name: "alarm", periodMs }) };
         return;
@@ -477,13 +478,13 @@ export function shopOf(version: number, program: Program, sleep: boolean) {
   itemClass = JSON.stringify(program).includes("restless") ? RestlessItem : Item;
   taskClass = itemClass === Item ? Task : RestlessTask;
   Item.lists = {
-    ...listsOf(version, isUndivided === true, defaults === "0.8"),
+    ...listsOf(version, isUndivided === true, hasDefaults(defaults, "0.8")),
     even: globalList(0),
     odd: globalList(1),
     all: globalList(0, 1),
   };
-  Task.lists = listsOf(version, false, defaults === "0.8");
-  return app({ version, fair, ...(defaults && { defaults }), ...(isUndivided && { parts: false }) })
+  Task.lists = listsOf(version, false, hasDefaults(defaults, "0.8"));
+  return app({ version, defaults, fair, ...(isUndivided && { parts: false }) })
     .service("hub", () => new Hub())
     .keyed("orgs/:org", Org, { sleep })
     .keyed("orgs/:org/items/:id", itemClass, { sleep, needsOwner: false })
