@@ -323,6 +323,25 @@ test("a letter keeps its number, is logged once, and ends with a drop; the calle
   assert.deepEqual([run.status(), run.charges(), run.letters()], ["given up", 0, []]);
 });
 
+test("the pauses begin again at a start of the caller, also for a call whose try is under way", () => {
+  const { world, shop, billing, ...run } = kernels();
+  run.ask("place", "plain");
+  world.run(600_000);
+  billing.staysDown = true;
+  world.crash(billing, "all");
+  run.operate("retryDeadLetter");
+  world.crash(shop, "all");
+  world.start(shop);
+  assert.deepEqual(run.letters(), []);
+  release.refusals = 0;
+  world.start(billing);
+  world.run(5_000);
+  assert.ok(release.refusals > 0);
+  release.fits = true;
+  world.run(15_000);
+  assert.deepEqual([run.status(), run.charges()], ["paid", 1]);
+});
+
 test("beyond the limit of dead letters, no call is lost, and other failures still find room", () => {
   const run = kernels({ limits: { maxDeadLetters: 4 } });
   for (let id = 0; id < 250; id++) run.ask("place", "plain", `${id}`);

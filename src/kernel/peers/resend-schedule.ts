@@ -63,10 +63,11 @@ class RetryQueue {
   readonly due = new Map<string, Queue<Retry>>();
   lastBatch: Batch | undefined;
   refusedAt = -Infinity;
-  calleeStartedAt = -Infinity;
+  calleeStartedAt: number;
 
-  constructor(callee: string) {
+  constructor(callee: string, startedAt: number) {
     this.callee = callee;
+    this.calleeStartedAt = startedAt;
   }
 
   takeBatch(now: number): Retry[] {
@@ -108,6 +109,8 @@ export class ResendSchedule {
   /** When each letter has left the table for a try that may still be refused, the oldest first. */
   readonly #triedAt = new Map<number, number>();
   #pausedUntil = 0;
+  /** A call whose try was under way at the start has no letter then, but its pauses begin again too. */
+  #startedAt = -Infinity;
 
   constructor(ports: ResendPorts) {
     this.#ports = ports;
@@ -115,6 +118,7 @@ export class ResendSchedule {
 
   /** Call it after the first turn of a process. */
   begin(): void {
+    this.#startedAt = this.#ports.clock.now;
     if (countRefusedCalls(this.#ports.state) === 0) return;
     for (const letter of this.#ports.state.dead.keys()) this.add(letter);
     this.calleeStarted(undefined);
@@ -140,7 +144,7 @@ export class ResendSchedule {
   #queueOf(to: string): RetryQueue {
     const callee = to.includes("/") ? nodeOfAddress(to as Address) : "";
     const name = `${callee} ${splitHandler(to).method}`;
-    if (!this.#queues.has(name)) this.#queues.set(name, new RetryQueue(callee));
+    if (!this.#queues.has(name)) this.#queues.set(name, new RetryQueue(callee, this.#startedAt));
     return this.#queues.get(name)!;
   }
 
