@@ -94,3 +94,26 @@ export function withMessageName(error: MaceKenError, handler: string): MaceKenEr
   const named = `${formatHandler(handler)} did not run: ${message}`;
   return new MaceKenError(code as ErrorCode, named, { details, remedy, certainlyDidNotRun });
 }
+
+/** All releases end the error of a dropped message with these words, so that no retry of its caller sends it again. */
+const droppedEnding = "failed, and an operator has given it up";
+
+export function isDroppedError({ message }: MaceKenError): boolean {
+  return message.endsWith(droppedEnding);
+}
+
+/** Each try of the request was undone. The text does not begin with its name, because a caller of 0.8.0 would then send it again. */
+export function droppedRequestError(what: string): MaceKenError {
+  return new MaceKenError("MK_PARKED", `the message ${what} ${droppedEnding}`, { certainlyDidNotRun: true });
+}
+
+export function droppedCallError(what: string): MaceKenError {
+  return new MaceKenError("MK_PARKED", `${what} ${droppedEnding}`);
+}
+
+/** The error with which a dropped call has ended. Its `catch` or `finally` block may have thrown another than that of the drop. */
+export function asDroppedError(error: MaceKenError): MaceKenError {
+  if (isDroppedError(error)) return error;
+  const { code, message, details, remedy } = error;
+  return new MaceKenError(code as ErrorCode, `${message}; before that, the call ${droppedEnding}`, { details, remedy });
+}

@@ -13,7 +13,7 @@ import { touch } from "../../heap/changes/barrier.ts";
 import { KeyedChanges } from "../../heap/changes/keyed-changes.ts";
 import { childrenOfObject, type Heap } from "../../heap/heap.ts";
 import { isPersistent, isStored } from "../../heap/objects/mark.ts";
-import { asDroppedError } from "../state/dropped-errors.ts";
+import { asDroppedError } from "../../service/refusal-texts.ts";
 import { type Origin, ReplyState, TimerState } from "../state/node-state.ts";
 import { withCertainty } from "../../codec/outcome-bytes.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";

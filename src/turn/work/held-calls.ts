@@ -17,7 +17,7 @@ import { classOfService } from "../../service/service-class.ts";
 import type { ActiveTurn } from "../running/active-turn.ts";
 import { watchCallsAbove } from "../running/clean-calls.ts";
 import { hasFailed, runEffectAgain } from "./failed-effects.ts";
-import { droppedCallError, droppedRequestError } from "../state/dropped-errors.ts";
+import { droppedCallError, droppedRequestError } from "../../service/refusal-texts.ts";
 import type { EndedCall, HeldCall, HeldRequest } from "../state/letter-inputs.ts";
 import {
   claim,
