@@ -3,7 +3,7 @@
  * does not know the program: which keys exist, and what their lists hold, follows from the committed entries.
  */
 import { hasDefaults } from "../lib/defaults.ts";
-import type { Entry, FinalState, Ledger } from "./ledger.ts";
+import type { Entry, FinalState, GivenUpCall, Ledger } from "./ledger.ts";
 import { burstLength, defaultsOf, maxLockMs, periodMsOf, type Program, streamLength } from "./program.ts";
 
 export interface Violation {
@@ -616,11 +616,19 @@ class Judge {
   }
 
   /** The node may refuse such a call as it would any other, but not as one that was answered. */
+  /** A call that was given up runs, unless a later call to its owner has had a turn first. Then it must not run. */
   #checkGivenUp(): void {
-    for (const { id, outcomes, wasInterrupted } of this.#ledger.givenUp) {
-      const hasRun = this.#commit("begin", id) !== undefined;
-      const isRefused = outcomes.some((code) => code !== "ok" && code !== "MK_KEY_REUSED");
-      this.#expect(hasRun || isRefused || wasInterrupted, "6: an accepted call has never run", id);
+    const { givenUp } = this.#ledger;
+    const hasRun = ({ id }: GivenUpCall): boolean => this.#commit("begin", id) !== undefined;
+    const isRefused = ({ outcomes }: GivenUpCall): boolean =>
+      outcomes.some((code) => code !== "ok" && code !== "MK_KEY_REUSED");
+    for (const [at, call] of givenUp.entries()) {
+      const later = givenUp.slice(at + 1).filter(({ owner }) => owner === call.owner);
+      const hasEnded = [call, ...later].some((each) => hasRun(each) || isRefused(each));
+      this.#expect(hasEnded || call.wasInterrupted, "6: an accepted call has never run", call.id);
+      const [firstTry] = call.isPlain ? this.#tries("begin", call.id) : [];
+      const isLate = later.some(({ id }) => (this.#commit("begin", id)?.at ?? Infinity) < (firstTry?.at ?? 0));
+      this.#expect(!isLate, "6: a call that was given up has run after a later one", call.id);
     }
   }
 

@@ -67,6 +67,9 @@ export interface Request {
 /** A call that had reached the node when its client gave up. */
 export interface GivenUpCall {
   readonly id: string;
+  readonly owner: string;
+  /** Whether its handler begins in its first turn, because no guard or lock can defer it. */
+  readonly isPlain: boolean;
   /** What the node would have answered to these tries: "ok", or the code of an error. */
   readonly outcomes: string[];
   /** Whether a process has ended before the first of these outcomes. A crash loses the requests that have had no turn. */

@@ -376,7 +376,8 @@ class Run {
         const request = { service, method: via, args: [id, structuredClone(body)], via: "client", session } as const;
         if (isReady) process!.scheduler.nextRound(() => process!.driver!.submit(request, answered, true));
       };
-      const call: GivenUpCall = { id, outcomes: [], wasInterrupted: true };
+      const owner = to.split("/").slice(0, 2).join("/");
+      const call: GivenUpCall = { id, owner, isPlain: via === "plain", outcomes: [], wasInterrupted: true };
       const isSame = () => shop.every(({ process }, part) => process === processes[part]);
       const answered = ({ error }: Outcome<unknown>) => {
         if (call.outcomes.length === 0) call.wasInterrupted = !isSame();

@@ -177,6 +177,6 @@ export const bank = (version = 1) =>
   app({ version, defaults: newestDefaults })
     .service("reports", () => new Reports())
     .keyed("branches/:branch", Branch)
-    .keyed("branches/:branch/accounts/:id", Account);
+    .keyed("branches/:branch/accounts/:id", Account, { needsOwner: false });
 
 export default bank(Number(process.env["BANK_VERSION"] ?? 1));

@@ -96,7 +96,7 @@ test("callers of the old process get the answers of calls that sleep across a ta
 
 test("while another process reads the log, a node with sorted files takes snapshots, but removes nothing", async (t) => {
   const data = join(folder.path, "snapshots");
-  const node = await startBank(data, { historyQuota: 0 });
+  const node = await startBank(data, { historyQuotaBytes: 0 });
   t.after(() => node.stop());
   const { driver, log, snapshot } = nodeInternals(node);
   const snapshots = (): number => readdirSync(data).filter((name) => name.startsWith("snapshot")).length;
