@@ -14,7 +14,7 @@ import { formatGiven } from "../base/visible-text.ts";
 import type { KernelView } from "../kernel/kernel-view.ts";
 import type { Note } from "../kernel/contract/kernel-effect.ts";
 import { KeptForArchive } from "../log/disk/kept-for-archive.ts";
-import { endThread, expectEnd, startThread } from "../system/threads.ts";
+import { endThread, expectEnd, startThread, type ThreadOptions } from "../system/threads.ts";
 import { openStore } from "./archive-location.ts";
 import type { CurrentFacts, FromThread, NameCheck, NameCheckResult, ThreadData, ToThread } from "./archive-thread.ts";
 import type { ArchiveOptions } from "./archive-options.ts";
@@ -127,8 +127,7 @@ export class Archiving {
     const data: ThreadData = { ...this.#node, location: this.#location, keepMs: this.#keepMs, current: sent };
     let thread: Worker;
     try {
-      thread = startThread(new URL("./archive-thread.js", import.meta.url), {
-        name: "archive",
+      thread = startArchiveThread({
         directory: data.directory,
         workerData: data,
         onFailed: (why) => this.#onThreadFailed(why),
@@ -238,11 +237,15 @@ export class Archiving {
   }
 }
 
+function startArchiveThread(options: Omit<ThreadOptions, "name">): Worker {
+  return startThread(new URL("./archive-thread.js", import.meta.url), { name: "archive", ...options });
+}
+
 /** A thread does this, so that the client of S3 stays out of the node's heap, and a request that hangs can be ended. */
 async function checkName(workerData: NameCheck, directory: string): Promise<NameCheckResult> {
   let thread: Worker | undefined;
   try {
-    thread = startThread(new URL("./archive-thread.js", import.meta.url), { name: "archive", directory, workerData });
+    thread = startArchiveThread({ directory, workerData });
     expectEnd(thread);
     const answered = once(thread, "message", { signal: AbortSignal.timeout(checkTimeoutMs) });
     const ended = once(thread, "exit").then(() => [{ trouble: "the thread that reads it has ended" }]);

@@ -44,7 +44,7 @@ test("a damaged, shortened or missing object is named, and other turns can still
   const pieces = keysOf(archived, "log").slice(1);
   for (const key of [...pieces, ...keysOf(archived, "part"), ...keysOf(archived, "snapshot")]) {
     const bytes = objects.get(key)!;
-    for (const damaged of [flipped(bytes, 40), bytes.subarray(0, 20)]) {
+    for (const damaged of [flipped(bytes, 40), bytes.subarray(0, Math.min(20, bytes.length - 1))]) {
       objects.set(key, damaged);
       const [problem, ...others] = await problemsIn(archived.store);
       assert.deepEqual([problem?.includes(key), others], [true, []], key);

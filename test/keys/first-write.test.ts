@@ -58,7 +58,7 @@ const changes: typeof subtleChanges = {
 };
 
 const unstorableChanges: typeof subtleChanges = {
-  url: (fields) => (fields["stage"] = new URL("https://office.test/")),
+  native: (fields) => (fields["stage"] = new AbortController()),
   boxed: (fields) => (fields["stage"] = Object(1)),
   symbol: (fields) => (fields["options"][Symbol("note")] = 1),
   closed: (fields) => Object.preventExtensions(fields["options"]),

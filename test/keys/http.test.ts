@@ -185,7 +185,7 @@ test("`authenticate` gets the same message and URL for every spelling of a key, 
 test("the ticket for a customer's own key does not let it listen to another's", async () => {
   const authenticate = (request: Request, { key }: AskedMessage) =>
     request.headers.get("x-org") === key ? key : undefined;
-  const { url } = await startDesk({ authenticate });
+  const { url } = await startDesk({ authenticate, exactPaths: false });
   for (const entry of [["tickets", "acme", "1"], "tickets.--acme.--1", ["orgs", "other", "1"], ["no"], [], [1]])
     assert.match(await poll(url, "/tickets/other/1/get", entry, "get", "other"), /MK_HTTP_BAD_REQ|MK_ADDRESS_INV/);
 });

@@ -39,6 +39,7 @@ test("a message: service, method and arguments arrive, the bare value comes back
       key: undefined,
       repetition: undefined,
       skipped: undefined,
+      stamp: undefined,
       session: undefined,
       caller: undefined,
       accepts: undefined,

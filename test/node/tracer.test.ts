@@ -237,7 +237,7 @@ test("a key is an attribute, and no part of a route or of the name of a span", a
 });
 
 test("spans and routes name the kind of a key, and its parameters are attributes", async () => {
-  const { node } = await started(deskApp(), { name: "by-kind" });
+  const { node } = await started(deskApp(1, { needsOwner: false }).http({ exactPaths: false }), { name: "by-kind" });
   const routes = {
     "/orgs/acme/tickets/1/create": "/orgs/{org}/tickets/{id}/create",
     "/tickets/acme/1/set": "/tickets/{org}/{id}/set",

@@ -26,7 +26,7 @@ import { valuesOf } from "../world/message-copies.ts";
 import { type Consumed, formatClientId } from "../machines/kernel-tap.ts";
 import type { RecordedTurn } from "./turn-history.ts";
 import { runTrapped } from "../time/turn-traps.ts";
-import { callerOf, type EncodedCall } from "./simulated-client.ts";
+import { callerOfCall, type EncodedCall } from "./simulated-client.ts";
 import { setAside } from "../../turn/work/set-aside.ts";
 import type { TurnResult } from "../../turn/contract/turn-result.ts";
 import { askedName, tablesByKeyName } from "../world/keys-of-kinds.ts";
@@ -303,7 +303,7 @@ class ReferenceNode {
       );
     const { method } = call;
     const args = valuesOf(call.args);
-    const caller = callerOf(call);
+    const caller = callerOfCall(call);
     const sender = { kind: "client", ...(caller && { user: caller.user }) } as const;
     return {
       kind: "request",

@@ -173,7 +173,7 @@ export class SimulatedClient {
           method: call.method,
           args: valuesOf(call.args),
           via: "client",
-          caller: callerOf(call),
+          caller: callerOfCall(call),
           session: { id: this.id, number, acknowledged: number - 1 },
         },
         (outcome) => {
@@ -232,7 +232,7 @@ function mayReadAgain({ defaults, kinds }: AppDefinition, { service, method }: E
   return (kind === undefined ? allClasses() : [kind]).some(({ type }) => entryOf(type, method)?.readOnly === true);
 }
 
-export function callerOf(call: EncodedCall): { readonly user: unknown; readonly id: string } | undefined {
+export function callerOfCall(call: EncodedCall): { readonly user: unknown; readonly id: string } | undefined {
   if (call.user === undefined) return undefined;
   const [user] = valuesOf(call.user);
   return { user, id: String((user as { id?: unknown } | null)?.id ?? user) };

@@ -610,17 +610,10 @@ export function declareTables(heap: Heap, state: NodeState): void {
     state.dead,
   ])
     heap.declareUnordered(table);
+  const { suspended, fences } = state;
   const { counts, shared } = state.sleep ?? {};
   const { deleted, buffer } = state.sorted ?? {};
-  for (const table of [
-    state.suspended,
-    state.fences,
-    deleted,
-    buffer?.entries,
-    counts,
-    shared?.objects,
-    shared?.holders,
-  ])
+  for (const table of [suspended, fences, deleted, buffer?.entries, counts, shared?.objects, shared?.holders])
     if (table !== undefined) heap.declareUnordered(table);
 }
 

@@ -56,7 +56,7 @@ class Item extends Box {
 const store = app({ version: 1, defaults: newestDefaults })
   .service("desk", () => new Box("desk"))
   .keyed("boxes/:id", Box)
-  .keyed("boxes/:id/items/:item", Item);
+  .keyed("boxes/:id/items/:item", Item, { needsOwner: false });
 const box = (id: number | string): string => `boxes.--${id}`;
 const range = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
