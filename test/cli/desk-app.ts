@@ -97,7 +97,8 @@ export class Desk extends Folder {
   }
 
   post(path: string, args: unknown[] = [], key?: string): Promise<HttpAnswer> {
-    return postAndRead(this.#url + encodeURI(path), args, key === undefined ? {} : { "idempotency-key": key });
+    const encoded = path.split("/").map(encodeURIComponent).join("/");
+    return postAndRead(this.#url + encoded, args, key === undefined ? {} : { "idempotency-key": key });
   }
 
   /** Makes an organisation with the tickets 1 to `count`. */

@@ -70,8 +70,8 @@ export class Desk extends Service {
     this.turn.every(this.bill, { periodMs: "30 d", name: "monthly" });
   }
   async fill(orgs: string[]) {
-    for (const org of orgs) void ref(Ticket, org, "1").open();
     await Promise.all(orgs.map((org) => ref(Org, org).open()));
+    for (const org of orgs) void ref(Ticket, org, "1").open();
   }
   private async watch() {
     await this.turn.sleep("9 d");

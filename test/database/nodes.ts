@@ -205,7 +205,7 @@ export function testNodes(servers: () => PostgresPair): void {
     await standby.until(/standby: lists runs/, "stderr");
     const url = `http://127.0.0.1:${port}`;
     await until("the standby reads", async () => (await fetch(`${url}/readyz?standby`)).ok);
-    assert.equal(await ask(url, "/tickets/acme/1/get"), "printer");
+    assert.equal(await ask(url, "/orgs/acme/tickets/1/get"), "printer");
     assert.equal(await ask(url, "/orgs/acme/name"), "acme");
     const refused = await call(url, "/orgs/acme/tickets");
     assert.deepEqual([refused.status, refused.body.code], [503, "MK_HELD_BACK"]);
