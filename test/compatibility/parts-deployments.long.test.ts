@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { about, Adders, countersApp, keysOf } from "../cli/run-parts.ts";
 import { releases } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
+import { newestDefaults } from "../lib/defaults.ts";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { eventually, Installation, type RunningNode } from "../lib/installation.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
@@ -21,7 +22,9 @@ const refusalOfUnsent = /503 .*the node is stopping.*such as a full disk/;
 const urlOf = ({ ready }: RunningNode): string => `http://127.0.0.1:${(ready["http"] as { port: number }).port}`;
 
 function start(installation: Installation, version: number, folder: string | undefined, ...more: string[]) {
-  writeFiles(installation.directory, { "counters.ts": countersApp(version) });
+  // The oldest of these releases have no `defaults`.
+  const program = countersApp(version).replace(`, defaults: "${newestDefaults}"`, "");
+  writeFiles(installation.directory, { "counters.ts": program });
   return installation.node("counters.ts", "counters", folder, "--parts", "4", ...more);
 }
 

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { newestDefaults } from "../lib/defaults.ts";
+import { newestDefaults, noDefaults, type TestDefaults } from "../lib/defaults.ts";
 import { Installation, type RunningNode } from "../lib/installation.ts";
 import { releasesSince } from "../fixtures/releases.ts";
 import { writeFiles } from "../lib/consumer-project.ts";
@@ -14,7 +14,7 @@ import type { Started } from "../lib/started.ts";
 
 const keys = ["a", "b", "c", "d"];
 
-function install(build: ConstructorParameters<typeof Installation>[0], options: string): Installation {
+function install(build: ConstructorParameters<typeof Installation>[0], defaults: TestDefaults): Installation {
   const source = (version: number, hook: string): string => `import { app, Service } from "maceken";
     class Account extends Service {
       static readonly messages = { use: true };
@@ -24,7 +24,7 @@ function install(build: ConstructorParameters<typeof Installation>[0], options: 
       grant() { this.credit += 50; }
       ${hook}
     }
-    export default app({ version: ${version}, defaults: "${newestDefaults}", ${options} }).keyed(() => new Account());`;
+    export default app({ version: ${version}, defaults: ${JSON.stringify(defaults)} }).keyed(() => new Account());`;
   const installation = new Installation(build, "0.1.0");
   writeFiles(installation.directory, {
     "1.ts": source(1, ""),
@@ -46,7 +46,7 @@ async function assertRefused(started: Started): Promise<string[]> {
   return /--repeat-upgrade \d\S+/.exec(stderr)![0].split(" ");
 }
 
-const newest = install("newest", `defaults: "${newestDefaults}"`);
+const newest = install("newest", newestDefaults);
 
 for (const parts of [[], ["--parts", "2"]])
   test(`take-overs in a directory ${parts.join(" ")}`, async () => {
@@ -94,11 +94,11 @@ for (const parts of [[], ["--parts", "2"]])
     await next.process.kill("SIGTERM");
   });
 
-const withoutDefaults = install("newest", "");
+const withoutDefaults = install("newest", noDefaults);
 
 for (const release of releasesSince("0.3.0"))
   test(`a take-back under ${release.version}`, async () => {
-    const released = install(release, "");
+    const released = install(release, noDefaults);
     const data = join(released.directory, "shop-data");
     for (const [file, credit] of [
       ["1.ts", 0],

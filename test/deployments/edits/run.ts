@@ -1,6 +1,6 @@
 /** Suspends a drawn method at each of its awaits, deploys a drawn commit, and compares what the call does with the judge. */
 import assert from "node:assert/strict";
-import { type TestDefaults, weightedDefaults } from "../../lib/defaults.ts";
+import { hasDefaults, newestDefaults, type TestDefaults, weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { VersionedNode } from "../../keys/sleep/versions.ts";
 import { drawWorkflow, flagCount } from "./draw.ts";
@@ -100,6 +100,7 @@ function membersOf(workflow: Workflow): string {
 }
 
 const maxSteps = 500;
+const movedStep = /places with the (?:call|write)/;
 
 function runTrial(commit: Commit, trial: Trial): Outcome {
   const { before, after } = commit;
@@ -114,12 +115,14 @@ function runTrial(commit: Commit, trial: Trial): Outcome {
     judged.advance(count);
     for (let i = 0; i < Math.min(count, maxSteps); i++) if (!node.call("a", "use")) break;
   };
+  let hasWarned = false;
   const deploy = (workflow: Workflow, takesBack: boolean): boolean => {
     const what = takesBack ? "the take-back" : "the deployment";
     const refusal = node.deploy({ order: membersOf(workflow), options, version: takesBack ? 1 : 2, takesBack });
     const hasPlace = hasStep(workflow.body, judged.waitsAt!);
-    if (commit.edits.every(({ keepsOrder }) => keepsOrder))
-      assert.doesNotMatch(refusal?.message ?? node.notes("warn").join(), /places with the (?:call|write)/);
+    const said = refusal?.message ?? node.notes("warn").join();
+    if (commit.edits.every(({ keepsOrder }) => keepsOrder)) assert.doesNotMatch(said, movedStep);
+    hasWarned ||= refusal === undefined && movedStep.test(said);
     if (refusal === undefined) {
       assert.ok(hasPlace, `${what} has started, although step ${judged.waitsAt} is gone`);
       judged.continueIn(workflow);
@@ -138,6 +141,8 @@ function runTrial(commit: Commit, trial: Trial): Outcome {
   let outcome: Outcome = deploy(after, false) ? "continued" : "refused";
   advance(trial.stepsBeforeTakeBack);
   if (outcome === "continued" && judged.waitsAt !== undefined && deploy(before, true)) outcome = "taken back";
+  // Before "0.7", a step that has moved and changed gets only a warning. Today's rule must then keep the call right.
+  if (hasWarned && !hasDefaults(trial.defaults, "0.7")) return runTrial(commit, { ...trial, defaults: newestDefaults });
   advance(Infinity);
   const log = node.call("a", "show");
   assert.deepEqual(log, judged.log, `${outcome} with\n  ${log.join(", ")}\ninstead of\n  ${judged.log.join(", ")}`);
