@@ -3,6 +3,7 @@
  * version. `nativeLog` has the engine run the text, which checks the interpreter itself.
  */
 import {
+  allStatements,
   argument,
   type Block,
   callees,
@@ -34,6 +35,7 @@ export class JudgedCall {
   waitsAt: number | undefined;
   readonly #inputs: Inputs;
   readonly #values = new Map<number | undefined, unknown>([[0, argument]]);
+  readonly #newVariables = new Set<number>();
   readonly #rounds = new Map<number, number>();
   /** What each running `finally` block has interrupted. */
   readonly #pending = new Map<number, Completion>();
@@ -61,6 +63,7 @@ export class JudgedCall {
 
   continueIn(workflow: Workflow): void {
     this.#sought = this.waitsAt;
+    this.#newVariables.clear();
     this.#execution = this.#block(workflow.body);
     this.advance(1);
   }
@@ -76,10 +79,23 @@ export class JudgedCall {
 
   *#block(block: Block): Execution {
     let completion: Completion = "normal";
-    for (const statement of block)
-      if (completion === "normal" && this.#enters([statement])) completion = yield* this.#statement(statement);
+    for (const statement of block) {
+      if (completion !== "normal") break;
+      if (this.#enters([statement])) completion = yield* this.#statement(statement);
+      else this.#skip(statement);
+    }
     for (const statement of block) this.#values.delete(declaredBy(statement));
     return completion;
+  }
+
+  /** A variable that the call has not stored gets its literal, unless the call may have missed a change of it. */
+  #skip(statement: Statement): void {
+    if (statement.kind === "let" && !this.#values.has(statement.variable)) {
+      this.#values.set(statement.variable, statement.value);
+      this.#newVariables.add(statement.variable);
+    }
+    for (const each of allStatements([statement]))
+      if (each.kind === "increment" && this.#newVariables.has(each.variable)) this.#values.delete(each.variable);
   }
 
   *#statement(statement: Statement): Execution {
