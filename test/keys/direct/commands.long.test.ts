@@ -184,7 +184,7 @@ class Order extends Service {
   async wait() { await Promise.all([this.turn.sleep("1 d"), this.turn.event()]); }
   note(text: string) { this.text = text; }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("shops/:shop", Shop).keyed("shops/:shop/orders/:id", Order);`,
+export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("shops/:shop", Shop).keyed("shops/:shop/orders/:id", Order, { needsOwner: false });`,
 );
 
 test("the log shows the changes of a callee that wakes in the call, and not its earlier work", async () => {

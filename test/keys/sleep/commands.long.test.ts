@@ -149,7 +149,7 @@ for (const [where, parts] of [
     const shop = new Shop(place, parts);
     await shop.up(false);
     await shop.post("/gate/fill", 1, orderCount, "bolt");
-    await shop.post("/ann@example.org/write", "hello");
+    await shop.post("/ann%40example.org/write", "hello");
     for (const id of [3, 4]) await shop.post(`/orders/${id}/busy`);
     for (const id of [5, 6]) await shop.post(`/orders/${id}/breakTimer`);
     await until("two dead letters", async () => (await shop.json("dead ls")).length === 2);
@@ -223,7 +223,7 @@ test("the log shows the erasure of a sleeping key with timers and calls", async 
     export default app({ version: 1, defaults: "${newestDefaults}" })
       .service("gate", () => new Gate())
       .keyed("orgs/:org", Org)
-      .keyed("orgs/:org/items/:id", Item);`,
+      .keyed("orgs/:org/items/:id", Item, { needsOwner: false });`,
   );
   const shop = new Shop(["owners"], 1);
   await shop.up(true, "owners.ts");

@@ -151,7 +151,7 @@ export class Order extends Service {
     for await (const rows of Line.lists.all().pages({ limit: 1 })) await (this.id === "1" ? this.paid : this.turn.sleep("1 d"));
   }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orders/:id", Order).keyed("orders/:id/lines/:line", Line);`;
+export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("orders/:id", Order).keyed("orders/:id/lines/:line", Line, { needsOwner: false });`;
   const first = "all: list(() => ({ order: 1, row: 1 }))";
   for (const sleeps of [false, true]) {
     const data = `held-${sleeps}`;

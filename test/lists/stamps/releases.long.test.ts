@@ -9,7 +9,7 @@ import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { releasesSince } from "../../fixtures/releases.ts";
 import { removeDirectory, temporaryDirectory } from "../../lib/consumer-project.ts";
-import { newestDefaults } from "../../lib/defaults.ts";
+import { noDefaults } from "../../lib/defaults.ts";
 import { Installation } from "../../lib/installation.ts";
 
 const root = temporaryDirectory("list-stamps");
@@ -30,7 +30,7 @@ export class Note extends Service {
   tags: string[] = [];
   async tag(text: string) { try { this.tags.push(text); } catch {} await this.turn.sleep(1); }
 }
-export default app({ version: 1, defaults: "${newestDefaults}" }).keyed("notes/:id", Note);`;
+export default app({ version: 1, defaults: ${noDefaults} }).keyed("notes/:id", Note);`;
 
 type Build = "source" | "plugin" | "source map";
 
