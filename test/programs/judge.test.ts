@@ -91,10 +91,24 @@ const plants: Readonly<Record<string, Plant>> = {
   "6: a repeated request has got another answer": (_, { requests }) =>
     requests[0]!.answers.push({ value: "r0.9", askedAfter: 2 }),
   "6: an accepted call has never run": (_, { givenUp }) =>
-    givenUp.push({ id: "r99", owner: "hub", isPlain: true, outcomes: ["MK_KEY_REUSED"], wasInterrupted: false }),
+    givenUp.push({
+      id: "r99",
+      owner: "hub",
+      isPlain: true,
+      tries: 1,
+      outcomes: ["MK_KEY_REUSED"],
+      wasInterrupted: false,
+    }),
   "6: a call that was given up has run after a later one": (_, { givenUp }) =>
     givenUp.push(
-      ...["r1", "r0"].map((id) => ({ id, owner: "hub", isPlain: true, outcomes: ["ok"], wasInterrupted: false })),
+      ...["r1", "r0"].map((id) => ({
+        id,
+        owner: "hub",
+        isPlain: true,
+        tries: 1,
+        outcomes: ["ok"],
+        wasInterrupted: false,
+      })),
     ),
   "7: an effect has never run": (_, { effectsDone }) => effectsDone.delete("r4.1"),
   "7: an effect has no idempotency key of its own": (_, { effectStarts }) =>

@@ -625,7 +625,9 @@ class Judge {
     for (const [at, call] of givenUp.entries()) {
       const later = givenUp.slice(at + 1).filter(({ owner }) => owner === call.owner);
       const hasEnded = [call, ...later].some((each) => hasRun(each) || isRefused(each));
-      this.#expect(hasEnded || call.wasInterrupted, "6: an accepted call has never run", call.id);
+      // A call that is deferred has had a turn too, and a crash may have lost its answer.
+      const mayBePassed = later.some(({ isPlain, tries, outcomes }) => !isPlain && outcomes.length < tries);
+      this.#expect(hasEnded || mayBePassed || call.wasInterrupted, "6: an accepted call has never run", call.id);
       const [firstTry] = call.isPlain ? this.#tries("begin", call.id) : [];
       const isLate = later.some(({ id }) => (this.#commit("begin", id)?.at ?? Infinity) < (firstTry?.at ?? 0));
       this.#expect(!isLate, "6: a call that was given up has run after a later one", call.id);

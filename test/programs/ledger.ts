@@ -70,6 +70,7 @@ export interface GivenUpCall {
   readonly owner: string;
   /** Whether its handler begins in its first turn, because no guard or lock can defer it. */
   readonly isPlain: boolean;
+  readonly tries: number;
   /** What the node would have answered to these tries: "ok", or the code of an error. */
   readonly outcomes: string[];
   /** Whether a process has ended before the first of these outcomes. A crash loses the requests that have had no turn. */

@@ -377,7 +377,14 @@ class Run {
         if (isReady) process!.scheduler.nextRound(() => process!.driver!.submit(request, answered, true));
       };
       const owner = to.split("/").slice(0, 2).join("/");
-      const call: GivenUpCall = { id, owner, isPlain: via === "plain", outcomes: [], wasInterrupted: true };
+      const call: GivenUpCall = {
+        id,
+        owner,
+        isPlain: via === "plain",
+        tries: parts.length,
+        outcomes: [],
+        wasInterrupted: true,
+      };
       const isSame = () => shop.every(({ process }, part) => process === processes[part]);
       const answered = ({ error }: Outcome<unknown>) => {
         if (call.outcomes.length === 0) call.wasInterrupted = !isSame();
