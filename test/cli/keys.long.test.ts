@@ -103,8 +103,7 @@ for (const parts of ["1", "2"])
     await desk.post("/orgs/acme/tickets/2/close");
     await desk.fill("Ä b", 2, "mouse");
     await desk.fill("big", 600, "screen");
-    for (const key of ["ann@example.org", "x\u001b[2J"])
-      await desk.post(`/${key}/write`, ["hello"]);
+    for (const key of ["ann@example.org", "x\u001b[2J"]) await desk.post(`/${key}/write`, ["hello"]);
     await until("a dead letter", async () => (await desk.json("dead", "ls", data)).length === 1);
     for (const check of [checkKeys, checkLists, checkNames]) await check(data);
     assert.match(await desk.text("keys", data, "--after", "orgs/big/tickets/99"), /^"x\\u001b\[2J" /m);

@@ -38,7 +38,7 @@ describe("A direct connection between two processes of a node", () => {
     const takenOver = new Array<number>(10).fill(Date.now());
     await handOverElsewhere({ directory: ours, takenOver } as never, by, at);
     await assert.rejects(line.pause(10_000), { code: "MK_TAKE_OVER_REFUSED" });
-    line.close();
+    await line.close();
   });
 
   test("whoever lacks the node's key is not heard, and changes nothing", async () => {
@@ -59,7 +59,7 @@ describe("A direct connection between two processes of a node", () => {
     while (line.isOpen) await line.pause(5);
     assert.match(notes.join("\n"), /asked again.*requests still wait$/);
     owner!.destroy();
-    line.close();
+    await line.close();
   });
 
   test("the owner stops for a process that it cannot reach, but not if that has asked only once: it may have ended", async () => {
