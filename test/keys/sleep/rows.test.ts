@@ -319,7 +319,7 @@ test("part 0 moves its copies of other parts' rows to disk, and replaces them th
   await setAll("closed");
   const { state } = steps.mock.calls
     .map((call) => call.this as KernelCore)
-    .find((each) => each.state.part!.index === 0)!;
+    .find((each) => each.state.part?.index === 0)!;
   assert.ok(state.lists!.get("items.all")!.copies!.get(1)!.rowsOnDisk! > 0);
   system.crash("shop", { downMs: 0 });
   for (const owner of owners.slice(2)) await system.client("shop/owners")(owner).erase();
