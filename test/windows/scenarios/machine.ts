@@ -1,11 +1,12 @@
 /** What all scenarios need on Windows: a user's home folder, programs that run in it, and requests to them. */
 import assert from "node:assert/strict";
 import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from "node:child_process";
-import { copyFileSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { request, type RequestOptions } from "node:http";
 import { join } from "node:path";
 import { text as readText } from "node:stream/consumers";
 import { afterEach } from "node:test";
+import { moduleText } from "../../lib/module-text.ts";
 import { patienceMs, until } from "../../lib/until.ts";
 
 assert.equal(process.platform, "win32");
@@ -112,7 +113,7 @@ export function enterProject(): string {
   mkdirSync(project);
   renameSync(modules, join(project, "node_modules"));
   writeFileSync(join(project, "package.json"), JSON.stringify({ name: "books", type: "module" }));
-  copyFileSync(join(programs, "books.ts"), join(project, "books.ts"));
+  writeFileSync(join(project, "books.ts"), moduleText(join(programs, "books.ts")));
   process.chdir(project);
   return project;
 }
