@@ -7,7 +7,7 @@
 import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import { CollectionCursor } from "./collection-cursor.ts";
-import { DurablePromise, promiseOf, settle, subscribe } from "./durable-promise.ts";
+import { DurablePromise, promiseOf, settle, subscribe, takeError } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
 
 type Method = "entries" | "keys" | "values";
@@ -179,7 +179,8 @@ class Unwrap implements Waiter {
     return this.result;
   }
 
-  settled(ok: boolean, value: unknown): void {
+  settled(ok: boolean, value: unknown, promise: DurablePromise | null): void {
+    if (!ok) takeError(promise, this.result);
     settle(this.result, ok, ok ? { done: this.done, value } : value);
   }
 }

@@ -7,8 +7,10 @@ import { touch, touchKey } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
 import { abortCount, throwIfAbortedSince } from "./aborted-turn.ts";
 import { barrierOf, settleOperand } from "./join-barrier.ts";
-import { type Combination, DurablePromise, Forward, promiseOf, settle, subscribe } from "./durable-promise.ts";
+import { type Combination, DurablePromise, Forward, passOn, promiseOf, settle, subscribe } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
+import { updateRejection } from "./rejections.ts";
+import { interestIn } from "./wanted-outcomes.ts";
 
 type JoinKind = "all" | "allSettled" | "any";
 
@@ -57,10 +59,11 @@ export class JoinPart implements Waiter {
     return this.join.result;
   }
 
-  settled(ok: boolean, value: unknown): void {
+  settled(ok: boolean, value: unknown, promise: DurablePromise | null): void {
     const { join } = this;
     if (barrierOf(join.result) === join) return settleOperand(join, this.index, ok, value);
-    if (join.kind !== "allSettled" && ok !== (join.kind === "all")) return settle(join.result, ok, value);
+    if (join.kind !== "allSettled" && ok !== (join.kind === "all")) return passOn(promise, join.result, ok, value);
+    if (!ok && interestIn(join.result) !== "gone") updateRejection(promise, { fate: "collected" });
     const entry =
       join.kind !== "allSettled" ? value : ok ? { status: "fulfilled", value } : { status: "rejected", reason: value };
     touchKey(join.values, this.index)[this.index] = entry;

@@ -7,15 +7,7 @@ import { splitClassName } from "../base/frame-class.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { classOfInstance, isOfUnloadedClass, StandInRecord } from "../heap/classes/class-registry.ts";
 import { type CallFrame, frameFields } from "./call-frame.ts";
-import {
-  DurablePromise,
-  isOutcomeNeeded,
-  pending,
-  settle,
-  subscribe,
-  unsubscribe,
-  waitersOf,
-} from "./durable-promise.ts";
+import { DurablePromise, pending, settle, subscribe, unsubscribe, waitersOf } from "./durable-promise.ts";
 import { fileOf } from "./passages.ts";
 import { leave } from "./left-promises.ts";
 import type { Waiter } from "./ready-jobs.ts";
@@ -81,33 +73,6 @@ export function unwindCall(promise: DurablePromise, error: unknown, before: Undo
   for (const frame of frames)
     if (isInnermost(frame) && !frame.$facts.inBlocks.includes(frame.$at)) cancelFrame(frame, error);
   return frames.length > 0;
-}
-
-/**
- * Ends everything below the promise without running the program's code: functions that wait only on behalf of this
- * promise stop waiting. Used for calls whose `catch` and `finally` blocks cannot run, or have failed with an error that
- * cannot be traced to one call.
- */
-export function abandonCall(promise: DurablePromise): void {
-  const { source } = promise;
-  if (source === null) return;
-  if (promise.cancellation !== undefined) delete touch(promise).cancellation;
-  if (isFrame(source)) {
-    const { $awaits } = source;
-    if ($awaits === null) return;
-    touch(source).$awaits = null;
-    detachWaiters($awaits, (waiter) => waiter === source);
-  } else
-    for (const child of childrenOf(source))
-      if (child !== null) detachWaiters(child, (waiter) => waiter.passesTo === promise);
-}
-
-/** Unsubscribes the matching waiters, and abandons the promise too if nothing else waits for it. */
-function detachWaiters(promise: DurablePromise, isMeant: (waiter: Waiter) => boolean): void {
-  const waiters = waitersOf(promise);
-  for (const waiter of waiters) if (isMeant(waiter)) unsubscribe(promise, waiter);
-  leave(promise);
-  if (waiters.length > 0 && !isOutcomeNeeded(promise)) abandonCall(promise);
 }
 
 /**

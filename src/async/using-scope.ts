@@ -6,7 +6,7 @@
  */
 import { touch } from "../heap/changes/barrier.ts";
 import { registerClass } from "../heap/classes/class-registry.ts";
-import { DurablePromise, promiseOf, resolveWith, settle, subscribe } from "./durable-promise.ts";
+import { DurablePromise, promiseOf, resolveWith, settle, subscribe, takeError } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
 
 interface Resource {
@@ -134,7 +134,8 @@ class Disposal implements Waiter {
     return this.result;
   }
 
-  settled(ok: boolean, value: unknown): void {
+  settled(ok: boolean, value: unknown, promise: DurablePromise | null): void {
+    if (!ok) takeError(promise, this.result);
     this.scope.continueWith(ok, value, this.result);
   }
 }

@@ -49,6 +49,8 @@ export type AwaitCall = readonly [
 /** What the compiler says about a function's awaits beside their sites. */
 export interface AwaitDetails {
   readonly calls: readonly AwaitCall[];
+  /** The awaits whose errors a `catch` block gets. Absent in code that a release before 0.9.0 has compiled. */
+  readonly caught?: readonly number[];
   /** Its `FunctionFlow` and `FlowHints` as JSON, which only a deployment parses. Absent in code that a release before 0.6.0 has compiled. */
   readonly flow?: readonly [flow: string, hints: string];
   /** The sites as earlier releases may have stored them, for which the spelling of keys counted. */

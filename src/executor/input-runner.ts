@@ -34,11 +34,14 @@ import {
   claim,
   DeferredState,
   type EffectState,
+  EventState,
+  operatorReply,
   ReplyState,
   TimerState,
   type RequestMessage,
   type Origin,
 } from "../turn/state/node-state.ts";
+import { cancellationOfCallee, isCancellation } from "../turn/state/cancellations.ts";
 import { isFinalCall } from "../turn/state/final-calls.ts";
 import { LiveRead } from "../turn/state/live-reads.ts";
 import { hasShare } from "../turn/state/owner-shares.ts";
@@ -171,8 +174,8 @@ export class InputRunner {
     if (turn.state.sleep !== undefined) this.#requireWaiterAwake(turn, callOfInput(input, turn.state));
     // The program gets a copy of an outcome that is not stored, because the turn may change it, and then run again with the same input.
     const isKeptAsItIs = input.kind === "effect" || (input.kind === "outcome" && turn.state.kinds !== undefined);
-    const outcome = isKeptAsItIs ? ownCopy(input.outcome) : outcomeOf(input, turn.state);
     const reply = this.#replies.to(settledCall);
+    const outcome = namingCallee(isKeptAsItIs ? ownCopy(input.outcome) : outcomeOf(input, turn.state), reply);
     const effect = input.kind === "effect" ? turn.state.effects.get(input.key) : undefined;
     const failed = effect !== undefined && hasFailed(outcome) ? effect : undefined;
     const holds =
@@ -373,6 +376,9 @@ export class InputRunner {
       return;
     }
     if (value instanceof ReplyState) {
+      // Without a caller, the call is one-way too, so that its failure becomes a dead letter that can be retried.
+      if (!value.claimed && !hasWaitingCaller(turn, origin) && turn.sends.hasAskedFor(value))
+        return sendOutcome(turn, origin, { ok: true, value: undefined }, what);
       claim(value, { forward: origin });
       turn.history?.noteForward(value);
       if (isPart) touch(value).isPart = true;
@@ -418,6 +424,7 @@ export class InputRunner {
     }
     forgetMessage(reply);
     if (reply.forward !== null) {
+      if (!outcome.ok && !hasWaitingCaller(turn, reply.forward)) turn.work.failures.ofAnswer(reply, outcome.error);
       sendOutcome(turn, reply.forward, forwardedOutcome(reply, outcome), reply.what, reply.handler);
       return undefined;
     }
@@ -486,6 +493,15 @@ function requireChangedGuard({ entered, runs }: ActiveTurn, request: RequestMess
         "Let the guard depend only on the fields of its service, and not on this.turn, a clock or a variable of the module.",
     },
   );
+}
+
+/** Marks a cancellation that comes as the answer of a message or an effect, so that the program can tell it from its own. */
+function namingCallee(outcome: Outcome<unknown>, reply: ReplyState | undefined): Outcome<unknown> {
+  if (outcome.ok || !isCancellation(outcome.error) || reply === undefined) return outcome;
+  if (reply instanceof EventState || reply.what === operatorReply) return outcome;
+  // The reply of a call that was held is a new one, which has the name of the handler.
+  const { what } = (reply.promise?.source as ReplyState | null | undefined) ?? reply;
+  return { ok: false, error: cancellationOfCallee(outcome.error, what) };
 }
 
 /** What the caller of a handler gets that has returned this reply. */

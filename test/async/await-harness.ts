@@ -8,7 +8,8 @@
 import { inspect } from "node:util";
 import { awaited, DurablePromise, type Awaitable, settle, subscribe } from "#maceken/async/durable-promise.js";
 import { type FrameMove, moveFrame } from "#maceken/async/moved-frames.js";
-import { runJobs, unhandledRejections, type Waiter } from "#maceken/async/ready-jobs.js";
+import { runJobs, type Waiter } from "#maceken/async/ready-jobs.js";
+import { unhandledRejections } from "#maceken/async/rejections.js";
 import { compileModule } from "#maceken/compile/module/compile-module.js";
 import { stripTypes } from "#maceken/compile/text/strip-types.js";
 import { forgetPackage } from "#maceken/heap/classes/class-registry.js";

@@ -195,7 +195,9 @@ for (const [ending, ways] of Object.entries(endings))
       if (ending !== "a time limit") await run.order()[ending]();
       await run.repair();
       await run.system.advance("10 min");
-      assert.deepEqual([run.charges(), run.system.deadLetters("shop")], [[], []]);
+      // The method that has outlived its time limit ends with the refusal.
+      const letterCount = ending === "a time limit" && how === "helper" ? 1 : 0;
+      assert.deepEqual([run.charges(), run.system.deadLetters("shop").length], [[], letterCount]);
       assert.equal(run.status(), ending === "erase" ? undefined : "given up");
     });
 

@@ -1,6 +1,7 @@
 /**
  * What `calls`, `dead` and `timers` have in common: the options that choose many entries, and cancelling in batches.
  */
+import { visibleLine } from "../../base/visible-text.ts";
 import type { CancelAnswer } from "../../node/operators/cancel-commands.ts";
 import type { EntryId } from "../../node/operators/listing.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
@@ -54,6 +55,8 @@ export interface CancelTarget extends Numbered<EntryId> {
 export interface CancelResult {
   readonly cancelled: readonly CancelTarget[];
   readonly ended: readonly CancelTarget[];
+  /** The messages that cancelled calls waited for. */
+  readonly leftRunning: readonly string[];
   readonly running: boolean;
 }
 
@@ -69,6 +72,7 @@ export async function cancelAll<Id extends EntryId>(
 ): Promise<CancelResult> {
   const cancelled: CancelTarget[] = [];
   const ended: CancelTarget[] = [];
+  const leftRunning = new Set<string>();
   const progress = new CountProgress("done");
   const cancelInPart = async (order: SendOrder, { index }: AskedPart): Promise<void> => {
     const queue = targets.filter(({ part }) => part === index).map((target) => ({ target, ids: idsOf(target) }));
@@ -78,7 +82,9 @@ export async function cancelAll<Id extends EntryId>(
         batch.push(queue[at + batch.length]!.ids[0]!);
         length += JSON.stringify(batch.at(-1)).length + 1;
       }
-      for (const isCancelled of (await send(order, batch)).results) {
+      const answer = await send(order, batch);
+      for (const message of answer.leftRunning ?? []) leftRunning.add(message);
+      for (const isCancelled of answer.results) {
         const { target, ids } = queue[at]!;
         at++;
         if (isCancelled) cancelled.push(target);
@@ -91,19 +97,31 @@ export async function cancelAll<Id extends EntryId>(
   const parts = node.parts.filter(({ index }) => targets.some(({ part }) => part === index));
   const { running } = await node.operate(cancelInPart, parts).finally(() => progress.end());
   // A stopped part that has failed has written nothing.
-  return { cancelled: node.inAnswered(cancelled), ended: node.inAnswered(ended), running };
+  return {
+    cancelled: node.inAnswered(cancelled),
+    ended: node.inAnswered(ended),
+    leftRunning: [...leftRunning],
+    running,
+  };
 }
 
 /** `text` is the line for people, to which the number of the entries that had ended is added. */
 export function printCancelled(node: AskedNode, result: CancelResult, text: string, isJson: boolean): Promise<void> {
-  const { cancelled, ended, running } = result;
-  if (!isJson) return print(`${text}${endedText(ended.length)}\n`);
+  const { cancelled, ended, leftRunning, running } = result;
+  if (!isJson) return print(`${text}${endedText(ended.length)}\n${leftRunningText(leftRunning)}`);
   return printJson({
     cancelled: cancelled.map(({ id }) => id),
     ...(node.whole !== undefined && { parts: cancelled.map(({ part }) => part) }),
     ...(ended.length > 0 && { ended: ended.map(idText) }),
+    ...(leftRunning.length > 0 && { leftRunning }),
     ...runningField(running),
   });
+}
+
+function leftRunningText(messages: readonly string[]): string {
+  if (messages.length === 0) return "";
+  const lines = messages.map((message) => `  ${visibleLine(message)}\n`).join("");
+  return `these messages go on, because a cancellation does not reach their receivers:\n${formatNames(lines)}`;
 }
 
 export function endedText(count: number): string {

@@ -39,6 +39,7 @@ export const command: CommandSpec = {
     "`cancel` throws MK_CANCELLED at the `await`, so catch and finally blocks run. If the node is",
     "not running, this happens when it starts. It takes IDs or filters, and goes on past calls that have ended",
     "(`ended` in JSON). If such a call was named by its ID, the exit code is 2.",
+    "A message that such a call waited for goes on, and `cancel` names it (`leftRunning` in JSON).",
     "The method of a call is its handler, or the method that was started with `void`.",
     "--older-than never takes deferred calls, or waits that began under a release before 0.8.0: they have no age.",
     "A call of a sleeping key has an ID such as orders/17@k3x9ab, which stays valid when the key wakes. Only `cancel` wakes the key.",

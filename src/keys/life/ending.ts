@@ -28,7 +28,7 @@ import { markEffectsOfEnded } from "./last-effects.ts";
 import { type OpenAnswer, openAnswersAmong, waitingOriginOf } from "../../turn/work/open-answers.ts";
 import { serviceOfWork, serviceOfCall, reachableFrom } from "../../turn/work/key-of-work.ts";
 import { isHeldLetter } from "../../turn/work/letter-view.ts";
-import { isAwaited } from "../../turn/state/wanted-answers.ts";
+import { isAwaited } from "../../async/wanted-outcomes.ts";
 
 /** At the end of the turn in which the key has ended, and of each turn that has changed its work since. */
 export function settleEnded(turn: ActiveTurn, indexes: KeyIndexes, name: string, service: object): void {

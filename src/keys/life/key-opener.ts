@@ -26,7 +26,8 @@ import { LiveRead } from "../../turn/state/live-reads.ts";
 import { noteKeyed } from "../../turn/state/service-table.ts";
 import type { KeyIndexes } from "./key-indexes.ts";
 import { validateService } from "./service-check.ts";
-import { hasReadyJobs, unhandledRejections } from "../../async/ready-jobs.ts";
+import { hasReadyJobs } from "../../async/ready-jobs.ts";
+import { unhandledRejections } from "../../async/rejections.ts";
 import type { StaleVolatiles } from "./stale-volatiles.ts";
 import { requireVolatiles } from "../../turn/state/postponed-volatiles.ts";
 

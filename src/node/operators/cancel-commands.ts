@@ -9,6 +9,7 @@ import { delay } from "../../base/timers-node.ts";
 import { idOf } from "../../heap/objects/mark.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { callIdSeparator, findCallById } from "../../observe/state/key-reports.ts";
+import { presentWaits } from "../../observe/state/waits.ts";
 import { type WorkFilter, WorkMatcher } from "../../observe/state/work-filter.ts";
 import { keyToWake } from "../../turn/running/upkeep-messages.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
@@ -22,6 +23,8 @@ import type { EntryId } from "./listing.ts";
 export interface CancelAnswer {
   /** For each of the first IDs of the request: whether it was cancelled, and had not ended before. */
   readonly results: readonly boolean[];
+  /** The messages that the cancelled calls waited for, such as `billing/till.charge`. Releases before 0.9.0 do not send it. */
+  readonly leftRunning?: readonly string[];
 }
 
 const answerAfterMs = 2_000;
@@ -38,10 +41,12 @@ export async function cancelCalls(
   const { state } = kernel;
   const matcher = new WorkMatcher(kernel, filter);
   const awake = await findAwakeCalls(state, new Set(ids.filter((id) => typeof id === "number")));
-  return cancelEach(node, ids, async (id) => {
+  const leftRunning = new Set<string>();
+  const answer = await cancelEach(node, ids, async (id) => {
     if (typeof id === "string") {
       const found = findCallById(kernel.keys, id);
       if (found === undefined || !matcher.matchesCall(found.waiting, found.key.state)) return false;
+      addMessagesOf(found.waiting, found.key.state, leftRunning);
       await operate({ kind: "cancelCallOfKey", name: found.key.name, token: found.token });
       return true;
     }
@@ -52,11 +57,21 @@ export async function cancelCalls(
       const isMeant = stillWaits(state, waiting) && matcher.matchesCall(waiting, state);
       // The turn runs again if the call's clean-up fails.
       isFound ||= isMeant;
+      if (isMeant) addMessagesOf(waiting, state, leftRunning);
       return isMeant ? waiting : undefined;
     };
     await operate({ kind: "cancelCall", id, find });
     return isFound;
   });
+  return { ...answer, leftRunning: [...leftRunning] };
+}
+
+/** A message that was refused is not under way, and is not sent again after the cancellation. */
+function addMessagesOf(waiting: WaitingCall, state: NodeState, messages: Set<string>): void {
+  for (const { kind, id } of presentWaits(waiting, state)) {
+    const reply = kind === "call" ? state.calls.get(id) : undefined;
+    if (reply !== undefined) messages.add(reply.what);
+  }
 }
 
 export function noSuchCall(id: EntryId): MaceKenError {

@@ -5,7 +5,8 @@
  * outside the helpers of `turn/` goes through `touch`.
  */
 import { runningFrame } from "../../async/call-frame.ts";
-import { awaited, type DurablePromise, isOutcomeNeeded, pending } from "../../async/durable-promise.ts";
+import { awaited, type DurablePromise, pending } from "../../async/durable-promise.ts";
+import { isAwaited } from "../../async/wanted-outcomes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { Rejection, type Outcome } from "../../base/rejection.ts";
 import { splitHandler } from "../../base/service-key.ts";
@@ -302,7 +303,7 @@ export class ReplyState {
 
   [awaited](): DurablePromise {
     if (this.promise === undefined) return turnOf("awaiting a reply").awaitReply(this);
-    const joiner = isOutcomeNeeded(this.promise) ? runningFrame() : undefined;
+    const joiner = isAwaited(this.promise) ? runningFrame() : undefined;
     if (joiner !== undefined) touch(joiner.$result).at = turnOf("awaiting a reply").now;
     return this.promise;
   }

@@ -5,7 +5,9 @@
  */
 import type { CallFrame } from "../../async/call-frame.ts";
 import { settle, type DurablePromise } from "../../async/durable-promise.ts";
-import { abandonCall, outermost } from "../../async/suspended-calls.ts";
+import { abandonCall } from "../../async/cancel-call.ts";
+import { outermost } from "../../async/suspended-calls.ts";
+import { interestIn } from "../../async/wanted-outcomes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { splitHandler, upkeepService } from "../../base/service-key.ts";
@@ -53,6 +55,8 @@ export function holdsFailure(
   const holds = (what: string): boolean => isToBeHeld(state, app, what, typeOfKey);
   if (awaited instanceof TimedPromise && awaited.outcome === undefined) return false;
   if (awaited !== undefined) {
+    const interest = interestIn(awaited);
+    if (interest === "outlived" || interest === "gone") return false;
     const calls = callsAbove(awaited);
     if (calls.length === 0) return app.failure === "hold";
     return calls.some(({ what }) => holds(what));

@@ -29,7 +29,7 @@ import {
 } from "../state/node-state.ts";
 import { allServices, findService, isNamed, lastNameOf, nameOfService } from "../state/service-table.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
-import { isAwaited, waitersAbove } from "../state/wanted-answers.ts";
+import { isAwaited, waitersAbove } from "../../async/wanted-outcomes.ts";
 
 export { nameOfLetter };
 

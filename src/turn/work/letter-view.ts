@@ -3,7 +3,7 @@
  * read without the app's code. work/letter-operations.ts retries and drops letters.
  */
 import type { CallFrame } from "../../async/call-frame.ts";
-import { type DurablePromise, waitersOf } from "../../async/durable-promise.ts";
+import type { DurablePromise } from "../../async/durable-promise.ts";
 import { framesBelow, isOutdated, outermost } from "../../async/suspended-calls.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -14,7 +14,7 @@ import type { Sender } from "../../service/turn-context.ts";
 import { mismatchOf, readLetter, unawaited, type UndeliveredMessage } from "../state/letter-inputs.ts";
 import type { DeadLetter, EffectState, NodeState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
-import { interestIn, isAwaited } from "../state/wanted-answers.ts";
+import { interestIn } from "../../async/wanted-outcomes.ts";
 import { countRefusedCalls } from "../state/dead-letters.ts";
 
 /** What people are shown of a letter's input, whatever its shape. A field is undefined where the letter does not have it. */
@@ -98,10 +98,8 @@ export function isHeldLetter(letter: DeadLetter): boolean {
   const { kind, input } = readLetter(letter);
   if (kind === "asleep") return input.caller === "waits";
   if (kind !== "heldCall") return kind === "heldRequest";
-  const { promise, mismatch } = input;
-  if (mismatch === undefined) return waitersOf(promise).length > 0;
-  // A function that has exceeded its time limit still waits, and gets the refusal at the next retry.
-  return isAwaited(promise) || interestIn(promise) !== "gone";
+  // A function that has exceeded its time limit still waits, and gets the error at the next retry.
+  return interestIn(input.promise) !== "gone";
 }
 
 /** Whether the node retries the letter by itself. */

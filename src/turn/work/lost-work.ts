@@ -4,7 +4,8 @@
  * services. It is found before the upgrade, and becomes dead letters in the upgrade's turn if the app says so.
  */
 import { settle } from "../../async/durable-promise.ts";
-import { abandonCall, describeFrame } from "../../async/suspended-calls.ts";
+import { abandonCall } from "../../async/cancel-call.ts";
+import { describeFrame } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { splitHandler } from "../../base/service-key.ts";
 import { touch } from "../../heap/changes/barrier.ts";

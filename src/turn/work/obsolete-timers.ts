@@ -15,7 +15,7 @@ import { type NodeState, ReplyState, TimerState } from "../state/node-state.ts";
 import { lastNameOf } from "../state/service-table.ts";
 import { Deadline } from "../state/timed-promises.ts";
 import type { KeyWork } from "./key-work.ts";
-import { isAwaited } from "../state/wanted-answers.ts";
+import { isAwaited } from "../../async/wanted-outcomes.ts";
 import { forgetMessage } from "../state/kept-messages.ts";
 
 /** A search gives up after this many values, so that a cancellation does not cost what its service holds. */

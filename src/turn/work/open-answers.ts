@@ -4,7 +4,7 @@
  */
 import { DeferredState, EventState, type Origin } from "../state/node-state.ts";
 import { SuspendedCall } from "../state/suspended-call.ts";
-import { isAwaited } from "../state/wanted-answers.ts";
+import { isAwaited } from "../../async/wanted-outcomes.ts";
 
 export type OpenAnswer = EventState | DeferredState;
 

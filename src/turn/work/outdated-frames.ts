@@ -8,7 +8,8 @@ import { type DurablePromise, resolveWith, settle, unsubscribe } from "../../asy
 import { findMove, type FrameMove, moveFrame } from "../../async/moved-frames.ts";
 import { awaitNumberOf } from "../../async/same-awaits.ts";
 import { describeFrame } from "../../async/suspended-calls.ts";
-import { noteHandled, type Waiter } from "../../async/ready-jobs.ts";
+import type { Waiter } from "../../async/ready-jobs.ts";
+import { noteHandled } from "../../async/rejections.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { resumeMethodOf, whyNotResumed } from "./resume-entries.ts";
 import { findMethod } from "../../service/service-class.ts";

@@ -4,7 +4,7 @@
  * program, and the sending waits for a sleeping key or a full outbox like any other turn.
  */
 import { type DurablePromise, settle } from "../../async/durable-promise.ts";
-import { noteHandled } from "../../async/ready-jobs.ts";
+import { noteHandled } from "../../async/rejections.ts";
 import { outermost } from "../../async/suspended-calls.ts";
 import { type Address, MethodAddress } from "../../base/address.ts";
 import type { MaceKenError } from "../../base/error.ts";
@@ -23,7 +23,8 @@ import { isHoldable } from "../state/mismatches.ts";
 import { claim, DeadLetter, type NodeState, ReplyState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
-import { interestIn } from "../state/wanted-answers.ts";
+import { interestIn } from "../../async/wanted-outcomes.ts";
+import { Deadline } from "../state/timed-promises.ts";
 import { serviceOfPromise } from "./key-of-work.ts";
 
 /** The reply that has the message for which the promise waits, if this error proves that the message did not run and was not dropped. */
@@ -68,8 +69,10 @@ export function resend(turn: ActiveTurn, retry: ReplyState, error: unknown): boo
   const promise = retry.promise!;
   const earlier = unrunMessageOf(promise, error);
   if (earlier === undefined) return false;
-  const interest = interestIn(promise, ({ id, dueAt }) => dueAt <= now && state.timers.has(id));
-  if (interest === "gone") {
+  const isDue = (limit: DurablePromise): boolean =>
+    limit instanceof Deadline && limit.timer!.dueAt <= now && state.timers.has(limit.timer!.id);
+  const interest = interestIn(promise, isDue);
+  if (interest === "gone" || interest === "outlived") {
     noteGivenUp(turn, earlier.what, error as MaceKenError);
     return false;
   }

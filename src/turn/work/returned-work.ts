@@ -16,6 +16,7 @@ import { failFrame, formatCallFrame } from "./outdated-frames.ts";
 import { DurablePromise, subscribe } from "../../async/durable-promise.ts";
 import type { CallFrame } from "../../async/call-frame.ts";
 import { notify, takeJob, type Job } from "../../async/ready-jobs.ts";
+import { noteHandled } from "../../async/rejections.ts";
 import { isOfUnloadedClass } from "../../heap/classes/class-registry.ts";
 
 /** Records work that this turn has put back. `id`: of the timer, call or message to itself. `letter`: null for a cancelled call. */
@@ -120,6 +121,7 @@ function resumeByMessage(turn: ActiveTurn, { waiter, ok, value, promise }: Job):
   const frame = waiter as CallFrame;
   // The frame no longer waits for this promise if it was cancelled after the job was queued.
   if (frame.$awaits !== promise) return;
+  noteHandled(promise);
   const reply = new ReplyState(turn.nextId(), "", operatorReply, turn.now);
   const again = new DurablePromise(reply);
   claim(reply, { promise: again });

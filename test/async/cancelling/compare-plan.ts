@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { callsOfKey } from "#maceken/keys/sleep/sleeper-operations.js";
-import { hasDefaults, weightedDefaults } from "../../lib/defaults.ts";
+import { hasDefaults, olderDefaults, weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { KernelOnFiles } from "../../lib/kernel-on-files.ts";
 import type { Difference } from "../compare-program.ts";
@@ -23,7 +23,7 @@ export function compareCancelledPlan(seed: number, choices = weightedDefaults): 
   const random = new Random(seed);
   const defaults = random.from(choices);
   const plan = randomPlan(random);
-  const model = new PlanModel(plan, hasDefaults(defaults, "0.8"));
+  const model = new PlanModel(plan, hasDefaults(defaults, "0.8"), !olderDefaults.some((each) => each === defaults));
   let sleeps = false;
   const node = new KernelOnFiles(planApp(defaults), { sleepsNow: () => sleeps });
   const history = [`defaults ${defaults}`];
@@ -39,7 +39,7 @@ export function compareCancelledPlan(seed: number, choices = weightedDefaults): 
     const events = model.open("event");
     const calls = model.open("call");
     if (!model.hasEnded && random.chance(isFirst ? 50 : 12)) {
-      model.cancel(0);
+      model.cancel(0, token !== undefined);
       if (token === undefined) return send("cancel", 0);
       history.push("an operator cancels");
       node.operate({ kind: "cancelCallOfKey", name: key, token });

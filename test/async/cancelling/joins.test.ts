@@ -310,8 +310,17 @@ for (const kind of joinKinds)
       assert.deepEqual(journalAfter(stopped("besideSurvivor", kind), 2_500), cleanedUp);
     });
 
-    it("throws at once if a second cancellation interrupts the clean-up", () => {
+    it("finishes the clean-up after a second cancellation", () => {
       const node = stopped("direct", kind);
+      node.call(`${key}.stop`);
+      assert.deepEqual(journalAfter(node, 0), ["fast is clean"]);
+      assert.deepEqual(journalAfter(node, 2_500), cleanedUp);
+      assertNothingIsLeft(node);
+    });
+
+    it('with "0.8", throws at once if a second cancellation interrupts the clean-up', () => {
+      const node = started("direct", kind, "start", shopWith("0.8"));
+      node.call(`${key}.stop`);
       node.call(`${key}.stop`);
       assert.deepEqual(journalAfter(node, 0), ["fast is clean", "job MK_CANCELLED"]);
       assertNothingIsLeft(node);

@@ -41,13 +41,18 @@ export class PlanModel {
   readonly #tasks: Task[] = [];
   readonly #root: Task;
   readonly #cancelsJoins: boolean;
+  readonly #sparesCleanUps: boolean;
   #lines: string[] = [];
   #cancelsItself = false;
   #isSelfCancelled = false;
   #hasEnded = false;
 
-  /** Without `cancelsJoins`, as before `defaults: "0.8"`, joins and time limits take a cancellation for an ordinary failure. */
-  constructor(plan: Wait, cancelsJoins: boolean) {
+  /**
+   * Without `cancelsJoins`, as before `defaults: "0.8"`, joins and time limits take a cancellation for an ordinary failure.
+   * With `sparesCleanUps`, the program cannot cancel a call again while that cleans up.
+   */
+  constructor(plan: Wait, cancelsJoins: boolean, sparesCleanUps: boolean) {
+    this.#sparesCleanUps = sparesCleanUps;
     this.#cancelsJoins = cancelsJoins;
     const task = this.#begin(plan);
     this.#root = plan.kind === "call" ? task : { plan, awaiting: { task, place: "returned", cleaningUp: new Set() } };
@@ -87,9 +92,10 @@ export class PlanModel {
   }
 
   /** 0 stands for the whole plan. */
-  cancel(id: number): void {
+  cancel(id: number, isByOperator = false): void {
     const task = id === 0 ? this.#root : this.#find(id);
     if (task.result !== undefined) return;
+    if (this.#sparesCleanUps && !isByOperator && task.isCleaningUp === true && cleansUpInBlock(task)) return;
     if (hasFunction(task)) this.#cancel(task);
     else task.result = "cancelled";
   }
@@ -243,4 +249,12 @@ function hasFunction({ result, operands, awaiting }: Task): boolean {
   if (result !== undefined) return false;
   if (awaiting === undefined) return operands?.some(hasFunction) === true;
   return awaiting.place !== "returned" || (awaiting.cancelled ?? [awaiting.task]).some(hasFunction);
+}
+
+/** Whether the task, or a function that it waits for, was cancelled and waits in a block. */
+function cleansUpInBlock({ result, operands = [], awaiting, isCleaningUp }: Task): boolean {
+  if (result !== undefined) return false;
+  if (awaiting === undefined) return operands.some(cleansUpInBlock);
+  if (isCleaningUp === true && awaiting.place === "block") return true;
+  return [awaiting.task, ...(awaiting.cancelled ?? [])].some(cleansUpInBlock);
 }

@@ -1,0 +1,118 @@
+/**
+ * Decides whether an outcome is still wanted, by following its promise outwards. Holding a call, sending a message again, aborting
+ * an effect, removing a timer and reporting an error all ask here. Writes nothing.
+ */
+import { none } from "../base/short-list.ts";
+import { DurablePromise, pending, rejected, waitersOf } from "./durable-promise.ts";
+import { waitsInBlock, withholds } from "./join-barrier.ts";
+import type { Waiter } from "./ready-jobs.ts";
+import { rejections } from "./rejections.ts";
+import { childrenOf, isFrame } from "./suspended-calls.ts";
+
+/**
+ * - "wanted": a handler or a job waits, or a function in a `catch` or `finally` block does.
+ * - "unclear": only a join or a time limit waits that the program has not awaited yet, or whose timer is about to fire.
+ * - "outlived": a function waits, but it has exceeded its time limit or lost its join, or it is being cancelled.
+ * - "gone": no code will get the outcome.
+ */
+export type Interest = "wanted" | "unclear" | "outlived" | "gone";
+
+/** A promise on the way outwards, with the number of its waiters that are still to be visited. */
+interface Visit {
+  readonly promise: DurablePromise;
+  readonly isAboveFunction: boolean;
+  left: number;
+}
+
+/** `isDue`: whether the promise is a time limit that is about to expire. */
+export function interestIn(start: DurablePromise, isDue?: (promise: DurablePromise) => boolean): Interest {
+  let interest: Interest = "gone";
+  const seen = new Map<DurablePromise, boolean>();
+  const stack: Visit[] = [];
+  /** Returns true if the promise is the result of a job. */
+  const enter = (promise: DurablePromise, isAboveFunction: boolean): boolean => {
+    if (promise.state !== pending || seen.get(promise) === true || seen.get(promise) === isAboveFunction) return false;
+    seen.set(promise, isAboveFunction);
+    const left = waitersOf(promise).length;
+    if (isDue?.(promise) === true) interest = "unclear";
+    else if (left > 0) stack.push({ promise, isAboveFunction, left });
+    else if (promise.isAbandoned !== true) {
+      if (isAboveFunction || isResultOfFunction(promise)) return true;
+      if (promise.source !== null && (promise.hasTimeLimit || "parts" in promise.source)) interest = "unclear";
+    }
+    return false;
+  };
+  if (enter(start, false)) return "wanted";
+  for (let visit = stack.at(-1); visit !== undefined; visit = stack.at(-1)) {
+    // Waiters usually leave in the order in which they came, so the last one is most likely still there.
+    visit.left--;
+    const waiter = waitersOf(visit.promise)[visit.left]!;
+    if (visit.left === 0) stack.pop();
+    const frame = isFrame(waiter) ? waiter : undefined;
+    const outer = frame?.$result ?? waiter.passesTo;
+    if (outer === undefined || (frame !== undefined && waitsInBlock(frame))) return "wanted";
+    const isWithheld = withholds(outer, visit.promise);
+    if (interest === "gone" && (frame !== undefined || isWithheld)) interest = "outlived";
+    if (!isWithheld && enter(outer, visit.isAboveFunction || frame !== undefined)) return "wanted";
+  }
+  return interest;
+}
+
+/** The result of a function that has returned a promise follows that promise. */
+function isResultOfFunction({ source, hasTimeLimit }: DurablePromise): boolean {
+  return source !== null && (isFrame(source) || (source instanceof DurablePromise && !hasTimeLimit));
+}
+
+/** Whether code runs, or a caller is answered, when the promise settles. */
+export function isAwaited(promise: DurablePromise): boolean {
+  const interest = interestIn(promise);
+  return interest === "wanted" || interest === "outlived";
+}
+
+/** All waiters that learn of the promise's outcome, directly or through other promises that are still pending. */
+export function* waitersAbove(promise: DurablePromise): Iterable<Waiter> {
+  const promises = new Set([promise]);
+  for (const each of promises)
+    for (const waiter of waitersOf(each)) {
+      yield waiter;
+      if (waiter.passesTo?.state === pending) promises.add(waiter.passesTo);
+    }
+}
+
+/** A promise of this turn whose error no code has got, although something waited for it. */
+export interface UnwantedError {
+  readonly promise: DurablePromise;
+  readonly source: object;
+  /** The result of a barrier that will pass the error on in a later turn. Undefined if nothing will. */
+  readonly keptBy: DurablePromise | undefined;
+}
+
+/**
+ * To be called when no job is left. An error counts for the outermost function that it has left, or else for the
+ * answer with which it came. The error of a time limit counts for nothing.
+ */
+export function unwantedErrors(): readonly UnwantedError[] {
+  const records = rejections();
+  if (records === undefined) return none;
+  const unwanted: UnwantedError[] = [];
+  const passedOn = new Set<DurablePromise>();
+  // A promise is rejected after those whose error it passes on.
+  for (const [promise, { source, fate, barrier }] of [...records].reverse()) {
+    if (source === null) continue;
+    const hasSameError = (child: DurablePromise | null): child is DurablePromise =>
+      child?.state === rejected && child.value === promise.value && records.has(child);
+    const origins = childrenOf(source).filter(hasSameError);
+    const isLost = fate === "relayed" || (fate === "collected" && barrier !== undefined);
+    if (!isLost || passedOn.has(promise)) for (const origin of origins) passedOn.add(origin);
+    else if (origins.length === 0 && !promise.hasTimeLimit && !isErrorOfAny(promise, source)) {
+      const failure = barrier?.cancellation?.failure;
+      unwanted.push({ promise, source, keptBy: failure?.error === promise.value ? barrier : undefined });
+    }
+  }
+  return unwanted.reverse();
+}
+
+/** The errors that `Promise.any` joins count one by one. */
+function isErrorOfAny({ value }: DurablePromise, source: object): boolean {
+  return value instanceof AggregateError && !isFrame(source);
+}
