@@ -331,7 +331,7 @@ export interface Turn<O extends Outside, U = unknown> {
   /**
    * Ends a call of an async method of this node. At the `await` where it waits, it throws MK_CANCELLED with the message `why`, so `catch` and `finally` blocks
    * run. If it awaits other methods, they get the error first. From `defaults: "0.8"` on, no join such as `Promise.allSettled` hides it.
-   * Does nothing if the call has ended. A call that cancels itself goes on to its next `await`, which throws.
+   * Does nothing if the call has ended, or from "0.9" on while it cleans up after an earlier cancellation. A call that cancels itself goes on to its next `await`, which throws.
    * @example
    * const delivery = this.deliver("order 17"); // store it to cancel it in a later turn
    * this.turn.cancel(delivery, "the customer has changed her mind");

@@ -154,13 +154,14 @@ test("an order without goods is refunded once, also where no answer came, and on
   const shop = system.client("home/shop");
   assert.equal(await shop.buy("1", "ann", 5), "sold");
   system.crash("warehouse", { downMs: "2 min" });
-  const silent = shop.buy("2", "bob", 5);
+  const silent = assert.rejects(shop.buy("2", "bob", 5), { code: "MK_TIMED_OUT" });
   await system.advance("1 min");
-  assert.equal(await silent, "refunded");
+  await silent;
   await system.advance("2 min");
   assert.deepEqual([...system.read("warehouse/stock").reserved], ["1"]);
   assert.equal(await shop.buy("3", "eve", 5), "sold");
-  assert.equal(await shop.buy("4", "fay", 5), "refunded");
+  await assert.rejects(shop.buy("4", "fay", 5), /sold out/);
+  await system.advance("1 s");
   assert.deepEqual(paid, [
     ...["charge ann", "charge bob", "refund of bob"],
     ...["charge eve", "charge fay", "refund of fay"],
@@ -176,7 +177,8 @@ test("an order without goods is refunded once, also where no answer came, and on
 });
 
 test("a card is charged once and refunded once, though the node is gone each time before the provider answers", async (t) => {
-  const shop = await appOf("undo/shop");
+  const soldOut = () => Object.assign(new Stock(), { reserved: new Set(["1", "2"]) });
+  const shop = (await appOf("undo/shop")).service("stock", soldOut);
   const done = new Map<string, string>();
   let asked = 0;
   t.mock.method(globalThis, "fetch", async (url: string, { headers, signal }: Anything): Promise<Response> => {
@@ -200,7 +202,7 @@ test("a card is charged once and refunded once, though the node is gone each tim
     node = await start();
   }
   await lost;
-  assert.equal(await buy(), "refunded");
+  await assert.rejects(buy(), /sold out/);
   await until("the fourth try", () => asked >= 4);
   await node.stop();
   assert.deepEqual([...done.values()], ["https://pay.example/charge/ann/5", "https://pay.example/refund/1/5"]);

@@ -188,6 +188,8 @@ export function dropHeld(turn: ActiveTurn, letter: DeadLetter, input: HeldReques
       settle(call, false, error);
     }
   }
+  // A join may outlast the cancellation, and this operand has no other outcome to come.
+  if (input.promise.waiters !== null) settle(input.promise, false, reason);
 }
 
 /** From now on, a repeated request waits for the answer instead of being told that the call is held. */
