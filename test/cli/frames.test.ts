@@ -83,7 +83,9 @@ test("calls that wait are listed with their functions, and cancelled", async () 
   assert.match((await folder.run("inspect", "data")).stdout, /suspended calls \(2\)\n[^]*shop\.buy, since/);
 
   assert.equal((await folder.run("frames", "cancel", "data", "424242")).code, exitCode.usage);
-  assert.equal((await folder.run("frames", "cancel", "data", String(buy.id))).stdout, `cancelled ${buy.id}\n`);
+  const cancelled = await folder.run("frames", "cancel", "data", String(buy.id));
+  assert.equal(cancelled.stdout, `cancelled ${buy.id}\n`);
+  assert.match(cancelled.stderr, /^these messages go on.*\n {2}bank\/shop\.buy\n$/);
   assert.equal(((await bought).body as { code: string }).code, "MK_CANCELLED");
   // What an operator wanted is one line, and no error.
   await node.until(

@@ -55,6 +55,25 @@ test("each command prints what the page shows, and the timeline has both apps", 
   await until("its timeline is shown", () => browser.evaluate('document.body.innerText.includes("place(500)")'));
 });
 
+test("an order that an operator cancels is refunded, and billing refuses a field that it does not know", async (context) => {
+  context.after(() => project.close());
+  const deployShop = () => project.type(commandWith("run shop.ts"));
+  await project.rollBillingBack();
+  project.save("shop.ts", "charge({ cents })", "charge({ cents, ...(cents === 40 && { discount: 1 }) })");
+  await deployShop();
+  await project.type("curl --json '[30]' localhost:8080/orders/30/place");
+  await project.type('curl localhost:8080/orders/30/show # "shipping"');
+  await project.type("npx maceken calls cancel data/shop --service orders/30 # cancelled 1 call");
+  await project.type('curl localhost:8080/orders/30/show # "cancelled"');
+  await project.type("npx maceken inspect data/billing invoices/30 # cents: 0");
+  await project.type("curl --json '[40]' localhost:8080/orders/40/place");
+  await project.type("npx maceken status data/shop # billing refuses charge … discount");
+  await project.type("npx maceken calls cancel data/shop --service orders/40 # cancelled 1 call");
+  await project.type('curl localhost:8080/orders/40/show # "cancelled"');
+  project.save("shop.ts");
+  await deployShop();
+});
+
 test("a caller that is rolled back too far is warned, and its held call goes on when the method returns", async (context) => {
   context.after(() => project.close());
   const deployShop = () => project.type(commandWith("run shop.ts"));

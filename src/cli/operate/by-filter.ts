@@ -106,9 +106,17 @@ export async function cancelAll<Id extends EntryId>(
 }
 
 /** `text` is the line for people, to which the number of the entries that had ended is added. */
-export function printCancelled(node: AskedNode, result: CancelResult, text: string, isJson: boolean): Promise<void> {
+export async function printCancelled(
+  node: AskedNode,
+  result: CancelResult,
+  text: string,
+  isJson: boolean,
+): Promise<void> {
   const { cancelled, ended, leftRunning, running } = result;
-  if (!isJson) return print(`${text}${endedText(ended.length)}\n${leftRunningText(leftRunning)}`);
+  if (!isJson) {
+    await print(`${text}${endedText(ended.length)}\n`);
+    return noteLeftRunning(leftRunning);
+  }
   return printJson({
     cancelled: cancelled.map(({ id }) => id),
     ...(node.whole !== undefined && { parts: cancelled.map(({ part }) => part) }),
@@ -118,10 +126,11 @@ export function printCancelled(node: AskedNode, result: CancelResult, text: stri
   });
 }
 
-function leftRunningText(messages: readonly string[]): string {
-  if (messages.length === 0) return "";
+/** It goes to stderr, so that stdout has only the line that scripts know. */
+function noteLeftRunning(messages: readonly string[]): void {
+  if (messages.length === 0) return;
   const lines = messages.map((message) => `  ${visibleLine(message)}\n`).join("");
-  return `these messages go on, because a cancellation does not reach their receivers:\n${formatNames(lines)}`;
+  process.stderr.write(`these messages go on, because a cancellation does not reach them:\n${formatNames(lines)}`);
 }
 
 export function endedText(count: number): string {
