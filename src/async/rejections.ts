@@ -14,7 +14,7 @@ export interface RejectedPromise {
    * `allSettled` or `any` keeps it for code that waits. "received": code has got it, or the node has reported it.
    */
   readonly fate: "unhandled" | "relayed" | "collected" | "received";
-  /** The result of the barrier that has waited for this function to clean up (join-barrier.ts). */
+  /** The result of a barrier above this function that may not pass on the outcome of its join (join-barrier.ts). */
   readonly barrier?: DurablePromise;
 }
 

@@ -106,7 +106,8 @@ export function unwantedErrors(): readonly UnwantedError[] {
     if (!isLost || passedOn.has(promise)) for (const origin of origins) passedOn.add(origin);
     else if (origins.length === 0 && !promise.hasTimeLimit && !isErrorOfAny(promise, source)) {
       const failure = barrier?.cancellation?.failure;
-      unwanted.push({ promise, source, keptBy: failure?.error === promise.value ? barrier : undefined });
+      const isKept = failure !== undefined && failure.error === promise.value;
+      unwanted.push({ promise, source, keptBy: isKept ? barrier : undefined });
     }
   }
   return unwanted.reverse();

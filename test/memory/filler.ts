@@ -115,5 +115,5 @@ class Filler extends Service<typeof effects> {
 
 export default app({ version: 1, defaults: newestDefaults })
   .service("filler", () => new Filler())
-  .keyed(() => new Item())
+  .keyed(() => new Item(), { sleep: false }) // keys that sleep would not fill the heap
   .outside(effects);

@@ -11,21 +11,27 @@ import { appended, none } from "../../base/short-list.ts";
 import { type Rollback, saverOf } from "../contract/field-rules.ts";
 import { nameOfUnawaited } from "../contract/who-waits.ts";
 import { hasWaitingCaller } from "../current/answers.ts";
+import type { InputRuns } from "../current/input-runs.ts";
+import type { TurnBase } from "../current/turn-base.ts";
 import { isCancellation, isOwnCancellation } from "../state/cancellations.ts";
 import { requireRoomForLetter } from "../state/dead-letters.ts";
 import { type EndedCall, unawaited } from "../state/letter-inputs.ts";
 import { isHoldable } from "../state/mismatches.ts";
 import type { ReplyState } from "../state/node-state.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
-import type { ActiveTurn } from "./active-turn.ts";
-import { withTrueCause } from "./call-handler.ts";
+
+interface FailingTurn extends TurnBase {
+  readonly runs: Readonly<InputRuns>;
+  readonly lastId: number;
+  addLetter(input: EndedCall, error: string, attempts: number): void;
+}
 
 type CallName = Pick<SuspendedCall, "what" | "caller" | "args">;
 
 const job: CallName = { what: unawaited, caller: { kind: "self" } };
 
 export class CallFailures {
-  readonly #turn: ActiveTurn;
+  readonly #turn: FailingTurn;
   readonly #hasLetter: boolean;
   /** Where the calls that have undone this turn had waited last. */
   waited: Map<DurablePromise, SuspendedFunction> | undefined;
@@ -35,7 +41,7 @@ export class CallFailures {
   first: unknown;
 
   /** `hasLetter`: a dead letter already records the failure of this turn's input. */
-  constructor(turn: ActiveTurn, hasLetter: boolean) {
+  constructor(turn: FailingTurn, hasLetter: boolean) {
     this.#turn = turn;
     this.#hasLetter = hasLetter;
   }
@@ -49,9 +55,8 @@ export class CallFailures {
     this.waited.set(promise, place);
   }
 
-  /** A handler has ended with an error other than a Rejection. */
-  ofHandler(call: SuspendedCall, error: unknown): void {
-    const cause = withTrueCause(error);
+  /** A handler has ended with an error other than a Rejection. `cause` is the error as its caller gets it. */
+  ofHandler(call: SuspendedCall, error: unknown, cause: unknown): void {
     const hasCaller = hasWaitingCaller(this.#turn, call.origin);
     if (hasCaller && isRefusalByKey(cause)) this.first ??= cause;
     else this.#note(call.what, cause);
@@ -75,9 +80,9 @@ export class CallFailures {
     if (!(error instanceof Rejection)) this.#addLetter(promise, error, job);
   }
 
-  /** No code gets the error in this answer. A parked message has a letter at its receiver, and a decision needs none. */
+  /** No code gets the error in this answer. A parked message has a letter at its receiver, and a decision or a lost peer needs none. */
   ofAnswer(reply: ReplyState, error: unknown): void {
-    if (!isHoldable(error) || error.code === "MK_PARKED") return;
+    if (!isHoldable(error) || error.code === "MK_PARKED" || error.code === "MK_PEER_LOST") return;
     this.#note(`${reply.what}, whose answer nobody waits for,`, error);
     this.#addLetter(reply, error, { ...job, what: reply.what });
   }
