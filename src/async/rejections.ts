@@ -6,14 +6,18 @@ import { none } from "../base/short-list.ts";
 import { turnCount } from "../heap/changes/barrier.ts";
 import type { DurablePromise } from "./durable-promise.ts";
 
+/**
+ * - "unhandled": nothing waits for the promise, so the turn reports it.
+ * - "relayed": at most a join or a time limit has got the error.
+ * - "collected": `allSettled` or `any` keeps it for code that waits.
+ * - "received": code has got it, or the node has reported it.
+ */
+export type Fate = "unhandled" | "relayed" | "collected" | "received";
+
 export interface RejectedPromise {
   /** What has settled the promise, such as the frame of a function. */
   readonly source: object | null;
-  /**
-   * "unhandled": nothing waits for the promise. "relayed": at most a join or a time limit has got the error. "collected":
-   * `allSettled` or `any` keeps it for code that waits. "received": code has got it, or the node has reported it.
-   */
-  readonly fate: "unhandled" | "relayed" | "collected" | "received";
+  readonly fate: Fate;
   /** The result of a barrier above this function that may not pass on the outcome of its join (join-barrier.ts). */
   readonly barrier?: DurablePromise;
 }

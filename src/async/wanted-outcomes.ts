@@ -6,7 +6,7 @@ import { none } from "../base/short-list.ts";
 import { DurablePromise, pending, rejected, waitersOf } from "./durable-promise.ts";
 import { waitsInBlock, withholds } from "./join-barrier.ts";
 import type { Waiter } from "./ready-jobs.ts";
-import { rejections } from "./rejections.ts";
+import { type Fate, rejections } from "./rejections.ts";
 import { childrenOf, isFrame } from "./suspended-calls.ts";
 
 /**
@@ -95,15 +95,17 @@ export function unwantedErrors(): readonly UnwantedError[] {
   const records = rejections();
   if (records === undefined) return none;
   const unwanted: UnwantedError[] = [];
-  const passedOn = new Set<DurablePromise>();
+  /** How far the errors have come that other promises have passed on. */
+  const passedOn = new Map<DurablePromise, Fate>();
   // A promise is rejected after those whose error it passes on.
-  for (const [promise, { source, fate, barrier }] of [...records].reverse()) {
+  for (const [promise, { source, fate: own, barrier }] of [...records].reverse()) {
     if (source === null) continue;
     const hasSameError = (child: DurablePromise | null): child is DurablePromise =>
       child?.state === rejected && child.value === promise.value && records.has(child);
     const origins = childrenOf(source).filter(hasSameError);
+    const fate = further(own, passedOn.get(promise));
     const isLost = fate === "relayed" || (fate === "collected" && barrier !== undefined);
-    if (!isLost || passedOn.has(promise)) for (const origin of origins) passedOn.add(origin);
+    if (!isLost) for (const origin of origins) passedOn.set(origin, further(fate, passedOn.get(origin)));
     else if (origins.length === 0 && !promise.hasTimeLimit && !isErrorOfAny(promise, source)) {
       const failure = barrier?.cancellation?.failure;
       const isKept = failure !== undefined && failure.error === promise.value;
@@ -111,6 +113,10 @@ export function unwantedErrors(): readonly UnwantedError[] {
     }
   }
   return unwanted.reverse();
+}
+
+function further(fate: Fate, other: Fate = "relayed"): Fate {
+  return fate === "relayed" || (fate === "collected" && other !== "relayed") ? other : fate;
 }
 
 /** The errors that `Promise.any` joins count one by one. */

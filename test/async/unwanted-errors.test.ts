@@ -101,8 +101,9 @@ class Trip extends Service<typeof effects> {
       throw error;
     }
   }
-  async legs(kind: "all", how: string, order: string): Promise<void> {
-    await Promise[kind]([this.leg("clean", 500), this.leg(how, order === "first" ? 100 : 1_000)]);
+  async legs(kind: "all" | "nested", how: string, order: string): Promise<void> {
+    const legs = [this.leg("clean", 500), this.leg(how, order === "first" ? 100 : 1_000)];
+    await (kind === "nested" ? Promise.allSettled([Promise.all(legs.reverse())]) : Promise[kind](legs));
   }
   async catchesLegs(how: string): Promise<void> {
     try {
@@ -273,7 +274,7 @@ for (const defaults of [newestDefaults, "0.8", noDefaults] as const)
 
 for (const defaults of [newestDefaults, "0.8"] as const)
   describe(`with the defaults ${defaults}`, () => {
-    for (const kind of ["all", "race", "any", "allSettled"])
+    for (const kind of ["all", "race", "any", "allSettled", "nested"])
       for (const order of ["first", "last"]) {
         const cancelled = (how: string) => started(defaults, "legs", kind, how, order).pass(50).stop().pass(10_000);
         it(`a clean-up that fails ${order} in a cancelled ${kind} is held, and runs once`, () => {
