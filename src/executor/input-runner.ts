@@ -41,7 +41,7 @@ import {
   type RequestMessage,
   type Origin,
 } from "../turn/state/node-state.ts";
-import { cancellationOfCallee, isCancellation } from "../turn/state/cancellations.ts";
+import { cancellationOfCallee, isOwnCancellation } from "../turn/state/cancellations.ts";
 import { isFinalCall } from "../turn/state/final-calls.ts";
 import { LiveRead } from "../turn/state/live-reads.ts";
 import { hasShare } from "../turn/state/owner-shares.ts";
@@ -497,8 +497,8 @@ function requireChangedGuard({ entered, runs }: ActiveTurn, request: RequestMess
 
 /** Marks a cancellation that comes as the answer of a message or an effect, so that the program can tell it from its own. */
 function namingCallee(outcome: Outcome<unknown>, reply: ReplyState | undefined): Outcome<unknown> {
-  if (outcome.ok || !isCancellation(outcome.error) || reply === undefined) return outcome;
-  if (reply instanceof EventState || reply.what === operatorReply) return outcome;
+  if (outcome.ok || !isOwnCancellation(outcome.error) || reply === undefined) return outcome;
+  if (reply.forward !== null || reply instanceof EventState || reply.what === operatorReply) return outcome;
   // The reply of a call that was held is a new one, which has the name of the handler.
   const { what } = (reply.promise?.source as ReplyState | null | undefined) ?? reply;
   return { ok: false, error: cancellationOfCallee(outcome.error, what) };

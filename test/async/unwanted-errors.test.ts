@@ -112,6 +112,13 @@ class Trip extends Service<typeof effects> {
       this.seen.push((error as MaceKenError).code ?? (error as Error).message);
     }
   }
+  async refusesAfterLeg(): Promise<void> {
+    try {
+      await Promise.allSettled([this.leg("refusal", 100)]);
+    } catch {
+      throw new Rejection("cancelled");
+    }
+  }
   async ride(): Promise<void> {
     const ride = this.leg("refusal", 100);
     try {
@@ -299,11 +306,12 @@ for (const defaults of [newestDefaults, "0.8"] as const)
       const expected = defaults === "0.8" ? [["MK_ARGUMENTS_INVALID"], []] : [[], [true]];
       assert.deepEqual([run.trip().seen, run.letters()], expected);
     });
-    it("the clean-up of a method that has exceeded its time limit is sent again", () => {
-      const run = started(defaults, "ride").pass(10_000);
-      run.repair();
-      assert.deepEqual([run.refunds(), run.letters()], [["hotel"], []]);
-    });
+    for (const method of ["ride", "refusesAfterLeg"])
+      it(`a clean-up is sent again although its caller has ended: ${method}`, () => {
+        const run = started(defaults, method).pass(50).stop().pass(10_000);
+        run.repair();
+        assert.deepEqual([run.refunds(), run.letters()], [["hotel"], []]);
+      });
     it("a Promise.any whose messages are all refused is held", () => {
       const run = started(defaults, "offers").pass(10_000);
       run.repair();

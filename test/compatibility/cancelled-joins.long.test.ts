@@ -198,6 +198,8 @@ for (const [id, { plan, draws }] of JSON.parse(readFileSync("plans.json", "utf8"
   }
   console.log(JSON.stringify(lines));
 }
+// Only the newest release keeps the errors of operands that have lost.
+system.deadLetters("shop");
 `;
 
 for (const [version, defaults] of [

@@ -106,7 +106,7 @@ for (const [title, from, to, defaults, expected] of [
     { notes: { ...notes, beforeBlock: ["refund r1"] }, cents: 100 },
   ],
   ['with "0.8"', released, newest, "0.8", { notes, cents: 100 }],
-  ["after a rollback", newest, released, "0.8", { notes, cents: -400 }],
+  ["after a rollback", newest, released, "0.8", { notes: { ...notes, inNestedBlocks: ["b", "b"] }, cents: -400 }],
 ] as const)
   test(`calls resume in and before their blocks ${title}`, async () => {
     const data = join(released.directory, title.replace(/\W/g, ""));

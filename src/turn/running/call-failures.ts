@@ -13,7 +13,7 @@ import { nameOfUnawaited } from "../contract/who-waits.ts";
 import { hasWaitingCaller } from "../current/answers.ts";
 import type { InputRuns } from "../current/input-runs.ts";
 import type { TurnBase } from "../current/turn-base.ts";
-import { isCancellation, isOwnCancellation } from "../state/cancellations.ts";
+import { cancelledCalleeOf, isCancellation, isOwnCancellation } from "../state/cancellations.ts";
 import { requireRoomForLetter } from "../state/dead-letters.ts";
 import { type EndedCall, unawaited } from "../state/letter-inputs.ts";
 import { isHoldable } from "../state/mismatches.ts";
@@ -80,9 +80,15 @@ export class CallFailures {
     if (!(error instanceof Rejection)) this.#addLetter(promise, error, job);
   }
 
-  /** No code gets the error in this answer. A parked message has a letter at its receiver, and a decision or a lost peer needs none. */
+  /**
+   * No code gets the error in this answer. A parked message has a letter at its receiver, and a decision or a lost peer needs none.
+   * A callee that ends with the cancellation of its own callee has failed.
+   */
   ofAnswer(reply: ReplyState, error: unknown): void {
-    if (!isHoldable(error) || error.code === "MK_PARKED" || error.code === "MK_PEER_LOST") return;
+    const hasFailed = isHoldable(error)
+      ? error.code !== "MK_PARKED" && error.code !== "MK_PEER_LOST"
+      : (cancelledCalleeOf(error) ?? reply.what) !== reply.what;
+    if (!hasFailed) return;
     this.#note(`${reply.what}, whose answer nobody waits for,`, error);
     this.#addLetter(reply, error, { ...job, what: reply.what });
   }
