@@ -9,7 +9,9 @@ import { abortCount, throwIfAbortedSince } from "./aborted-turn.ts";
 import { barrierOf, settleOperand } from "./join-barrier.ts";
 import { type Combination, DurablePromise, Forward, passOn, promiseOf, settle, subscribe } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
-import { updateRejection } from "./rejections.ts";
+import { rejections, updateRejection } from "./rejections.ts";
+import { childrenOf, isFrame } from "./suspended-calls.ts";
+import { unwindingOf } from "./unwinding.ts";
 import { interestIn } from "./wanted-outcomes.ts";
 
 type JoinKind = "all" | "allSettled" | "any";
@@ -63,12 +65,21 @@ export class JoinPart implements Waiter {
     const { join } = this;
     if (barrierOf(join.result) === join) return settleOperand(join, this.index, ok, value);
     if (join.kind !== "allSettled" && ok !== (join.kind === "all")) return passOn(promise, join.result, ok, value);
+    // The call above has failed, so it must not go on waiting for another operand.
+    if (join.kind === "any" && isUnwound(promise)) return passOn(promise, join.result, ok, value);
     if (!ok && interestIn(join.result) !== "gone") updateRejection(promise, { fate: "collected" });
     const entry =
       join.kind !== "allSettled" ? value : ok ? { status: "fulfilled", value } : { status: "rejected", reason: value };
     touchKey(join.values, this.index)[this.index] = entry;
     join.finishPart();
   }
+}
+
+/** Whether the promise has just been rejected by a function that runs only its blocks, because its turn was undone (unwinding.ts). */
+function isUnwound(promise: DurablePromise | null): boolean {
+  const source = promise && rejections()?.get(promise)?.source;
+  if (source === null || source === undefined) return false;
+  return isFrame(source) ? unwindingOf(source) !== undefined : childrenOf(source).some(isUnwound);
 }
 
 registerClass(Join, "maceken#Join");

@@ -156,6 +156,10 @@ class Trip extends Service<typeof effects> {
       this.seen.push((error as Error).message);
     }
   }
+  async failsBehindAny(): Promise<void> {
+    await Promise.any([this.turn.within("1 h", this.sibling()), this.turn.sleep("1 d")]);
+    await this.fails("bug");
+  }
   async offers(): Promise<void> {
     await Promise.any([desk().refund("north"), desk().refund("south")]);
     this.seen.push("done");
@@ -342,3 +346,8 @@ for (const kind of ["all", "race", "any", "allSettled", "returned"])
     const run = started(newestDefaults, "cancelsAtOnce", kind).pass(10_000);
     assert.deepEqual(run.letters(), []);
   });
+
+it("an error behind a Promise.any ends its call, although another operand still waits", () => {
+  const run = startedWith({ defaults: newestDefaults, failure: "answer" }, "failsBehindAny").pass(5_000);
+  assert.deepEqual([run.trip().cents, run.letters(), [...waitingCalls(run.a.kernel.state)]], [100, [false], []]);
+});
