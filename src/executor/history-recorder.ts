@@ -44,7 +44,13 @@ interface RecordedNode {
   readonly sleepers: Sleepers;
 }
 
+/** One in this many turns has its keys checked for excess turns. */
+const turnsPerCheck = 2_048;
+const maxKeysToTrim = 10_000;
+
 export class HistoryRecorder {
+  /** A sample of the recorded keys. Busy keys are in it often, although nothing counts their turns. */
+  readonly keysToTrim = new Set<string>();
   readonly #node: RecordedNode;
   readonly #kinds: Kinds;
   readonly #rules: HistoryRules;
@@ -135,6 +141,9 @@ export class HistoryRecorder {
       store.openBuffer();
       const value = encodeTurn([state.version, Number(key.isBirth || isNew), rows]);
       store.put(entry, value);
+      // The hash keeps a key from escaping the sample by taking turns with others.
+      const isSampled = Math.imul(turnNumber, 0x9e3779b1) >>> 0 < 2 ** 32 / turnsPerCheck;
+      if (isSampled && this.keysToTrim.size < maxKeysToTrim) this.keysToTrim.add(name);
     }
   }
 

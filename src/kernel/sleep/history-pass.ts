@@ -1,11 +1,12 @@
 /**
  * Runs the pass that trims the histories of a kind, after each tenth of their `keep`. The state has the time of the last
  * pass, so that restarts neither put it off nor repeat it. The position is only in memory, because it names a key.
+ * Between passes, it trims the keys that the recorder has sampled, so that a busy key stays near its limit.
  */
 import { MaceKenError } from "../../base/error.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { planTrimming } from "../../keys/life/history-trimming.ts";
-import { historiesIn } from "../../turn/sorted/history-entries.ts";
+import { applyTrimming, planTrimming } from "../../keys/life/history-trimming.ts";
+import { historiesIn, historyRange } from "../../turn/sorted/history-entries.ts";
 import type { StoredHistories } from "../../turn/state/key-tables.ts";
 import type { SleepPorts } from "./sleep-ports.ts";
 
@@ -29,7 +30,7 @@ export class HistoryPass {
 
   /** When `advance` has to be called, in node time. */
   get dueAt(): number {
-    let dueAt = Infinity;
+    let dueAt = this.#ports.executor.histories?.keysToTrim.size ? 0 : Infinity;
     for (const stored of this.#ports.state.keyHistories?.values() ?? []) dueAt = Math.min(dueAt, nextPassAt(stored));
     return Math.max(dueAt, this.#notBefore);
   }
@@ -46,6 +47,7 @@ export class HistoryPass {
     this.#batchAt = clock.now;
     try {
       for (const [space, stored] of state.keyHistories!) if (nextPassAt(stored) <= clock.now) this.#trim(space, stored);
+      if (executor.histories !== undefined) this.#trimSampled(executor.histories.keysToTrim);
     } catch (error) {
       if (!(error instanceof MaceKenError)) throw error;
       this.#notBefore = clock.now + backoffMs;
@@ -63,16 +65,29 @@ export class HistoryPass {
       isDamaged = true;
       this.#warn(error);
     };
-    const { deleted, gapMark, next } = planTrimming(executor, rest, clock.certainlyBefore(stored.keepMs), damaged);
+    const batch = planTrimming(executor, rest, clock.certainlyBefore(stored.keepMs), damaged);
+    const { deleted, next } = batch;
     const [first] = next === undefined ? sorted.scan(all, damaged) : [];
     const run = (): void => {
-      for (const key of deleted) sorted.delete(key);
-      if (gapMark !== undefined) sorted.put(gapMark, "");
+      applyTrimming(sorted, batch);
       if (next === undefined) touch(stored).trimmedAt = first === undefined && !isDamaged ? undefined : clock.now;
     };
     if (deleted.length > 0 || next === undefined) turns.runNow({ kind: "system", what: "histories are trimmed", run });
     if (next === undefined) this.#positions.delete(space);
     else this.#positions.set(space, next);
+  }
+
+  /** Runs one batch for the first key. */
+  #trimSampled(names: Set<string>): void {
+    const { executor, turns } = this.#ports;
+    const [name] = names;
+    if (name === undefined) return;
+    names.delete(name);
+    const range = historyRange(name);
+    const batch = planTrimming(executor, range, -Infinity, (error) => this.#warn(error));
+    const run = (): void => applyTrimming(executor.sorted, batch);
+    if (batch.deleted.length > 0) turns.runNow({ kind: "system", what: "a history is trimmed", run });
+    if (batch.next === range.from) names.add(name);
   }
 
   #warn({ code, message, remedy }: MaceKenError): void {

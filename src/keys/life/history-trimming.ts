@@ -88,6 +88,11 @@ export function planTrimming(node: TrimmedNode, range: KeyRange, expiredBefore: 
   return batch;
 }
 
+export function applyTrimming(store: SortedStore, { deleted, gapMark }: TrimBatch): void {
+  for (const key of deleted) store.delete(key);
+  if (gapMark !== undefined) store.put(gapMark, "");
+}
+
 /** `first` has the keys of the first entries of the history. */
 function planExcess(store: SortedStore, { from, below }: KeyRange, first: readonly string[]): TrimBatch {
   const hasGap = first[0] === from;

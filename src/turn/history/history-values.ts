@@ -25,8 +25,8 @@ export interface Members {
   readonly values: readonly unknown[];
 }
 
-/** Listing the names of an object costs as much as it has, so the first names of a large one are remembered. */
-const namesOfLarge = new WeakMap<object, readonly string[]>();
+/** Listing the names of an object costs as much as it has, so those of a large one are remembered, the first one last. */
+const namesOfLarge = new WeakMap<object, string[]>();
 /** By prototype: what MaceKen's own objects are shown as, such as `[Event]`. */
 const labels = new Map<unknown, string>();
 
@@ -73,14 +73,20 @@ export function fieldsIn(object: object): Members {
   return { names, values };
 }
 
+/** Lists the names again only when deletions have used up those that it has remembered. */
 function firstNames(object: object): readonly string[] {
   const known = namesOfLarge.get(object);
-  if (known?.every((name) => Object.hasOwn(object, name))) return known;
+  const first: string[] = [];
+  while (known !== undefined && known.length > 0 && first.length <= maxMembers) {
+    const name = known.pop()!;
+    if (Object.hasOwn(object, name)) first.push(name);
+  }
+  known?.push(...first.toReversed());
+  if (first.length > maxMembers) return first;
   const names = Object.keys(object);
   if (names.length <= maxMembers) return names;
-  names.length = maxMembers + 1;
-  namesOfLarge.set(object, names);
-  return names;
+  namesOfLarge.set(object, names.toReversed());
+  return names.slice(0, maxMembers + 1);
 }
 
 export function errorInHistory(error: unknown): string {

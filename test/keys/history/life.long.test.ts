@@ -92,6 +92,13 @@ test("the pass keeps the first 100 and the last 10,000 turns, until all expire",
   assert.equal(countEntries(run), 0);
 });
 
+test("a busy key is trimmed long before the next pass", async () => {
+  const run = await openShop(shopWith("30 d"), { audit: "off" });
+  await writeTurns(run, "1", 18_000);
+  await until("it is trimmed", async () => countEntries(run) < 14_500);
+  assert.equal((await run.read("orders/1", { limit: 1 })).isWhole, false);
+});
+
 test("a new version is shown, and without the option recording stops, but erasing and expiry go on", async () => {
   let run = await openShop(shopWith("1 d"));
   const deploy = async (...settings: Parameters<typeof shopWith>) => {

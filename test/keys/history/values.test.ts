@@ -91,3 +91,22 @@ test("a copy has at most 1 KiB, and is exact unless it says that it is cut", () 
   });
   fc.assert(property, { seed: firstSeedOf(1), numRuns: 60 });
 });
+
+test("an object that is used as a queue has its names listed only when the remembered ones are used up", () => {
+  const entries = Object.fromEntries(Array.from({ length: 1_100 }, (_, at) => [`job-${at}`, 0]));
+  let listings = 0;
+  const ownKeys = (target: object) => {
+    listings++;
+    return Reflect.ownKeys(target);
+  };
+  const key = { jobs: new Proxy(entries, { ownKeys }) };
+  for (let at = 0; at < 150; at++) {
+    const step = (): void => {
+      delete entries[`job-${at}`];
+      entries[`job-${at + 1}`] = 1;
+      entries[`job-${at + 1_100}`] = 0;
+    };
+    assert.deepEqual(changesOf(key, step), [`jobs.job-${at + 1} 1`]);
+  }
+  assert.equal(listings, 2);
+});
