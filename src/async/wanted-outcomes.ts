@@ -102,7 +102,11 @@ export function unwantedErrors(): readonly UnwantedError[] {
     if (source === null) continue;
     const hasSameError = (child: DurablePromise | null): child is DurablePromise =>
       child?.state === rejected && child.value === promise.value && records.has(child);
-    const origins = childrenOf(source).filter(hasSameError);
+    const children = childrenOf(source);
+    // A join may have far more operands than the turn has errors.
+    const few =
+      children.length > records.size ? [...records.keys()].filter((each) => children.includes(each)) : children;
+    const origins = few.filter(hasSameError);
     const fate = further(own, passedOn.get(promise));
     const isLost = fate === "relayed" || (fate === "collected" && barrier !== undefined);
     if (!isLost) for (const origin of origins) passedOn.set(origin, further(fate, passedOn.get(origin)));

@@ -80,7 +80,7 @@ export function isAppBlamed(error: MaceKenError): boolean {
  * characters.
  */
 export function messageOf(thrown: unknown): string {
-  return cut(formatThrown(thrown, []), maxMessageLength);
+  return cutText(formatThrown(thrown, []), maxMessageLength);
 }
 
 const maxMessageLength = 4000;
@@ -96,7 +96,7 @@ const maxJoinedErrors = 5;
 function formatThrown(thrown: unknown, seen: unknown[], said: string[] = []): string {
   if (typeof thrown === "bigint") return bigintText(thrown);
   if ((typeof thrown !== "object" && typeof thrown !== "function") || thrown === null)
-    return unlessSaid(cut(String(thrown), maxMessageLength), said);
+    return unlessSaid(cutText(String(thrown), maxMessageLength), said);
   if (seen.includes(thrown) || seen.length >= maxReasons) return "";
   seen.push(thrown);
   const own = textOf(thrown, "message") ?? "";
@@ -133,7 +133,7 @@ function dataOf(thrown: object): string | undefined {
     const pieces: string[] = [];
     for (const key of Object.keys(thrown)) {
       const value: unknown = Object.getOwnPropertyDescriptor(thrown, key)?.value;
-      if (typeof value === "string") pieces.push(`${key}: ${JSON.stringify(cut(value, 100))}`);
+      if (typeof value === "string") pieces.push(`${key}: ${JSON.stringify(cutText(value, 100))}`);
       else if (typeof value === "number" || typeof value === "boolean") pieces.push(`${key}: ${value}`);
       if (pieces.length === maxJoinedErrors) break;
     }
@@ -143,8 +143,14 @@ function dataOf(thrown: object): string | undefined {
   }
 }
 
-function cut(text: string, length: number): string {
-  return text.length > length ? `${text.slice(0, length - 1)}…` : text;
+/** Returns a copy of at most this length. A slice of a string would keep the whole string in memory. */
+export function cutText(text: string, length: number): string {
+  return JSON.parse(JSON.stringify(text.length > length ? `${text.slice(0, length - 1)}…` : text)) as string;
+}
+
+/** About the memory of the text, which may be in the message, the stack and the details, with two bytes for each character. */
+export function bytesOfError(error: unknown): number {
+  return isError(error) ? 6 * (textOf(error, "message")?.length ?? 0) : 0;
 }
 
 /** The message, after the name of the error's class, as at the beginning of a stack. */
@@ -180,7 +186,7 @@ export function stackOf(thrown: unknown): string | undefined {
   // The engine's stack begins with the error's own message only.
   const calls = callsIn(stack);
   const text = whole === own || calls === "" ? stack : `${nameAndMessageOf(thrown)}${calls}`;
-  return cut(`${text}${stacksBelow(thrown as Error, [thrown])}`, maxStackLength);
+  return cutText(`${text}${stacksBelow(thrown as Error, [thrown])}`, maxStackLength);
 }
 
 /** What follows the message in a stack, with the line break before it; empty if it has no calls. */
@@ -201,7 +207,7 @@ function stacksBelow(thrown: object, seen: unknown[]): string {
     if (!isError(each) || seen.includes(each) || seen.length >= maxReasons) continue;
     seen.push(each);
     const calls = callsIn(ownStackOf(each) ?? "");
-    if (calls !== "") text += `\n${causedBy}${cut(firstLine(nameAndMessageOf(each)), 200)}${calls}`;
+    if (calls !== "") text += `\n${causedBy}${cutText(firstLine(nameAndMessageOf(each)), 200)}${calls}`;
     text += stacksBelow(each, seen);
   }
   return text;

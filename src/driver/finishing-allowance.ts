@@ -1,6 +1,7 @@
 /**
  * Lets a paused node finish work, for as long as that frees memory. Outcomes of effects usually do, but their handlers may also allocate.
- * So turns may add a little, and get another allowance only if a full garbage collection then finds less than ever in this pause.
+ * So turns may add a little, and get another allowance only if a full garbage collection then finds that the heap has grown by
+ * less than half of that since its lowest point in this pause.
  */
 import { type HeapLimits, type HeapPressure, inMargin } from "./heap-pressure.ts";
 
@@ -37,11 +38,9 @@ export class FinishingAllowance {
     const isUsedUp = addedBytes >= (this.#endsAtBytes ?? Infinity);
     if (isUsedUp) this.#endsAtBytes = undefined;
     if (isUsedUp || pressure.liveBytes === Infinity) this.#measure();
-    // Two measurements of the same state differ a little.
-    if (pressure.liveBytes < this.#minBytes - this.#allowanceBytes / 8) {
-      this.#minBytes = pressure.liveBytes;
-      this.#endsAtBytes = pressure.liveBytes < this.#ceilingBytes ? addedBytes + this.#allowanceBytes : undefined;
-    }
+    this.#minBytes = Math.min(this.#minBytes, pressure.liveBytes);
+    if (pressure.liveBytes < Math.min(this.#minBytes + this.#allowanceBytes / 2, this.#ceilingBytes))
+      this.#endsAtBytes ??= addedBytes + this.#allowanceBytes;
     return this.#endsAtBytes !== undefined;
   }
 }

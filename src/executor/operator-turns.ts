@@ -26,6 +26,7 @@ import { storedKinds } from "../keys/view/key-view.ts";
 import { lastNameOf } from "../turn/state/service-table.ts";
 import { removeSleepingTimer } from "../keys/sleep/remove-timer.ts";
 import { promiseOfTimer } from "../turn/state/suspended-call.ts";
+import { findLetter, recallStub } from "../turn/sorted/letter-entries.ts";
 
 export { anyEffectName } from "../turn/work/failed-effects.ts";
 export { flushedEntries } from "../keys/sleep/stored-upkeep.ts";
@@ -66,9 +67,15 @@ export function operatorTurn(node: OperatedState, operation: StateOperation): Sy
 function actionOf(node: OperatedState, operation: StateOperation): SystemInput["action"] {
   switch (operation.kind) {
     case "retryDeadLetter":
-      return { name: "dead retry", findKey: () => keyOf(node, node.state.dead.get(operation.id)) };
+      return {
+        name: "dead retry",
+        findKey: () => keyOf(node, findLetter(node.state, node.sleepers.store, operation.id)),
+      };
     case "dropDeadLetter":
-      return { name: "dead drop", findKey: () => keyOf(node, node.state.dead.get(operation.id)) };
+      return {
+        name: "dead drop",
+        findKey: () => keyOf(node, findLetter(node.state, node.sleepers.store, operation.id)),
+      };
     case "hurryEffect":
       return { name: "effects retry", findKey: () => keyOfEffect(node, operation) };
     case "dropEffect":
@@ -127,7 +134,10 @@ function turnFor(node: OperatedState, operation: StateOperation): SystemInput {
       return {
         kind: "system",
         what: "drop a dead letter",
-        run: () => dropLetter(activeTurn("dead drop"), operation.id),
+        run: () => {
+          recallStub(node.state, node.sleepers.store, operation.id);
+          dropLetter(activeTurn("dead drop"), operation.id);
+        },
       };
     case "retryDeadLetter":
       return {
@@ -211,6 +221,7 @@ function rebuildList(turn: ActiveTurn, indexes: KeyIndexes | undefined, id: stri
 
 /** Retries a dead letter. If its key may be asleep on disk, a later turn wakes the key and does the retry. */
 export function retryDeadLetter(turn: ActiveTurn, sleepers: Sleepers, id: number, by: Retrier): void {
+  recallStub(turn.state, sleepers.store, id);
   const letter = turn.state.dead.get(id);
   const name = letter && absentServiceOf(turn.state, letter);
   // The node retries many letters in one turn, so it reads no file here.

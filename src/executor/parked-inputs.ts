@@ -7,6 +7,7 @@ import type { Outcome } from "../base/rejection.ts";
 import type { ParkOptions } from "../turn/contract/turn-options.ts";
 import { publicError } from "../turn/state/payload.ts";
 import { heldOutcome } from "../turn/state/kept-answers.ts";
+import { refusalText } from "../turn/state/mismatches.ts";
 
 /** How to consume an input that does not run any more. */
 export interface Parking {
@@ -46,7 +47,7 @@ export function parkingOf(
 
 /** For an answer whose mismatch holds a call. The stack of such an error shows nothing of the program. */
 export function parkingOfMismatch(error: unknown): Parking {
-  const letter = { error: String(error), attempts: 1, holds: true, isMismatch: true };
+  const letter = { error: refusalText(error), attempts: 1, holds: true, isMismatch: true };
   return { outcome: heldOutcome(messageOf(error)), options: { mustRecord: true, letter } };
 }
 

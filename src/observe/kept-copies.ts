@@ -8,6 +8,7 @@ import type { KernelView } from "../kernel/kernel-view.ts";
 import { countIdempotencyKeys } from "../turn/sorted/idempotency-counts.ts";
 import { isPauseOfLane, type NodeState } from "../turn/state/node-state.ts";
 import { merged } from "./state/merged.ts";
+import { countLetters } from "../turn/sorted/letter-entries.ts";
 
 /** Releases before 0.6.0 report only the first four. */
 export type KeptCounts = Readonly<
@@ -46,7 +47,7 @@ export function countKept({ state, channels, keys, ledger, clock }: KernelView):
   const arrivals = state.restoredWith?.arrivals.length ?? 0;
   return {
     erasures: state.erasing?.size ?? 0,
-    deadLetters: state.dead.size,
+    deadLetters: countLetters(state),
     outboxMessages: [...channels.all()].reduce((sum, { outbox }) => sum + outbox.length, 0),
     answerFiles: state.answers?.files.size ?? 0,
     answers: inMemory + onDisk,

@@ -12,8 +12,8 @@ import { newestDefaults } from "../lib/defaults.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 
 /** Stands for the code of billing. Like a deployment, a change of it is followed by a start. */
-const release = { fits: false, hasBug: false, refusals: 0 };
-const amount = z.number().refine(() => release.fits || ++release.refusals < 0, "needs a currency");
+const release = { fits: false, hasBug: false, refusals: 0, reason: "needs a currency" };
+const amount = z.number().refine(() => release.fits || ++release.refusals < 0, { error: () => release.reason });
 
 class Till extends Service {
   static readonly messages: any = {
@@ -74,6 +74,7 @@ class Order extends Service {
     try {
       if (how === "plain") await till().charge(5);
       if (how === "all") await Promise.all([till().charge(5), this.turn.sleep(10)]);
+      if (how === "many") await Promise.all(Array.from({ length: 150 }, () => till().charge(5)));
       if (how === "within") await this.turn.within("1 h", till().charge(5));
       if (how === "helper") await this.turn.within("1 h", this.helper());
       if (how === "race") await Promise.race([till().charge(5), this.timeOut()]);
@@ -385,4 +386,38 @@ test("one-way messages wait for an operator, in a quota as large as the general 
   assert.deepEqual([run.charges(), run.letters(run.billing).length], [0, 1_100]);
   run.operate("retryDeadLetter", run.billing);
   assert.equal(run.charges(), 1_100);
+});
+
+for (const isPaused of [false, true])
+  test(`in a full heap, few refusals are held at a time, and all calls go on after the repair: pause ${isPaused}`, () => {
+    const run = kernels();
+    const { world, shop } = run;
+    run.ask("place", "many");
+    while (shop.kernel!.state.calls.size === 0) world.run(0, 1);
+    world.send(shop, { kind: "memory", verdict: { shortage: "full", isPaused, mayFinish: isPaused } });
+    for (let step = 0; step < 30; step++) {
+      world.run(50);
+      assert.ok(run.letters().length <= 75);
+    }
+    assert.ok(release.refusals > 150);
+    run.repair();
+    assert.deepEqual([run.charges(), run.status(), run.letters()], [150, "paid", []]);
+  });
+
+test("the letters of both nodes keep only the beginning of a long refusal", (t) => {
+  const run = kernels();
+  const { reason } = release;
+  t.after(() => Object.assign(release, { reason }));
+  release.reason = "no such product. ".repeat(10_000);
+  run.ask("place", "plain");
+  run.ask("place", "one-way", "2");
+  run.world.run(500);
+  const [held, kept] = [run.shop, run.billing].map(({ kernel }) => [...kernel!.state.dead.values()][0]!);
+  const { message, details } = (held!.input as any).outcome.error;
+  for (const text of [held!.error, kept!.error, message + JSON.stringify(details)]) {
+    assert.match(text, /till.charge: no such product/);
+    assert.ok(text.length < 1_100);
+  }
+  run.repair();
+  assert.equal(run.status(), "paid");
 });

@@ -177,6 +177,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "key-of-work",
     "key-tables",
     "key-work",
+    "letter-entries",
     "letter-inputs",
     "letter-operations",
     "letter-view",

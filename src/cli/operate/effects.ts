@@ -68,10 +68,10 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const action = input.arguments["ACTION"] as "ls" | "retry" | "drop" | "pause" | "resume";
   if (action === "pause" || action === "resume") return await pause(node, action, input);
   const owner = input.values["owner"];
-  const ofOwner = owner === undefined ? {} : { owner };
   const ids = node.ids(command, input.lists["ID"]!, 0);
   const hasIds = ids.all.length > 0;
   const name = input.values["effect"];
+  const meantOnes = { owner, effect: name };
   const given = [hasIds, name !== undefined, input.flags["all"] === true].filter(Boolean).length;
   if (given > 1) throw usage(command, "IDs, --effect and --all exclude each other");
   if (hasIds && owner !== undefined) throw usage(command, "IDs and --owner exclude each other");
@@ -80,7 +80,9 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const isJson = input.flags["json"] === true;
   const isNamed = (effect: string): boolean => name === undefined || effect === name;
   const list = async () => {
-    const { answer, parts } = await node.read("effects ls", ofOwner, { parts: ids.parts });
+    const hasFewIds = hasIds && ids.all.length <= idsAtOnce;
+    const choose = (part: AskedPart) => ({ ...meantOnes, ids: hasFewIds ? ids.of(part) : undefined });
+    const { answer, parts } = await node.read("effects ls", choose, { parts: ids.parts });
     return { shown: answer.effects.filter((each) => isNamed(each.effect) && ids.has(each)), parts };
   };
   if (action === "ls") {
@@ -93,7 +95,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   }
   if (hasIds && ids.parts.length > 1) node.assertListed(ids, (await list()).shown, "effect");
   const operateOn = async (order: SendOrder, part: AskedPart): Promise<EffectAnswer> => {
-    const listed = hasIds ? [] : (await readAllPages("effects ls", ofOwner, order)).effects;
+    const listed = hasIds ? [] : (await readAllPages("effects ls", meantOnes, order)).effects;
     const meant = listed.filter(({ effect }) => isNamed(effect)).filter(isMeant(action));
     const chosen = ids.of(part);
     const answers: EffectAnswer[] = [{ done: 0, underWay: 0, cannotRun: 0 }];

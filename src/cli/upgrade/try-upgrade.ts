@@ -222,7 +222,7 @@ function tryWith(
     ({ takenBack } = state);
     lastDefaults = new LastOutline(state).defaults();
     waiting = pendingOfNode(kernel.view, maxWaiting, 0);
-    suspended = suspendedFates(state, app, loader.findings.sleeperPlan!);
+    suspended = suspendedFates(state, app, kernel.view.keys, loader.findings.sleeperPlan!);
     resume = resumeEntries(state, loader.findings.sleeperPlan!);
     reportMs = performance.now() - startMs;
   });

@@ -48,6 +48,7 @@ import type { KeyView } from "../../keys/view/key-view.ts";
 import { serviceOfFrame } from "../../turn/work/key-of-work.ts";
 import { formatSleepers, type UpgradeFacts } from "./upgrade-facts.ts";
 import { shellWord } from "../../base/visible-text.ts";
+import { findStranded, maxStranded, strandedRemedy } from "./stranded-calls.ts";
 
 export interface AppFit {
   /** Pending work that the app can no longer do. The app says that this becomes dead letters. */
@@ -131,6 +132,13 @@ function checkCode(data: StoredData, app: AppDefinition, isRollback: boolean, re
     );
     blameApp(error, app.defaults.blamesAppForFrames);
   }
+  const stranded = findStranded(state, app, data.keys, sleepers);
+  if (stranded.length > 0) {
+    const list = stranded.map((frame) => `${formatCallFrame(frame)}: ${(fateOf(frame) as { why: string }).why}`);
+    const calls = list.length === 1 ? "call waits" : `${list.length >= maxStranded ? "or more " : ""}calls wait`;
+    const message = `${list.length} held ${calls} for a callee in code that has changed: ${shortList(countEqual(list))}`;
+    blameApp(refusals.add("MK_FRAMES_OUTDATED", message, { details: list, remedy: strandedRemedy }), true);
+  }
   const found = findLostWork(state, survey.suspects, staying, (name, method) =>
     sleepers.code.lacksMethod(name, method),
   );
@@ -183,8 +191,8 @@ export function describeFit({
 }
 
 /**
- * Adds the functions of held calls that can go on. Returns those that cannot, because a dead letter does not prevent
- * the start.
+ * Adds the functions of held calls that can go on. Returns those that cannot, because a dead letter that waits for
+ * an operator does not prevent the start.
  */
 function addHeld(fates: Map<object, FrameFate>, state: NodeState): string[] {
   const stuck: string[] = [];

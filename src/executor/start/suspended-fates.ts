@@ -17,10 +17,12 @@ import { findMethod } from "../../service/service-class.ts";
 import { outdatedHeldFrames } from "../../turn/work/held-calls.ts";
 import type { SleeperPlan } from "./sleeper-plan.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { fateOf, keptArguments } from "../../turn/work/outdated-frames.ts";
+import { fateOf, formatCallFrame, keptArguments } from "../../turn/work/outdated-frames.ts";
 import { entriesFor, functionOf, resumeEntriesOf } from "../../turn/work/resume-entries.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { waitingCalls } from "../../turn/state/waiting-calls.ts";
+import type { KeyView } from "../../keys/view/key-view.ts";
+import { findStranded } from "./stranded-calls.ts";
 
 export interface SuspendedFate {
   /** `Bank.transfer` */
@@ -58,10 +60,17 @@ function sleepingFrames({ code }: SleeperPlan): CountedFrame[] {
   return code.frames.map(({ specimen, count }) => ({ frame: specimen as CallFrame, count }));
 }
 
-export function suspendedFates(state: NodeState, app: AppDefinition, asleep: SleeperPlan): readonly SuspendedFate[] {
+export function suspendedFates(
+  state: NodeState,
+  app: AppDefinition,
+  keys: KeyView,
+  asleep: SleeperPlan,
+): readonly SuspendedFate[] {
   const found = new Map<string, SuspendedFate>();
   const held = new Set<object>(outdatedHeldFrames(state));
   for (const { specimen, isHeld } of asleep.code.frames) if (isHeld) held.add(specimen);
+  const stranded = new Set(findStranded(state, app, keys, asleep).map(formatCallFrame));
+  const mayBeLost = (frame: object): boolean => held.has(frame) && !stranded.has(formatCallFrame(frame));
   const removed = new Set([...state.services].filter(([name]) => !app.has(name)).map(([, service]) => service));
   for (const frames of [framesOf(state, isSuspended), sleepingFrames(asleep)])
     for (const { frame, count } of frames) {
@@ -70,7 +79,7 @@ export function suspendedFates(state: NodeState, app: AppDefinition, asleep: Sle
         function: describeFrame(frame).title,
         await: frame.$at,
         ...(number === frame.$at ? {} : { number }),
-        ...becomes(frame, removed, held.has(frame) || app.missingMethods !== "refuse"),
+        ...becomes(frame, removed, mayBeLost(frame) || app.missingMethods !== "refuse"),
       };
       const key = JSON.stringify(fate);
       const known = found.get(key);

@@ -30,6 +30,7 @@ import type { EffectQueuePorts } from "./queue-ports.ts";
 import { Throttling } from "./throttling.ts";
 import { BusyRuns } from "./busy-runs.ts";
 import { lastTryIn } from "../../turn/work/failed-effects.ts";
+import { KeptErrors } from "./kept-errors.ts";
 
 /**
  * After this many releases the event loop gets a round. Effects that never wait would otherwise start each other until their
@@ -79,6 +80,7 @@ export class EffectQueues implements QueuedEffectsView {
   readonly #unsynced = new Queue<Unsynced>();
   readonly #marks: PendingMarks;
   readonly #throttling: Throttling;
+  readonly #errors: KeptErrors;
   /** Undefined until a shortage of memory first needs it. */
   #busy: BusyRuns | undefined;
   /** How many runs have a generator or values in the driver. */
@@ -111,7 +113,7 @@ export class EffectQueues implements QueuedEffectsView {
       },
     });
     this.#picker = new RunPicker(kernel, this.#onDisk, this.#budget, {
-      isShort: () => this.#limit !== "all",
+      isShort: () => this.#limit !== "all" || this.#errors.isCrowded,
       hasReleased: (name, owner) => this.hasReleased(name, owner),
     });
     this.#queuePorts = {
@@ -129,6 +131,7 @@ export class EffectQueues implements QueuedEffectsView {
     this.#lending = new SlotLending({ find: (key) => this.#runs.get(key), now, note: (note) => kernel.note(note) });
     this.#marks = new PendingMarks(kernel);
     this.#throttling = new Throttling(kernel);
+    this.#errors = new KeptErrors(kernel.limits.maxDeadLetterBytes);
     this.#loops = new HeldLoops(kernel, (name) => this.#queueOf(name).waitingCount);
   }
 
@@ -259,7 +262,7 @@ export class EffectQueues implements QueuedEffectsView {
     this.#sleepingContexts.delete(effect.key);
     const run = this.#add(effect);
     const queue = this.#queueOf(effect.name);
-    run.history = queue.sleeping.lastTryOf(place);
+    this.#errors.setHistory(run, queue.sleeping.lastTryOf(place));
     this.#figures.countFailedAsleep(run, -1);
     queue.enqueue(run, queue.sleeping.dueAtOf(place));
   }
@@ -305,6 +308,7 @@ export class EffectQueues implements QueuedEffectsView {
 
   #remove(run: Run): void {
     this.#queueOf(run.effect.name).remove(run);
+    this.#errors.forget(run);
     if (run.activity === undefined) return;
     run.activity.hasOutcome = false;
     this.#setSender(run, false);
@@ -331,7 +335,10 @@ export class EffectQueues implements QueuedEffectsView {
     this.#isReport = true;
     if (!this.#kernel.state.effects.has(key)) return;
     const lastTry = outcome.ok ? undefined : lastTryIn(outcome.error);
-    if (lastTry !== undefined) this.#kernel.turns.recordFailure(this.#runs.get(key)!.effect, lastTry);
+    if (lastTry !== undefined) {
+      this.#kernel.turns.recordFailure(this.#runs.get(key)!.effect, lastTry);
+      this.#errors.addOutcome(this.#runs.get(key)!, outcome.error!);
+    }
     this.#noteOutcome(key, goesOn === true);
     if (mustWait) this.#kernel.queue.keepEffectOutcome(key, outcome);
     else this.#kernel.queue.addEffectOutcome(key, outcome);
@@ -370,7 +377,7 @@ export class EffectQueues implements QueuedEffectsView {
     const outages = cause === "outage" ? { count: (run.history?.outages?.count ?? 0) + 1, at: now } : undefined;
     const isThrottled = cause === "throttled" || cause === "throttledKey";
     const throttled = isThrottled ? this.#throttling.throttled(queue, run, failure) : undefined;
-    run.history = { tries, error, stack, outages, throttled: throttled?.streak };
+    this.#errors.setHistory(run, { tries, error, stack, outages, throttled: throttled?.streak });
     this.#kernel.turns.recordFailure(run.effect, {
       error,
       count: tries + ((outages ?? throttled?.streak)?.count ?? 0),
@@ -408,7 +415,7 @@ export class EffectQueues implements QueuedEffectsView {
   #unread(run: Run, queue: EffectQueue): void {
     const { isAsked, hasOutcome } = run.activity!;
     this.#setSender(run, false);
-    run.history = undefined;
+    this.#errors.setHistory(run, undefined);
     queue.detach(run);
     if (isAsked) queue.enqueue(run, this.#kernel.clock.processMs);
     else if (!hasOutcome && !this.#kernel.state.effects.has(run.effect.key)) this.#drop(run);
@@ -439,6 +446,7 @@ export class EffectQueues implements QueuedEffectsView {
   #releaseRuns(): void {
     this.#dueAt = Infinity;
     this.#hasChanged = true;
+    if (this.#errors.isFull) return;
     if (this.#limit === "none" || this.#durable < this.#firstTurn || this.#unqueued.length > 0) return;
     this.#hasChanged = !this.#fillAll();
     if (!this.#marks.hasAdded) return;

@@ -2,11 +2,12 @@
  * Decides when the node retries the calls that are held because of a mismatch. Nothing here is stored, because each start
  * retries all of them. The pause is a second longer than the mismatch has lasted, so it doubles with each try. It begins
  * again when either node starts. Each message has a queue, which is served in batches and round robin among the owners.
+ * The calls whose stubs are on disk have no entries here. Their queue goes through them in passes, with the same pauses.
+ * A call takes less memory during a try than with its letter. So a shortage ends the pauses, and further refusals wait for the retries.
  */
-import { type Address, nodeOfAddress } from "../../base/address.ts";
 import { DueHeap } from "../../base/collections/due-heap.ts";
 import { Queue } from "../../base/queue.ts";
-import { splitHandler, topOfName } from "../../base/service-key.ts";
+import { topOfName } from "../../base/service-key.ts";
 import { type OperatedState, retryDeadLetter } from "../../executor/operator-turns.ts";
 import type { SystemInput } from "../../turn/contract/turn-input.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
@@ -15,6 +16,9 @@ import { mismatchOf, nameOfLetter } from "../../turn/state/letter-inputs.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { isRetriedByNode } from "../../turn/work/letter-view.ts";
 import type { ChannelTable } from "../records/channel-table.ts";
+import { MaceKenError } from "../../base/error.ts";
+import { takeFirst } from "../../base/first-items.ts";
+import { recallStub, stubCounts, type StubLetter, stubsOnDisk, stubTagOf } from "../../turn/sorted/letter-entries.ts";
 
 const minPauseMs = 1_000;
 const maxPauseMs = 300_000;
@@ -36,13 +40,16 @@ export interface ResendPorts {
   readonly executor: OperatedState;
   readonly channels: Pick<ChannelTable, "get">;
   readonly peers: { reachOf(peer: string): { readonly state: string } };
-  readonly queue: { addSystem(input: SystemInput): void };
+  readonly queue: { addSystem(input: SystemInput): void; readonly inboxes: { wakeAll(): void } };
+  readonly memory: { readonly verdict: { readonly shortage?: string | undefined } };
 }
 
 interface Retry {
   readonly letter: number;
   readonly owner: string;
+  readonly queue: RetryQueue;
   dueAt: number;
+  heapIndex: number;
 }
 
 interface Batch {
@@ -56,6 +63,7 @@ interface Batch {
 
 /** The retries of the calls that have sent one message to one node. */
 class RetryQueue {
+  readonly tag: string;
   /** Empty for messages of a service to itself. */
   readonly callee: string;
   readonly paused = new DueHeap<Retry>((a, b) => a.dueAt < b.dueAt || (a.dueAt === b.dueAt && a.letter < b.letter));
@@ -64,22 +72,31 @@ class RetryQueue {
   lastBatch: Batch | undefined;
   refusedAt = -Infinity;
   calleeStartedAt: number;
+  /** While stubs are on disk: since when, when the present or next pass begins, and the last letter that it has taken. */
+  pass: { readonly since: number; readonly at: number; after: number } | undefined;
 
-  constructor(callee: string, startedAt: number) {
-    this.callee = callee;
+  constructor(tag: string, startedAt: number) {
+    this.tag = tag;
+    this.callee = tag.split(" ")[1]!;
     this.calleeStartedAt = startedAt;
   }
 
-  takeBatch(now: number): Retry[] {
+  /** The pause after a try at this time, for a mismatch that has lasted `since`. */
+  pauseAfter(at: number, since: number): number {
+    return Math.min(maxPauseMs, minPauseMs + Math.max(0, at - Math.max(since, this.calleeStartedAt)));
+  }
+
+  takeBatch(dueBy: number, isCurrent: (retry: Retry) => boolean): Retry[] {
     const { paused, due } = this;
-    for (let retry = paused.takeDue(now); retry !== undefined; retry = paused.takeDue(now)) {
+    for (let retry = paused.takeDue(dueBy); retry !== undefined; retry = paused.takeDue(dueBy)) {
       if (!due.has(retry.owner)) due.set(retry.owner, new Queue());
       due.get(retry.owner)!.push(retry);
     }
     const batch: Retry[] = [];
     // The loop also visits the owners that it moves to the end.
     for (const [owner, retries] of due) {
-      batch.push(retries.shift()!);
+      const retry = retries.shift()!;
+      if (isCurrent(retry)) batch.push(retry);
       due.delete(owner);
       if (retries.length > 0) due.set(owner, retries);
       if (batch.length === maxBatchSize) break;
@@ -89,6 +106,7 @@ class RetryQueue {
 
   endPauses(now: number): void {
     this.calleeStartedAt = now;
+    this.pass &&= { since: now, at: now, after: -1 };
     const retries = [...this.paused.items];
     this.paused.clear();
     for (const retry of retries) {
@@ -119,9 +137,22 @@ export class ResendSchedule {
   /** Call it after the first turn of a process. */
   begin(): void {
     this.#startedAt = this.#ports.clock.now;
-    if (countRefusedCalls(this.#ports.state) === 0) return;
-    for (const letter of this.#ports.state.dead.keys()) this.add(letter);
+    this.moved(countRefusedCalls(this.#ports.state) === 0 ? [] : this.#ports.state.dead.keys());
     this.calleeStarted(undefined);
+  }
+
+  /** Call it for letters that have entered or left the table without a try. */
+  moved(ids: Iterable<number>): void {
+    const { state, clock } = this.#ports;
+    for (const id of ids) {
+      this.delete(id);
+      if (state.dead.has(id) && !this.#triedAt.has(id)) this.add(id);
+    }
+    for (const [tag] of stubCounts(state)) {
+      const queue = this.#queueOf(tag);
+      queue.pass ??= { since: clock.now, at: clock.now + minPauseMs, after: -1 };
+      this.dueAt = Math.min(this.dueAt, queue.pass.at);
+    }
   }
 
   /** Does nothing for a letter that waits for an operator. */
@@ -131,24 +162,23 @@ export class ResendSchedule {
     this.#triedAt.delete(id);
     if (!isRetriedByNode(state, letter)) return;
     const { to, since } = mismatchOf(letter)!;
-    const queue = this.#queueOf(to);
-    const lastedMs = clock.now - Math.max(since, queue.calleeStartedAt);
-    const pauseMs = Math.min(maxPauseMs, minPauseMs + Math.max(0, lastedMs));
-    const retry = { letter: id, owner: topOfName(nameOfLetter(letter) ?? ""), dueAt: clock.now + pauseMs };
+    const queue = this.#queueOf(stubTagOf(to));
+    const dueAt = clock.now + queue.pauseAfter(clock.now, since);
+    const retry = { letter: id, owner: topOfName(nameOfLetter(letter) ?? ""), queue, dueAt, heapIndex: -1 };
     queue.paused.add(retry);
-    queue.refusedAt = letter.at;
+    queue.refusedAt = Math.max(queue.refusedAt, letter.at);
     this.#retries.set(id, retry);
     this.dueAt = Math.min(this.dueAt, retry.dueAt);
   }
 
-  #queueOf(to: string): RetryQueue {
-    const callee = to.includes("/") ? nodeOfAddress(to as Address) : "";
-    const name = `${callee} ${splitHandler(to).method}`;
-    if (!this.#queues.has(name)) this.#queues.set(name, new RetryQueue(callee, this.#startedAt));
-    return this.#queues.get(name)!;
+  #queueOf(tag: string): RetryQueue {
+    if (!this.#queues.has(tag)) this.#queues.set(tag, new RetryQueue(tag, this.#startedAt));
+    return this.#queues.get(tag)!;
   }
 
   delete(letter: number): void {
+    const retry = this.#retries.get(letter);
+    retry?.queue.paused.remove(retry);
     this.#retries.delete(letter);
   }
 
@@ -158,7 +188,7 @@ export class ResendSchedule {
   }
 
   get isActive(): boolean {
-    return this.#retries.size + this.triesUnderWay > 0;
+    return this.#retries.size + this.triesUnderWay + stubCounts(this.#ports.state).length > 0;
   }
 
   /** The number of letters that have left the table and may return. */
@@ -186,9 +216,29 @@ export class ResendSchedule {
     if (this.#queues.size > 0) this.dueAt = now;
   }
 
+  get #isShort(): boolean {
+    return this.#ports.memory.verdict.shortage !== undefined;
+  }
+
+  get #dueBy(): number {
+    return this.#ports.clock.now + (this.#isShort ? maxPauseMs : 0);
+  }
+
+  /** Whether refusals have to stay in their channels. */
+  get isBehind(): boolean {
+    const hasBatch = ({ due, paused }: RetryQueue): boolean => due.size > 0 || paused.length >= maxBatchSize;
+    return this.#isShort && [...this.#queues.values()].some((queue) => hasBatch(queue) && !this.#isAway(queue.callee));
+  }
+
+  #isAway(callee: string): boolean {
+    const { channels, peers } = this.#ports;
+    return channels.get(callee) !== undefined && !["connected", "resting"].includes(peers.reachOf(callee).state);
+  }
+
   advance(): void {
     const { now } = this.#ports.clock;
-    if (now < this.dueAt) return;
+    if (now < this.dueAt && !this.#isShort) return;
+    if (this.#isShort && this.#queues.size > 0) this.#ports.queue.inboxes.wakeAll();
     this.dueAt = Infinity;
     for (const queue of this.#queues.values()) {
       if (this.#nextBatchAt(queue) <= now) this.#sendBatch(queue);
@@ -197,43 +247,63 @@ export class ResendSchedule {
   }
 
   /** Calls to a peer that is away stay dead letters, where a time limit or an operator can still stop them. */
-  #nextBatchAt({ callee, due, paused, lastBatch, refusedAt }: RetryQueue): number {
-    const { state, clock, channels, peers } = this.#ports;
+  #nextBatchAt({ callee, due, paused, pass, lastBatch, refusedAt }: RetryQueue): number {
+    const { state, clock, channels } = this.#ports;
     const { now } = clock;
-    if (due.size === 0 && paused.dueAt > now) return paused.dueAt;
+    const dueAt = Math.min(paused.dueAt, pass?.at ?? Infinity);
+    if (due.size === 0 && dueAt > now && paused.dueAt > this.#dueBy) return dueAt;
     if (now < this.#pausedUntil) return this.#pausedUntil;
-    const channel = channels.get(callee);
-    const isAway = channel !== undefined && !["connected", "resting"].includes(peers.reachOf(callee).state);
-    if (isAway) return now + minPauseMs;
+    if (this.#isAway(callee)) return now + minPauseMs;
     if (lastBatch === undefined) return now;
     const { at, size, lastMessage } = lastBatch;
     if (lastMessage === undefined || state.local.has(lastMessage)) {
       lastBatch.busyMs = now - at;
       return now + pollMs;
     }
-    const isSlow = now - refusedAt < minPauseMs || (channel?.outbox.length ?? 0) > maxOutboxLength;
+    const isSlow = now - refusedAt < minPauseMs || (channels.get(callee)?.outbox.length ?? 0) > maxOutboxLength;
     if (!isSlow) return at + pollMs;
-    return at + Math.min(minPauseMs, Math.max(size * slowIntervalMs, lastBatch.busyMs / slowDutyCycle));
+    const restMs = this.#isShort ? 0 : lastBatch.busyMs / slowDutyCycle;
+    return at + Math.min(minPauseMs, Math.max(size * slowIntervalMs, restMs));
   }
 
   #sendBatch(queue: RetryQueue): void {
     const { state, clock, executor } = this.#ports;
-    const retries = queue.takeBatch(clock.now);
-    const batch: Batch = { at: clock.now, size: retries.length, lastMessage: undefined, busyMs: 0 };
+    const isCurrent = (retry: Retry): boolean => this.#retries.get(retry.letter) === retry;
+    const retries = queue.takeBatch(this.#dueBy, isCurrent);
+    const stubs = this.#takeStubs(queue);
+    const batch: Batch = { at: clock.now, size: retries.length + stubs.length, lastMessage: undefined, busyMs: 0 };
     queue.lastBatch = batch;
     this.#forgetAcceptedTries();
     const run = (): void => {
       const turn = activeTurn("retrying refused calls");
-      for (const retry of retries) {
-        if (this.#retries.get(retry.letter) !== retry) continue;
-        this.#retries.delete(retry.letter);
-        const letter = state.dead.get(retry.letter);
+      for (const stub of stubs) recallStub(state, executor.sleepers.store, stub.input.id, stub);
+      const ids = retries.filter(isCurrent).map(({ letter }) => letter);
+      for (const id of [...ids, ...stubs.map(({ input }) => input.id)]) {
+        this.delete(id);
+        const letter = state.dead.get(id);
         if (letter === undefined || !isRetriedByNode(state, letter)) continue;
-        this.#triedAt.set(retry.letter, clock.now);
-        retryDeadLetter(turn, executor.sleepers, retry.letter, "node");
+        this.#triedAt.set(id, clock.now);
+        retryDeadLetter(turn, executor.sleepers, id, "node");
       }
       batch.lastMessage = turn.outputs.localIds.at(-1) ?? 0;
     };
     this.#ports.queue.addSystem({ kind: "system", what: "retry refused calls", run, cannotFail: true });
+  }
+
+  #takeStubs(queue: RetryQueue): StubLetter[] {
+    const { state, clock, executor } = this.#ports;
+    const { tag, pass } = queue;
+    if (pass === undefined || pass.at > clock.now) return [];
+    let stubs: StubLetter[] = [];
+    try {
+      stubs = takeFirst(stubsOnDisk(executor.sleepers.store, tag, pass.after), maxBatchSize);
+    } catch (error) {
+      // The store has noted the error for operators, and the next pass tries again.
+      if (!(error instanceof MaceKenError)) throw error;
+    }
+    if (stubs.length > 0) pass.after = stubs.at(-1)!.input.id;
+    else if (!state.sleep!.counts.has(tag)) queue.pass = undefined;
+    else queue.pass = { ...pass, at: pass.at + queue.pauseAfter(pass.at, pass.since), after: -1 };
+    return stubs.filter((stub) => isRetriedByNode(state, stub));
   }
 }

@@ -6,11 +6,13 @@ import type { MemoryUse } from "./memory-use.ts";
 import type { OutcomeQueue } from "./outcome-queue.ts";
 import type { OwnerLoad } from "./owner-load.ts";
 import { measureArguments } from "./pinned-bytes.ts";
+import { isRetryOfSleeper } from "../../turn/running/upkeep-messages.ts";
 
 export interface FinishingPorts {
   readonly memory: MemoryUse;
   readonly ownerLoad: OwnerLoad;
   readonly outcomes: OutcomeQueue;
+  readonly inboxes: { readyLane(): Lane | undefined };
   readonly laneOf: { readonly effect: Lane; readonly local: Lane };
   state(): NodeState;
 }
@@ -31,8 +33,9 @@ export class FinishingWork {
     outcomes.passOver((key) => this.#mayFinish(key));
     if (effect.pausedUntil === 0 && !effect.isEmpty()) return effect;
     const message = local.pausedUntil === 0 ? local.peek() : undefined;
-    if (message === undefined) return undefined;
-    return ownerLoad.isOfMessages || requestOf(message, this.#ports.state()) === undefined ? local : undefined;
+    const request = message && requestOf(message, this.#ports.state());
+    const freesMemory = ownerLoad.isOfMessages || request === undefined || isRetryOfSleeper(request);
+    return message !== undefined && freesMemory ? local : this.#ports.inboxes.readyLane();
   }
 
   #mayFinish(effectKey: string): boolean {

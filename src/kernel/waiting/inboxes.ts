@@ -7,11 +7,13 @@ import type { OutboxWatch } from "../../protocol/outbox-watch.ts";
 import { messageInput, type TurnInput } from "../../turn/contract/turn-input.ts";
 import { setAside } from "../../turn/work/set-aside.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { readPayload } from "../../turn/state/payload.ts";
+import { type Payload, readPayload } from "../../turn/state/payload.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { OwnerLoad } from "./owner-load.ts";
 import { type Lane, type LaneSize, type Lanes, makeLane } from "./lanes.ts";
 import type { RetryLanes } from "./retry-lanes.ts";
+import { isMismatch } from "../../turn/state/mismatches.ts";
+import type { MemoryUse } from "./memory-use.ts";
 
 export interface InboxPorts {
   readonly part: NodePart | undefined;
@@ -19,12 +21,15 @@ export interface InboxPorts {
   readonly aside: RetryLanes;
   /** During a shortage, requests of peers stay in the node's inboxes and, when those are full, in the peers' outboxes. */
   readonly ownerLoad: OwnerLoad;
+  readonly memory: MemoryUse;
   readonly outboxes: Pick<OutboxWatch, "crowded">;
   state(): NodeState;
   /** Whether all channels wait for older messages of the node to itself. */
   mustWait(): boolean;
   /** Whether the readers of a global list wait for rows from this part. */
   awaitsRows(part: number): boolean;
+  /** Whether memory is short, and held calls have to be retried before further ones are held. */
+  areResendsBehind(): boolean;
   note(note: Note): void;
 }
 
@@ -78,6 +83,7 @@ export class Inboxes {
     try {
       const payload = readPayload(message.bytes, message.start);
       if (payload.kind === "request" && ownerLoad.shortageForAll !== undefined) return undefined;
+      if (this.#waitsForMemory(channel, payload)) return undefined;
       if (payload.kind === "failure") this.#noteFailure(channel.peer, payload.what, payload.error);
       const begun = this.#ports.state().histories?.get(channel.peer)?.begun;
       const trace = channel.traces.received.of(channel.executed + 1);
@@ -86,6 +92,19 @@ export class Inboxes {
     } catch (error) {
       return this.#unreadable(channel.peer, error);
     }
+  }
+
+  /** Held calls must drain in a full heap too, so a pause lets refusals and the answers to retries pass. */
+  #waitsForMemory(channel: Channel, payload: Payload): boolean {
+    const { memory, areResendsBehind, state } = this.#ports;
+    if (payload.kind !== "outcome") return memory.verdict.isPaused;
+    if (isMismatch(payload.outcome.error)) return areResendsBehind() && !this.mustKeepMoving(channel);
+    return memory.verdict.isPaused && state().calls.get(payload.call)?.held === undefined;
+  }
+
+  /** The first lane whose next message may run. */
+  readyLane(): Lane | undefined {
+    return [...this.#channelLanes.values()].find((lane) => lane.pausedUntil === 0 && lane.peek() !== undefined);
   }
 
   #noteFailure(peer: string, what: string, error: unknown): void {

@@ -77,6 +77,7 @@ export interface TurnQueuePorts extends Required<Omit<DeferredPorts, "waitsAside
   outboxBytes(peer: string): number;
   /** Whether the readers of a global list wait for rows from this part. */
   awaitsRows(part: number): boolean;
+  areResendsBehind(): boolean;
   note(note: Note): void;
   /** Undefined in a kernel whose keys never sleep. */
   sleep(): SleepingKeySource | undefined;
@@ -198,9 +199,10 @@ export class TurnQueue {
     this.admission = admission;
     this.aside = aside;
     this.requests = new RequestLane(ports, lanes);
-    this.#finishing = new FinishingWork({ ...ports, ownerLoad, outcomes: this.#effectOutcomes, laneOf: this.#laneOf });
     this.timers = new TimerLane(timerPorts, maxAsleep);
     this.inboxes = new Inboxes({ ...ports, lanes, aside, ownerLoad, mustWait: () => this.local.hasInherited });
+    const finishingPorts = { ...ports, ownerLoad, inboxes: this.inboxes, outcomes: this.#effectOutcomes };
+    this.#finishing = new FinishingWork({ ...finishingPorts, laneOf: this.#laneOf });
     this.local = new LocalMessages({
       ...ports,
       ownerLoad,

@@ -45,10 +45,13 @@ import type { Sleepers } from "../../turn/sorted/sleepers.ts";
 import type { Kinds } from "../../service/kinds.ts";
 import { callingServiceOf, isForwardedEvent, waitingOriginOf } from "../../turn/work/open-answers.ts";
 import { workTagsOf } from "./sleeper-work.ts";
-import { heldFramesOf, leaveStubs, type Letters, lettersToSleep } from "./sleeping-letters.ts";
+import { heldFramesOf, leaveStubs, type Letters, lettersToSleep, stubOf } from "./sleeping-letters.ts";
 import { packEffect, type QueuePlace, queueEntryKey } from "../../turn/sorted/effect-entries.ts";
 import { appended } from "../../base/short-list.ts";
 import { isPathName } from "../../base/service-key.ts";
+import { packStub, stubIdsIn } from "../../turn/sorted/letter-entries.ts";
+import { countRefusedCalls } from "../../turn/state/dead-letters.ts";
+import { mismatchOf } from "../../turn/state/letter-inputs.ts";
 
 /** About how many objects and slots a slice visits. That takes a few milliseconds. */
 const sliceWork = 30_000;
@@ -106,6 +109,8 @@ export interface SleepPlan {
    * backpressure, and it would wake at once and grow, until it no longer fits into the heap.
    */
   isUnderBackpressure(name: string): boolean;
+  /** With more calls that are held for a mismatch in the table of dead letters, keys take their stubs along. */
+  readonly maxRefusedCalls: number;
   /** Gets the first timers of the keys that have left the heap. */
   fellAsleep(timers: readonly SleepingTimer[]): void;
   /** Where the effect waits in its queue. Undefined if it keeps its key awake, as a try does. */
@@ -298,6 +303,8 @@ export class FallingAsleep {
     for (const id of letters.keys()) own.set(letterEntryKey(id), encodeTexts([name]));
     const { version } = this.#state;
     const tags = [sleeperTag.space(spaceOf(name)), sleeperTag.version(version)];
+    for (const [id, letter] of countRefusedCalls(this.#state) > this.#plan.maxRefusedCalls ? letters : [])
+      if (mismatchOf(letter) !== undefined) tags.push(packStub(own, stubOf(id, name, letter)));
     if (timers.length > 0) tags.push(sleeperTag.timers);
     if (calls.length > 0) tags.push(sleeperTag.calls);
     if (roots.some((root) => root instanceof SuspendedCall)) tags.push(sleeperTag.suspended);
@@ -413,7 +420,9 @@ export class FallingAsleep {
       const wasAwake = state.keyed!.delete(name);
       assert(wasAwake, "only a key that is awake falls asleep");
       state.holds?.delete(name);
-      leaveStubs(state, name, letters);
+      const stubIds = stubIdsIn(header.entries);
+      leaveStubs(state, name, letters, stubIds);
+      turn.outputs.noteMovedLetters(stubIds);
       rowsFallAsleep(state, name);
       for (const root of roots) {
         if (root instanceof TimerState) state.timers.delete(root.id);

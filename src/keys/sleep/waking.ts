@@ -27,6 +27,7 @@ import { promiseOfLetter } from "../../turn/work/letter-view.ts";
 import { replaceStubs } from "./sleeping-letters.ts";
 import type { EnteredKey } from "../../turn/current/entered-keys.ts";
 import { restoreUnfinished } from "../../turn/sorted/idempotency-entries.ts";
+import { stubIdsIn } from "../../turn/sorted/letter-entries.ts";
 
 export interface WakingPorts {
   readonly heap: Heap;
@@ -74,6 +75,7 @@ export function adoptKey(
     const place = places.get(effect.call);
     if (place !== undefined) outputs.wokenEffects = appended(outputs.wokenEffects, { effect, place });
   }
+  outputs.noteMovedLetters(stubIdsIn(sleeper.entries));
   // Its guards may hold now, because it has new volatile fields, and may be upgraded.
   if (ports.hasDeferred(sleeper.name)) outputs.unlocked = appended(outputs.unlocked, sleeper.name);
 }

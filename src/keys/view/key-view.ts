@@ -24,6 +24,7 @@ import { SleeperScans } from "./sleeper-scans.ts";
 import { absentServiceOf } from "../../turn/work/letter-view.ts";
 import { SleepingEffects, type UnreadEffect } from "./sleeping-effects.ts";
 import type { KeyRange } from "../../base/sorted-files.ts";
+import { findLetter, stubCounts, type StubLetter, stubsOnDisk } from "../../turn/sorted/letter-entries.ts";
 
 export type { FoundRow, NameQuery, RowQuery, UnreadEffect };
 
@@ -213,6 +214,15 @@ export class KeyView {
     if (service !== undefined) return new AwakeKey(state, name, service, this.#indexes);
     const sleeper = sleepers.find(name);
     return sleeper && new SleepingKey(this.#source, sleeper);
+  }
+
+  findLetter(id: number): DeadLetter | undefined {
+    return findLetter(this.#source.state, this.#source.sleepers.store, id);
+  }
+
+  /** The dead letters that are not in their table. `tags`: only those of these messages. */
+  *stubsOnDisk(tags = stubCounts(this.#source.state).map(([tag]) => tag), after?: number): Iterable<StubLetter> {
+    for (const tag of tags) yield* stubsOnDisk(this.#source.sleepers.store, tag, after);
   }
 
   /**

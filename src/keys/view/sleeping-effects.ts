@@ -3,6 +3,7 @@ import { topOfName } from "../../base/service-key.ts";
 import { countTags } from "../sleep/sleeper-work.ts";
 import {
   type EffectOfSleeper,
+  effectInEntry,
   effectsOfSleepers,
   findEffectOfSleeper,
   keyLanesRange,
@@ -49,13 +50,19 @@ export class SleepingEffects {
     return this.#isEmpty ? undefined : findEffectOfSleeper(this.#source.sleepers.store, id);
   }
 
-  /** The first `max` effects with IDs above `after`, of these owners or of all. */
-  page(after: number, max: number, owners?: readonly string[]): UnreadEffect[] {
+  /** The first `max` effects with IDs above `after`, of these owners, IDs and name, if given. */
+  page(
+    after: number,
+    max: number,
+    owners?: readonly string[],
+    ids?: readonly number[],
+    effect?: string,
+  ): UnreadEffect[] {
     const found: UnreadEffect[] = [];
     // The effects of one key are often neighbours.
     let last: { readonly name: string; readonly effects: ReadonlyMap<string, EffectState> | undefined } | undefined;
-    for (const { call, name, key } of this.#isEmpty ? [] : this.#candidates(after, owners)) {
-      if (owners?.includes(topOfName(name)) === false) continue;
+    for (const { call, name, key, entry } of this.#isEmpty ? [] : this.#candidates(after, owners, ids)) {
+      if (owners?.includes(topOfName(name)) === false || (effect && effectInEntry(entry) !== effect)) continue;
       const read = (): EffectState | undefined => {
         if (last?.name !== name) last = { name, effects: this.#read(name)?.state.effects };
         return last.effects?.get(key);
@@ -66,9 +73,13 @@ export class SleepingEffects {
   }
 
   /** In the order of their numbers. Effects of other owners may be among them. */
-  *#candidates(after: number, owners: readonly string[] | undefined): Iterable<EffectOfSleeper> {
+  *#candidates(
+    after: number,
+    owners: readonly string[] | undefined,
+    ids?: readonly number[],
+  ): Iterable<EffectOfSleeper> {
     const { store } = this.#source.sleepers;
-    const calls = owners && this.#callsOf(owners);
+    const calls = ids ?? (owners && this.#callsOf(owners));
     if (calls === undefined) return yield* effectsOfSleepers(store, after, () => {});
     for (const call of calls.filter((each) => each > after).sort((a, b) => a - b)) {
       const found = findEffectOfSleeper(store, call);

@@ -219,11 +219,11 @@ export const commandTable = {
       /** True leaves the arguments of a message unshortened, unless they are very large. */
       whole: unchecked<boolean | undefined>(),
     },
-    entries: ({ kernel }, choice) => letterIds(kernel, choice),
-    matches: (id, matcher, state) => matcher.matchesLetter(state.dead.get(id)!, state),
+    entries: ({ kernel, limits }, choice) => letterIds(kernel, choice, limits.maxEntries + 1),
+    // The scan has applied the filter.
+    matches: () => true,
     idOf: (id) => id,
-    report: (id, { kernel }, { whole }) =>
-      kernel.state.dead.has(id) ? deadLetterReport(id, kernel, whole) : undefined,
+    report: (id, { kernel }, { whole }) => deadLetterReport(id, kernel, whole),
   }),
   "dead retry": letterCommand("retry"),
   "dead drop": letterCommand("drop"),
@@ -233,7 +233,7 @@ export const commandTable = {
 
   "effects ls": listing({
     field: "effects",
-    arguments: { after, owner: optional(text) },
+    arguments: { after, owner: optional(text), ids: optional(listOf(naturalNumber)), effect: optional(text) },
     entries: (node, choice) => listedEffects(node, choice),
     idOf: (entry) => ("read" in entry ? entry.id : entry.effect.call),
     report: (entry, { kernel }) => reportOfListed(entry, kernel),

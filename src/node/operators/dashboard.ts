@@ -19,6 +19,7 @@ import { Finder } from "./find.ts";
 import { Past, type PastQuestion } from "./past.ts";
 import { inSlices } from "../process/slices.ts";
 import { UnawaitedCalls } from "./unawaited-calls.ts";
+import { countLetters } from "../../turn/sorted/letter-entries.ts";
 
 export interface DashboardOptions extends Watched {
   /** Answers an operator's commands (control-commands.ts). */
@@ -128,7 +129,7 @@ async function overviewOf(options: DashboardOptions): Promise<Overview> {
       timers: totals.timers,
       effects: totals.effects,
       deferred: state.deferred.size,
-      dead: state.dead.size,
+      dead: countLetters(state),
       messages,
     },
     heapBytes: process.memoryUsage().heapUsed,

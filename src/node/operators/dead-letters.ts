@@ -9,17 +9,18 @@ import { isPathName, topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
 import { describePayload } from "../../observe/state/describe-payload.ts";
-import { type ContainerView, viewOf, type View, type ViewBounds } from "../../observe/format/view.ts";
+import { type ContainerView, defaultBounds, viewOf, type View, type ViewBounds } from "../../observe/format/view.ts";
 import type { DeadLetter } from "../../turn/state/node-state.ts";
 import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import type { NodeWriter } from "./command-row.ts";
 import { inBatches, inSlices } from "../process/slices.ts";
 import { nameOfLetter } from "../../turn/work/key-of-work.ts";
 import { requireOwners } from "./effect-commands.ts";
-import { canRetry, jobOf, summarizeLetter, outdatedFramesOf } from "../../turn/work/letter-view.ts";
-import { fateOf } from "../../turn/work/outdated-frames.ts";
+import { canRetry, jobOf, summarizeLetter } from "../../turn/work/letter-view.ts";
 import { type WorkFilter, WorkMatcher } from "../../observe/state/work-filter.ts";
 import { delay } from "../../base/timers-node.ts";
+import { stubCounts } from "../../turn/sorted/letter-entries.ts";
+import { mismatchOf } from "../../turn/state/letter-inputs.ts";
 
 export interface DeadLetterReport {
   readonly id: number;
@@ -100,22 +101,39 @@ const recallPollMs = 200;
 const batches = { goalMs: 100, maxCount: 256 };
 
 /**
- * The IDs of the chosen letters, without repetitions. Yields undefined for each other letter, for a caller that scans in slices.
+ * The IDs of the chosen letters, without repetitions. Yields undefined for each other letter, for a caller that scans in slices. Of the stubs that
+ * one message has on disk, it chooses the first `maxOnDisk` behind `after`.
  * Errors: MK_USAGE for an ID in `ids` that does not exist, and for a text that names no owner.
  */
 export function* letterIds(
-  { state, lastId }: KernelView,
-  { ids, peer, owner, skipsMissing }: LetterChoice,
+  kernel: KernelView,
+  { ids, peer, owner, filter, after, skipsMissing }: LetterChoice,
+  maxOnDisk = Infinity,
 ): Iterable<number | undefined> {
-  const wrong = ids?.find((id) => !state.dead.has(id) && (!skipsMissing || id > lastId));
+  const { state, keys, lastId } = kernel;
+  const named = ids && new Map(ids.map((id) => [id, keys.findLetter(id)]));
+  const wrong = ids?.find((id) => named!.get(id) === undefined && (!skipsMissing || id > lastId));
   if (wrong !== undefined) throw noSuchLetter(wrong);
   const owners = owner === undefined ? undefined : requireOwners(state, owner);
-  const isChosen = (letter: DeadLetter | undefined): boolean =>
-    letter !== undefined &&
-    (peer === undefined || summarizeLetter(letter).peer === peer) &&
-    (owners === undefined || owners.includes(ownerOfLetter(letter)));
-  for (const id of ids === undefined ? state.dead.keys() : new Set(ids))
-    yield isChosen(state.dead.get(id)) ? id : undefined;
+  const matcher = new WorkMatcher(kernel, filter);
+  const isChosen = (letter: DeadLetter): boolean =>
+    (peer === undefined || isOfPeer(letter, peer)) &&
+    (owners === undefined || owners.includes(ownerOfLetter(letter))) &&
+    matcher.matchesLetter(letter, state);
+  for (const [id, letter] of named ?? state.dead) yield letter && isChosen(letter) ? id : undefined;
+  for (const [tag] of named ? [] : stubCounts(state)) {
+    let count = 0;
+    for (const stub of keys.stubsOnDisk([tag], after)) {
+      if (isChosen(stub)) count++;
+      if (count > maxOnDisk) break;
+      yield isChosen(stub) ? stub.input.id : undefined;
+    }
+  }
+}
+
+function isOfPeer(letter: DeadLetter, name: string): boolean {
+  const { peer, asked = mismatchOf(letter)?.to } = summarizeLetter(letter);
+  return peer === name || asked?.startsWith(`${name}/`) === true;
 }
 
 /** Empty for a letter that belongs to no service of this node. */
@@ -124,8 +142,9 @@ function ownerOfLetter(letter: DeadLetter): string {
 }
 
 /** With `whole`, the arguments of the message are not shortened unless they are very large. */
-export function deadLetterReport(id: number, kernel: KernelView, whole = false): DeadLetterReport {
-  const letter = kernel.state.dead.get(id)!;
+export function deadLetterReport(id: number, kernel: KernelView, whole = false): DeadLetterReport | undefined {
+  const letter = kernel.keys.findLetter(id);
+  if (letter === undefined) return undefined;
   const retryAt = kernel.resends.retryAt(id);
   return {
     ...describeLetter(id, kernel.keys.readLetter(letter).letter, whole),
@@ -137,10 +156,7 @@ export function deadLetterReport(id: number, kernel: KernelView, whole = false):
 /** Also for a letter whose key sleeps. If that key cannot be read, the retry reports it. */
 export function canRetryLetter({ keys }: KernelView, stored: DeadLetter): boolean {
   const { letter, state } = keys.readLetter(stored);
-  if (state === undefined) return true;
-  // The functions of a held call that sleeps move into changed code only when their key wakes.
-  const outdated = letter === stored ? [] : outdatedFramesOf(letter);
-  return outdated.length === 0 ? canRetry(state, letter) : outdated.every((frame) => !("why" in fateOf(frame)));
+  return state === undefined || canRetry(state, letter);
 }
 
 /**
@@ -152,26 +168,26 @@ export async function operateOnLetters(
   action: "retry" | "drop",
   request: LetterChoice,
 ): Promise<DeadAnswer> {
-  const { dead } = kernel.state;
   const isRetry = action === "retry";
   if (!isRetry) await recallTries({ kernel, operate });
   const hasIds = request.ids !== undefined;
   const upTo = request.upTo ?? kernel.lastId;
   let after = request.after ?? -1;
-  const chosen: number[] = [];
+  const found = new Set<number>();
   // The check may need a read of the letter's sleeping key.
   const isPossible = (letter: DeadLetter): boolean => !isRetry || canRetryLetter(kernel, letter);
-  const matcher = new WorkMatcher(kernel, request.filter);
   await inSlices(letterIds(kernel, request), (id) => {
-    if (id === undefined || !matcher.matchesLetter(dead.get(id)!, kernel.state)) return;
-    if (hasIds && !isPossible(dead.get(id)!)) throw cannotRetry(id, dead.get(id)!);
-    if (hasIds || (id > after && id <= upTo)) chosen.push(id);
+    if (id === undefined) return;
+    const letter = hasIds ? kernel.keys.findLetter(id) : undefined;
+    if (letter !== undefined && !isPossible(letter)) throw cannotRetry(id, letter);
+    if (hasIds || (id > after && id <= upTo)) found.add(id);
   });
+  const chosen = [...found];
   if (!hasIds) chosen.sort((a, b) => a - b);
   const counts = { done: 0, told: 0, cannotRun: 0 };
-  const missing = request.ids?.filter((id) => !chosen.includes(id)) ?? [];
+  const missing = request.ids?.filter((id) => !found.has(id)) ?? [];
   const operateOn = async (id: number): Promise<void> => {
-    const letter = dead.get(id);
+    const letter = kernel.keys.findLetter(id);
     if (letter === undefined) missing.push(id);
     else if (!hasIds && !isPossible(letter)) counts.cannotRun++;
     else {
@@ -282,7 +298,8 @@ const wholeBounds: ViewBounds = { depth: 20, items: 1_000, stringUnits: 100_000,
 const brought: ReadonlySet<string> = new Set(["args", "outcome", "context"]);
 
 function inputView(input: { readonly kind: string }, whole: boolean): View {
-  const view = viewOf(input) as ContainerView;
+  // The letters of one join all lead to its operands.
+  const view = viewOf(input, { ...defaultBounds, isLive: "promise" in input, longList: 100 }) as ContainerView;
   // A timer's arguments may lead to all of the program's state.
   if (!whole || input.kind === "timer") return view;
   const fields = view.fields!.map(([name, short]): [string, View] => [

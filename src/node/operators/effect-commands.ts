@@ -46,15 +46,25 @@ export interface EffectAnswer {
   readonly cannotRun: number;
 }
 
+interface ListedChoice {
+  readonly after?: number | undefined;
+  readonly owner?: string | undefined;
+  /** Releases before 0.9.0 ignore these two, so the client filters too. */
+  readonly ids?: readonly number[] | undefined;
+  readonly effect?: string | undefined;
+}
+
 /** The effects in the heap, and as many of those that sleep as the page behind `after` may need. */
 export function* listedEffects(
   { kernel, limits }: NodeReader,
-  { after = 0, owner }: { readonly after?: number | undefined; readonly owner?: string | undefined },
+  { after = 0, owner, ids, effect: name }: ListedChoice,
 ): Iterable<FoundEffect | UnreadEffect | undefined> {
   const owners = owner === undefined ? undefined : requireOwners(kernel.state, owner);
-  yield* kernel.keys.effects.page(after, limits.maxEntries + 1, owners);
-  for (const found of effectsByStep(kernel.state))
-    yield owners?.includes(topOfName(found?.effect.service ?? "")) === false ? undefined : found;
+  yield* kernel.keys.effects.page(after, limits.maxEntries + 1, owners, ids, name);
+  const wanted = ids && new Set(ids);
+  const isChosen = ({ call, name: own, service = "" }: EffectState): boolean =>
+    wanted?.has(call) !== false && own === (name ?? own) && owners?.includes(topOfName(service)) !== false;
+  for (const found of effectsByStep(kernel.state)) yield found && isChosen(found.effect) ? found : undefined;
 }
 
 /** Undefined if the effect has ended since it was listed. */

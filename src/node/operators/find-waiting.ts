@@ -269,7 +269,7 @@ function* letters({ kernel }: Searched): Candidates {
       ...(effect === undefined ? [] : valuesOfEffect(effect)),
       ...Array.from(framesBelow(promise ?? null), (frame) => Object.values(describeFrame(frame).locals)),
     ];
-    const hit = (): Hit | undefined => (dead.has(id) ? letterHit(deadLetterReport(id, kernel)) : undefined);
+    const hit = (): Hit | undefined => (dead.has(id) ? letterHit(deadLetterReport(id, kernel)!) : undefined);
     yield { values, hit };
   }
 }

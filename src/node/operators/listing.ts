@@ -77,6 +77,15 @@ const maxSleeperEntries = 1_000;
 const sleeperPageMs = 250;
 /** Reports that read large sleeping keys may take so long that a page on the control socket has to end early. */
 const maxReportingMs = 2_000;
+/** From the second page on, a scan of a table without `sleeping` also finds the entries of further pages, which are valid for this long. */
+const lookAhead = { pages: 20, ms: 10_000 };
+
+/** The lowest entries that a scan has found, and the number of all. */
+interface Scanned<Entry> {
+  readonly first: readonly (readonly [EntryId, Entry])[];
+  readonly count: number;
+  readonly validUntilMs: number;
+}
 
 export interface ListingSpec<Field extends string, C, Entry, Report, Extra> {
   /** The field of the answer that holds the reports. */
@@ -107,25 +116,44 @@ export function listing<
   type Answer = Page<Field, Report> & Partial<Extra>;
   const { field } = spec;
 
-  async function answer(node: NodeReader, args: CheckedArgs<C>): Promise<Answer> {
-    const { maxEntries, yieldsToTurns } = node.limits;
-    const { after, afterKey, awake } = args as { readonly after?: EntryId } & CheckedArgs<typeof sleeperArguments>;
-    const { state, keys } = node.kernel;
-    const sleeping = awake || !keys.asleep.mayHaveWork(spec.sleeping?.sorts ?? []) ? undefined : spec.sleeping;
-    const { filter } = args as { readonly filter?: WorkFilter };
-    const matcher = spec.matches && filter && new WorkMatcher(node.kernel, filter);
+  /** By node: what is left of the last scan, for the request with these arguments. The garbage collector may take it. */
+  const leftovers = new WeakMap<object, { readonly request: string; readonly scanned: WeakRef<Scanned<Entry>> }>();
+
+  async function scan(
+    node: NodeReader,
+    args: CheckedArgs<C>,
+    matcher: WorkMatcher | undefined,
+  ): Promise<Scanned<Entry>> {
+    const { kernel, limits } = node;
+    const { after, afterKey } = args as { readonly after?: EntryId; readonly afterKey?: string };
+    const left = leftovers.get(kernel);
+    const known = left?.request === JSON.stringify(args) ? left.scanned.deref() : undefined;
+    if (known !== undefined && performance.now() < known.validUntilMs) return known;
+    const looksAhead = after !== undefined && spec.sleeping === undefined && !limits.yieldsToTurns;
+    const maxEntries = limits.maxEntries * (looksAhead ? lookAhead.pages : 1);
     const lowest = new FirstItems<readonly [EntryId, Entry]>(maxEntries, ([a], [b]) => compareIds(a, b));
     const visit = (entry: Entry | undefined): void => {
       if (entry === undefined) return;
       const id = spec.idOf(entry, node, args);
       if (id === undefined || (after !== undefined && id <= after)) return;
-      if (matcher === undefined || spec.matches!(entry, matcher, state)) lowest.add([id, entry]);
+      if (matcher === undefined || spec.matches!(entry, matcher, kernel.state)) lowest.add([id, entry]);
     };
-    const table = afterKey === undefined ? spec.entries(node, args) : [];
-    if (yieldsToTurns) await inSlices(table, visit);
+    const table = afterKey === undefined ? spec.entries({ ...node, limits: { ...limits, maxEntries } }, args) : [];
+    if (limits.yieldsToTurns) await inSlices(table, visit);
     else for (const entry of table) visit(entry);
+    return { first: lowest.first, count: lowest.count, validUntilMs: performance.now() + lookAhead.ms };
+  }
+
+  async function answer(node: NodeReader, args: CheckedArgs<C>): Promise<Answer> {
+    const { maxEntries, yieldsToTurns } = node.limits;
+    const { afterKey, awake } = args as CheckedArgs<typeof sleeperArguments>;
+    const { state, keys } = node.kernel;
+    const sleeping = awake || !keys.asleep.mayHaveWork(spec.sleeping?.sorts ?? []) ? undefined : spec.sleeping;
+    const { filter } = args as { readonly filter?: WorkFilter };
+    const matcher = spec.matches && filter && new WorkMatcher(node.kernel, filter);
+    const lowest = await scan(node, args, matcher);
     // The scan sees an entry twice if a turn has moved it to the end of its table.
-    const entries = [...new Map(lowest.first).values()];
+    const entries = [...new Map(lowest.first.slice(0, maxEntries)).values()];
     const reports: Report[] = [];
     const endMs = node.process === undefined || yieldsToTurns ? Infinity : performance.now() + maxReportingMs;
     let leftCount = entries.length;
@@ -139,6 +167,10 @@ export function listing<
     if (state.sleep !== undefined) await inSlices(entries, addReport);
     else for (const entry of entries) addReport(entry);
     const more = lowest.count > maxEntries || leftCount > 0;
+    const doneCount = entries.length - leftCount;
+    const rest = { ...lowest, first: lowest.first.slice(doneCount), count: lowest.count - doneCount };
+    const request = JSON.stringify({ ...args, after: lowest.first[doneCount - 1]?.[0] });
+    if (rest.first.length >= maxEntries) leftovers.set(node.kernel, { request, scanned: new WeakRef(rest) });
     const sleepers = more ? undefined : sleeping && (await addSleepers(node, sleeping, matcher, afterKey, reports));
     const count = yieldsToTurns || sleeping !== undefined ? undefined : lowest.count;
     return {

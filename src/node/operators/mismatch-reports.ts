@@ -11,6 +11,7 @@ import type { DeadLetter } from "../../turn/state/node-state.ts";
 import { canRetry, isHeldLetter, isRetriedByNode } from "../../turn/work/letter-view.ts";
 import { inSlices } from "../process/slices.ts";
 import type { Attention } from "./dashboard-data.ts";
+import { stubCounts } from "../../turn/sorted/letter-entries.ts";
 
 export interface MismatchReport {
   /**
@@ -48,6 +49,12 @@ export async function mismatchReports(kernel: KernelView): Promise<MismatchRepor
     tallies.set(key, { ...tally, count: count + tally.count, since: Math.min(since, tally.since) });
   };
   if (state.refused?.size) await inSlices(state.dead.values(), (letter) => add(tallyOfLetter(kernel, letter)));
+  for (const [tag, count] of stubCounts(state)) {
+    // One stub stands for all of its message that are on disk.
+    const [stub] = kernel.keys.stubsOnDisk([tag]);
+    const tally = stub && tallyOfLetter(kernel, stub);
+    add(tally && { ...tally, count });
+  }
   for (const { peer, service, method, code, reason, count, since } of refusals.recent(wallMs()))
     add({ state: "refused", peer, message: `${service}.${method}`, error: `${code}: ${reason}`, count, since });
   const frequent = [...tallies.values()].sort((a, b) => b.count - a.count).slice(0, maxReports);

@@ -12,6 +12,7 @@ import type { MissingThread } from "../watching/missing-threads.ts";
 import type { MergedNode, PartAnswer, NodeReader } from "./command-row.ts";
 import { mergeMismatches, type MismatchReport, mismatchReports } from "./mismatch-reports.ts";
 import { UnawaitedCalls } from "./unawaited-calls.ts";
+import { countLetters } from "../../turn/sorted/letter-entries.ts";
 
 /** The fields of the answer that code reads; the others are only printed. A stopped node or an older one lacks some. */
 export interface NodeStatus extends Partial<PartView>, KeyFigures {
@@ -118,7 +119,7 @@ function storedFigures(kernel: KernelView, unawaitedCalls: number | undefined): 
     ...throttlingOf(kernel),
     idempotencyKeys: idempotency.inMemory + idempotency.onDisk,
     sessions: state.sessions.size,
-    deadLetters: state.dead.size,
+    deadLetters: countLetters(state),
     counters: { ...kernel.counters },
   };
 }

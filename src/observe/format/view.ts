@@ -61,6 +61,8 @@ export interface ViewBounds {
   readonly skip?: number;
   /** True in a running node, which is blocked meanwhile. The named properties of very long arrays are then not searched for. */
   readonly isLive?: boolean;
+  /** The length from which an array counts as very long. */
+  readonly longList?: number;
   readonly stringUnits: number;
   /** Returns a description for an object that should not be shown with its fields. */
   readonly formatObject?: (object: object) => string | undefined;
@@ -148,7 +150,7 @@ class Viewer {
       const name = typedArrays.find((type) => type.prototype === Object.getPrototypeOf(view))?.name ?? "TypedArray";
       return bytesView(name, new Uint8Array(view.buffer, view.byteOffset, view.byteLength), viewLength(view));
     }
-    const sizes = containerContents(object, this.#bounds.isLive);
+    const sizes = containerContents(object, this.#bounds.isLive, this.#bounds.longList);
     if (depth >= Math.min(this.#bounds.depth, deepest) && sizes.size > 0) {
       const deep: DeepView = { $: "deep", what: sizes.class ?? sizes.kind, size: sizes.size };
       this.#sizes?.set(object, deep);
@@ -187,8 +189,6 @@ class Viewer {
   }
 }
 
-const longList = 10_000;
-
 export interface ContainerContents {
   readonly kind: ContainerView["$"];
   readonly class?: string;
@@ -197,7 +197,7 @@ export interface ContainerContents {
   each(): Iterable<readonly [string | number | { readonly key: unknown }, unknown]>;
 }
 
-export function containerContents(object: object, isLive = false): ContainerContents {
+export function containerContents(object: object, isLive = false, longList = 10_000): ContainerContents {
   switch (builtInOf(object)) {
     case "array": {
       const array = object as unknown[];

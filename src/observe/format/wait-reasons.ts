@@ -5,6 +5,7 @@ const waitReasons = {
   retry: "another try",
   resume: "`effects resume`",
   repair: "`dead retry`",
+  resend: "a callee that accepts their message",
   start: "the node's start",
   backlog: "less waiting work of their owner",
   memory: "memory",

@@ -8,11 +8,12 @@ import { formatName, topOfName } from "../../base/service-key.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { DueTimers, InputWait, KernelView } from "../../kernel/kernel-view.ts";
 import { serviceName } from "../../turn/contract/turn-input.ts";
-import { isPausedFor } from "../../turn/state/node-state.ts";
+import { type DeadLetter, isPausedFor } from "../../turn/state/node-state.ts";
 import { nameOfLetter, serviceOfWork } from "../../turn/work/key-of-work.ts";
-import { isHeldLetter } from "../../turn/work/letter-view.ts";
+import { isHeldLetter, isRetriedByNode } from "../../turn/work/letter-view.ts";
 import type { WaitReason } from "../format/wait-reasons.ts";
 import { joinedBy } from "./merged.ts";
+import { countStubsOnDisk } from "../../turn/sorted/letter-entries.ts";
 
 export interface QueueFigures {
   /** `timers`, `messages`, `held`, or `effect:` and the name of an effect. */
@@ -70,10 +71,10 @@ export function queueFigures(kernel: KernelView, dueTimers: DueTimers | undefine
   const figures = (queue: string, count: number, oldestAt: number | undefined): QueueFigures => ({
     queue,
     count,
-    oldestMs: count === 0 || oldestAt === undefined ? null : Math.max(0, now - oldestAt),
+    oldestMs: count === 0 || (oldestAt ?? Infinity) === Infinity ? null : Math.max(0, now - oldestAt!),
   });
   const { messages } = backlog;
-  const held = { count: 0, oldestAt: Infinity };
+  const held = { count: countStubsOnDisk(state), oldestAt: Infinity };
   for (const letter of state.dead.values()) {
     if (!isHeldLetter(letter)) continue;
     held.count++;
@@ -123,16 +124,21 @@ export interface BacklogMoment {
 
 /** The entries that wait, from several sources. A source yields undefined for each entry that it skips, so that a scan can pause there. */
 export function waitingEntries(kernel: KernelView, moment: BacklogMoment): Iterable<WaitingEntry | undefined>[] {
-  return [entriesInHeap(kernel, moment), timersOfSleepers(kernel, moment), effectsOfSleepers(kernel, moment)];
+  const held = [heldEntries(kernel, kernel.state.dead.values()), heldEntries(kernel, kernel.keys.stubsOnDisk())];
+  return [...held, entriesInHeap(kernel, moment), timersOfSleepers(kernel, moment), effectsOfSleepers(kernel, moment)];
+}
+
+function* heldEntries({ state }: KernelView, letters: Iterable<DeadLetter>): Iterable<WaitingEntry | undefined> {
+  for (const letter of letters) {
+    const service = nameOfLetter(letter) ?? "";
+    const waitsFor = isRetriedByNode(state, letter) ? "resend" : "repair";
+    yield isHeldLetter(letter) ? { queue: "held", service, since: letter.at, waitsFor } : undefined;
+  }
 }
 
 function* entriesInHeap(kernel: KernelView, moment: BacklogMoment): Iterable<WaitingEntry | undefined> {
   const { state, backlog } = kernel;
   const { now, isRunning } = moment;
-  for (const letter of state.dead.values()) {
-    const service = nameOfLetter(letter) ?? "";
-    yield isHeldLetter(letter) ? { queue: "held", service, since: letter.at, waitsFor: "repair" } : undefined;
-  }
   // Only the age of the first message is known.
   let since = isRunning ? backlog.messages.oldestAt : undefined;
   for (const message of [...state.local.values()]) {

@@ -15,6 +15,7 @@ import { causeTexts, type PartView } from "./missing-parts.ts";
 import { awakeReasonTexts, type SleepFigures } from "../format/sleep-lines.ts";
 import { hasSleepFigures, sleepFigures } from "./sleep-figures.ts";
 import { countRefusedCalls } from "../../turn/state/dead-letters.ts";
+import { countLetters, countStubsOnDisk } from "../../turn/sorted/letter-entries.ts";
 
 /** Answers to requests over HTTP, by their status: below 400, below 500, 503, and the others. */
 export type AnswerCounts = Record<"ok" | "refused" | "unavailable" | "failed", number>;
@@ -167,12 +168,12 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   gauge(
     "dead_letters",
     "Messages that failed at every try and wait for an operator to retry or drop them.",
-    kernel.hasState ? kernel.state.dead.size : 0,
+    kernel.hasState ? countLetters(kernel.state) : 0,
   );
   gauge(
     "refused_calls",
     "The dead letters of calls that are held because their message does not fit its receiver.",
-    kernel.hasState ? countRefusedCalls(kernel.state) : 0,
+    kernel.hasState ? countRefusedCalls(kernel.state) + countStubsOnDisk(kernel.state) : 0,
   );
   gauge(
     "suspended_calls",

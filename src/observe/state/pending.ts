@@ -9,6 +9,7 @@ import { type SuspendedCallReport, suspendedCallReports, suspendedCallText } fro
 import { rhythmOf, soonestTimers, type TimerReport } from "./timers.ts";
 import { serviceName } from "../../turn/contract/turn-input.ts";
 import { requestText } from "./describe-payload.ts";
+import { countLetters } from "../../turn/sorted/letter-entries.ts";
 
 /** The first few entries of a list, and how many there are. */
 export interface FirstOf<T = string> {
@@ -52,7 +53,7 @@ export function pendingInTables(state: NodeState, max: number): PendingReport {
     ),
     deferred: firstOf(state.deferred, max, requestText),
     effects: firstOf(state.effects, max, ({ name, args }) => `${name}(${formatValueList(args)})`),
-    deadLetters: state.dead.size,
+    deadLetters: countLetters(state),
   };
 }
 

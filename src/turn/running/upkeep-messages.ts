@@ -28,6 +28,11 @@ export function isUpkeep({ service, sender }: RequestMessage): boolean {
   return service === upkeepService && sender.kind === "self";
 }
 
+/** Whether the message retries a dead letter of a sleeping key. That letter is its third argument. */
+export function isRetryOfSleeper(request: RequestMessage): boolean {
+  return isUpkeep(request) && request.method === "retry";
+}
+
 /** Whether the message runs the next batch of a rebuild or a comparison, for which readers of lists may be waiting. */
 export function drivesListPass(message: LocalMessage): boolean {
   return "request" in message && isUpkeep(message.request) && ["rebuild", "compare"].includes(message.request.method);

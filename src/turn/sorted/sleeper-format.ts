@@ -4,7 +4,7 @@
  *   k SPACE " " NAME   a header, then the image of the key's objects (heap/images/subgraph-image.ts)
  *   t DUE ID           for the key's first timer: NAME
  *   c CALL             for each call whose outcome the key waits for: NAME, the node that was called, and what the call was
- *   d ID               for each dead letter among the roots of the image, in their order: NAME
+ *   d ID               for each dead letter among the roots of the image, in their order: NAME. Their stubs may follow (letter-entries.ts)
  *   q, e               for each effect that waits in its queue (effect-entries.ts)
  *
  * SPACE is the kind in a path, and empty for other names, so the keys of a kind are neighbours. Numbers have a fixed width.

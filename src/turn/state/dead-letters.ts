@@ -3,7 +3,7 @@
  * size are limited, with a reserve for owners that have few (owner-shares.ts). An input that cannot become a letter because of that is not lost: it stays where it is, and
  * is tried again later (kernel/waiting/parking.ts).
  */
-import { MaceKenError, messageOf } from "../../base/error.ts";
+import { bytesOfError, MaceKenError, messageOf } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { type DeadInput, nameOfLetter, readLetter, type RefusedShare, separateShares } from "./letter-inputs.ts";
@@ -144,7 +144,8 @@ function lengthOfValues(
   argsOfEffect: readonly unknown[] = [],
 ): number {
   try {
-    return lengthOfArguments([...args, outcome?.value, ...argsOfEffect]);
+    const { error, value } = outcome ?? {};
+    return lengthOfArguments([...args, error?.details ?? value, ...argsOfEffect]) + bytesOfError(error);
   } catch (error) {
     if (!(error instanceof MaceKenError)) throw error;
     return 0;

@@ -160,6 +160,7 @@ export interface LetterStub {
   readonly id: number;
   readonly what: string | undefined;
   readonly peer: string | undefined;
+  readonly asked?: string;
   readonly caller: "told" | "waits" | undefined;
   readonly isFinal: true | undefined;
   /** For a call that is held because an effect has failed: copies of that effect and of its outcome. */

@@ -6,7 +6,7 @@
 import type { CallFrame } from "../../async/call-frame.ts";
 import { settle, type DurablePromise } from "../../async/durable-promise.ts";
 import { abandonCall } from "../../async/cancel-call.ts";
-import { outermost } from "../../async/suspended-calls.ts";
+import { isOutdated, outermost } from "../../async/suspended-calls.ts";
 import { interestIn } from "../../async/wanted-outcomes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
@@ -35,7 +35,7 @@ import { TimedPromise } from "../state/timed-promises.ts";
 import { callsAbove, SuspendedCall } from "../state/suspended-call.ts";
 import { outcomeOf, type TurnInput, requestOf } from "../contract/turn-input.ts";
 import { waitingFunction, whoWaitsFor } from "../contract/who-waits.ts";
-import { outdatedFramesOf } from "./letter-view.ts";
+import { framesOfLetters } from "./letter-view.ts";
 import { appended } from "../../base/short-list.ts";
 import { setOpenOutcome } from "../state/kept-answers.ts";
 import { hasWaitingCaller, sendOutcome } from "../current/answers.ts";
@@ -176,7 +176,7 @@ export function dropHeld(turn: ActiveTurn, letter: DeadLetter, input: HeldReques
     return sendOutcome(turn, input.origin, { ok: false, error: droppedRequestError(what) }, what);
   if (turn.keys?.resumeCall(turn, input.promise) === false) return;
   const error = droppedCallError(what);
-  const hasCode = outdatedFramesOf(letter).length === 0;
+  const hasCode = !framesOfLetters([letter]).some(isOutdated);
   // Where nobody waits for the answer, the call ends without another letter.
   const hasCaller = callsAbove(input.promise).some(({ origin }) => hasWaitingCaller(turn, origin));
   const reason = hasCaller ? error : new MaceKenError("MK_CANCELLED", error.message);
@@ -199,7 +199,7 @@ function expectAnswer(state: NodeState, key: string | null): void {
 
 /** The suspended functions of all held calls that could not go on as they were loaded. */
 export function outdatedHeldFrames({ dead }: NodeState): readonly CallFrame[] {
-  return [...dead.values()].flatMap(outdatedFramesOf);
+  return framesOfLetters(dead.values()).filter(isOutdated);
 }
 
 /** The request was not carried out yet. A repetition gets the same `outcome`, until the call goes on. */

@@ -4,7 +4,7 @@
  */
 import type { CallFrame } from "../../async/call-frame.ts";
 import type { DurablePromise } from "../../async/durable-promise.ts";
-import { framesBelow, isOutdated, outermost } from "../../async/suspended-calls.ts";
+import { framesBelow, isOutdated, isSuspended, outermost } from "../../async/suspended-calls.ts";
 import type { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { formatName } from "../../base/service-key.ts";
@@ -12,10 +12,11 @@ import { isOfUnloadedClass } from "../../heap/classes/class-registry.ts";
 import { findMethod } from "../../service/service-class.ts";
 import type { Sender } from "../../service/turn-context.ts";
 import { mismatchOf, readLetter, unawaited, type UndeliveredMessage } from "../state/letter-inputs.ts";
-import type { DeadLetter, EffectState, NodeState } from "../state/node-state.ts";
+import { type DeadLetter, type EffectState, type NodeState, ReplyState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
-import { interestIn } from "../../async/wanted-outcomes.ts";
+import { interestIn, waitersAbove } from "../../async/wanted-outcomes.ts";
 import { countRefusedCalls } from "../state/dead-letters.ts";
+import { fateOf } from "./outdated-frames.ts";
 
 /** What people are shown of a letter's input, whatever its shape. A field is undefined where the letter does not have it. */
 export interface LetterSummary {
@@ -23,6 +24,8 @@ export interface LetterSummary {
   readonly what: string | undefined;
   /** The node that sent the message, should have received it, or was asked. */
   readonly peer?: string | undefined;
+  /** The message whose answer a held call has got, such as `billing/till.charge`. */
+  readonly asked?: string | undefined;
   /** The arguments of the handler. */
   readonly args?: readonly unknown[] | undefined;
   /** The outcome that the handler was to get. A callback gets `context` after it. */
@@ -64,7 +67,9 @@ export function summarizeLetter(letter: DeadLetter): LetterSummary {
     case "heldCall": {
       const { what, sender, args, outcome, promise } = input;
       // A call for which nobody waits any more was cancelled, so its caller has got an error.
-      return { what, peer: peerOf(sender), args, outcome, promise, caller: isHeldLetter(letter) ? "waits" : "told" };
+      const caller = isHeldLetter(letter) ? "waits" : "told";
+      const asked = promise.source instanceof ReplyState ? promise.source.what : undefined;
+      return { what, peer: peerOf(sender), asked, args, outcome, promise, caller };
     }
     case "effect":
       return { what: input.what, args: input.effect.args };
@@ -139,11 +144,29 @@ export function triesOf(error: unknown): number {
   return tries ?? 1;
 }
 
-/** The suspended functions of a held call that cannot go on, because their code has changed since the call failed. */
-export function outdatedFramesOf(letter: DeadLetter): CallFrame[] {
+/** The suspended functions of the calls that these letters hold. A call is walked once, however many of its messages are held. */
+export function framesOfLetters(letters: Iterable<DeadLetter>): CallFrame[] {
+  const promises = [...letters].flatMap((letter) => promiseOfLetter(letter) ?? []);
+  const calls = new Set(promises.flatMap((promise) => [...outermost(promise)]));
+  return [...calls].flatMap((call) => [...framesBelow(call)]);
+}
+
+/** By the outermost promise of a call. The code does not change while a process runs, and a join may have a letter for each operand. */
+const lostFrames = new WeakMap<DurablePromise, readonly CallFrame[]>();
+
+/** Suspended functions of a held call that cannot go on, because their code is gone. Those of a sleeping key may yet move into changed code. */
+export function lostFramesOf(letter: DeadLetter): readonly object[] {
   const promise = promiseOfLetter(letter);
   if (promise === undefined) return [];
-  return Array.from(outermost(promise)).flatMap((call) => [...framesBelow(call)].filter(isOutdated));
+  const isLost = (frame: object): boolean => isOutdated(frame) && "why" in fateOf(frame);
+  for (const call of outermost(promise)) {
+    const known = lostFrames.get(call);
+    const isValid = known !== undefined && (known.length === 0 || isSuspended(known[0]!));
+    if (!isValid) lostFrames.set(call, [...framesBelow(call)].filter(isLost));
+    if (lostFrames.get(call)!.length > 0) return lostFrames.get(call)!;
+  }
+  // Another call may have begun to await such a function since it was walked.
+  return [...waitersAbove(promise)].filter(isLost);
 }
 
 /** For the stub of a sleeping letter it is a guess, because only the letter itself says whether its code is still there. */
@@ -157,7 +180,7 @@ export function canRetry(state: NodeState, letter: DeadLetter): boolean {
     case "unwokenOutcome":
       return true;
     case "heldCall":
-      return isHeldLetter(letter) && outdatedFramesOf(letter).length === 0;
+      return isHeldLetter(letter) && lostFramesOf(letter).length === 0;
     case "asleep":
       return isHeldLetter(letter);
     case "timer":

@@ -11,6 +11,7 @@ import { lengthOfArguments } from "../state/payload.ts";
 import type { RequestMessage } from "../state/node-state.ts";
 import { hasWaitingCaller } from "../current/answers.ts";
 import type { ParkOptions } from "../contract/turn-options.ts";
+import { refusalText } from "../state/mismatches.ts";
 
 /** The quota of each peer, where mismatches are not held. All peers that are not configured share one quota. */
 const max = { letters: 1_000, bytes: 4 * 1024 * 1024 };
@@ -31,10 +32,10 @@ export function refusedLetter(
   const { origin, service, method, args, unread } = request;
   if (decisions.has(failure.code) && !holds) return undefined;
   if (origin.kind === "external" || hasWaitingCaller(turn, origin)) return undefined;
-  const bytes = (unread?.length ?? lengthOfArguments(args)) + service.length + method.length;
+  const error = refusalText(failure);
+  const bytes = (unread?.length ?? lengthOfArguments(args)) + service.length + method.length + error.length;
   const refused = { share: shareOf(turn, request, holds), bytes };
-  if (hasRoomInShare(turn, refused, service))
-    return { error: String(failure), code: failure.code, attempts: 1, refused };
+  if (hasRoomInShare(turn, refused, service)) return { error, code: failure.code, attempts: 1, refused };
   turn.ports.refusals?.dropped(request, failure);
   return undefined;
 }

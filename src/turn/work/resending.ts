@@ -19,7 +19,7 @@ import { withoutFinalMark } from "../state/final-calls.ts";
 import { putLetter } from "../state/dead-letters.ts";
 import { keptMessage } from "../state/kept-messages.ts";
 import { type HeldCall, separateShares } from "../state/letter-inputs.ts";
-import { isHoldable } from "../state/mismatches.ts";
+import { isHoldable, keptRefusal } from "../state/mismatches.ts";
 import { claim, DeadLetter, type NodeState, ReplyState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
@@ -45,7 +45,8 @@ export function keepMismatchLetter(turn: ActiveTurn, call: HeldCall, { held }: R
   const { letter, since, attempts } = held ?? { letter: turn.nextId(), since: now, attempts: 0 };
   const refused = call.promise.source as ReplyState;
   const mismatch = { to: refused.what, since, needsOperator: needsOperator(state, call.promise) };
-  const input = { ...call, mismatch, refused: { share: separateShares.heldCalls, bytes: 0 } };
+  const outcome = { ok: false, error: keptRefusal(call.outcome.error as MaceKenError, refused.what) } as const;
+  const input = { ...call, outcome, mismatch, refused: { share: separateShares.heldCalls, bytes: 0 } };
   putLetter(state, letter, new DeadLetter(now, input, error, attempts + 1, turn.entered.currentName));
   state.dead.get(letter)!.code = (call.outcome.error as MaceKenError).code;
   touch(refused).awaitsResend = !mismatch.needsOperator;

@@ -19,7 +19,7 @@ function shopOf(first: string | Version, sleeps = true) {
     shop.node.settle();
     return () => shown(outcome());
   };
-  const reports = () => Array.from(shop.state.dead.keys(), (id) => deadLetterReport(id, shop.node.kernel.view, true));
+  const reports = () => Array.from(shop.state.dead.keys(), (id) => deadLetterReport(id, shop.node.kernel.view, true)!);
   const operate = (kind: "retryDeadLetter" | "dropDeadLetter") => {
     for (const id of [...shop.state.dead.keys()]) shop.node.operate({ kind, id });
   };
