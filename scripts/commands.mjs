@@ -58,6 +58,11 @@ export const commands = {
         "generated pairs of apps that are deployed and rolled back in any order",
       ],
       [
+        "programs:errors",
+        "test/programs/errors/campaign.ts",
+        "generated async methods whose errors and compensations must not vanish",
+      ],
+      [
         "mutants",
         "test/mutants/campaign.ts",
         "whether simulate and crashpoints find bugs that were planted on purpose",

@@ -1,0 +1,49 @@
+/** Finds the failures at which the errors of one run have ended, because no other call took them in that run. */
+import { BlockWalk, isCertain, type Passage } from "./blocks.ts";
+import type { Entry, ErrorFacts } from "./ledger.ts";
+import { isRejection, isSame, type Record, type Run, waitersOf, waitsAfter } from "./record.ts";
+
+export interface Ending {
+  readonly failure: Entry;
+  readonly error: ErrorFacts;
+  /** False if a join or a time limit was still waiting for the call, and so may have taken the error. */
+  readonly isFinal: boolean;
+  /** The call was an operand of an await that has ended without it. */
+  readonly hasLost: boolean;
+  /** The program has thrown the error in this run. */
+  readonly isThrownHere: boolean;
+  /** The call began in an earlier turn. */
+  readonly hasWaited: boolean;
+  readonly passage: Passage;
+}
+
+export function endingsOf(record: Record, run: Run): Ending[] {
+  const { entries, rolledBack, view, turn } = run;
+  if (!entries.some(({ what }) => what === "failed")) return [];
+  const thrown = [...entries, ...rolledBack].filter(({ what }) => what === "threw");
+  return [...new BlockWalk(record, run).passages].flatMap(([failure, passage]) => {
+    const { id, at } = failure;
+    const error = failure.error!;
+    const waiters = record.isHandler(id) ? [] : waitersOf(id, view);
+    const open = waiters.filter((waiter) => waitsAfter(waiter, at));
+    if (!record.isHandler(id)) {
+      const parent = record.parentOf(id);
+      const isSeen = entries.some((entry) => entry.call === parent && entry.at > at && isSame(error, entry.error));
+      const isCalled = record.kindOf(id) !== "helper";
+      if (isCalled || (open.length > 0 && isSeen) || open.some(({ joins }) => joins.length === 0)) return [];
+    }
+    const hasLetter =
+      run.isKept && error.tag !== undefined && turn.letters.some((letter) => isSame(error, letter.error));
+    const isFinal = open.length === 0 || hasLetter;
+    const isThrownHere = thrown.some((entry) => entry.id === error.tag);
+    const hasWaited = record.hasWaitedBefore(id, turn);
+    return [{ failure, error, isFinal, hasLost: waiters.length > 0 && isFinal, isThrownHere, hasWaited, passage }];
+  });
+}
+
+/** Whether the error undoes its turn, unless it has left a block that has sent or waited. */
+export const isUncaught = ({ error, isFinal, hasLost, isThrownHere }: Ending): boolean =>
+  isFinal && isThrownHere && !(hasLost && isRejection(error));
+
+/** Whether the error undoes nothing from `defaults` 0.9 on, unless its call is held. */
+export const isProtected = ({ hasWaited, passage }: Ending): boolean => hasWaited && isCertain(passage);

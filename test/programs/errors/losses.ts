@@ -1,0 +1,114 @@
+/** Finds the errors that have vanished: a task has failed, and no code, client or operator has learnt of it. */
+import { type Ending, isUncaught } from "./endings.ts";
+import type { Entry, ErrorFacts } from "./ledger.ts";
+import { isCancellation, isRejection, isSame, type Record, type Run, type Waiter } from "./record.ts";
+import { waitersOf, waitsAfter } from "./record.ts";
+
+export interface Failure {
+  /** The entry that has the task's ID. */
+  readonly entry: Entry;
+  /** A run that was undone may have had several errors, of which the node reports one. */
+  readonly errors: readonly ErrorFacts[];
+}
+
+export interface Loss extends Failure {
+  /** The task's last call: itself, or the call that has returned its reply. */
+  readonly owner: string;
+}
+
+/** The last outcome of each task, if that is an error. */
+export function failuresOf(record: Record, endings: ReadonlyMap<Run, readonly Ending[]>): Failure[] {
+  const failures = new Map<string, Failure>();
+  const set = (entry: Entry, errors: readonly ErrorFacts[]): void => {
+    if (errors.length === 0) failures.delete(entry.id);
+    else failures.set(entry.id, { entry, errors });
+  };
+  for (const entry of record.all) {
+    const { what, id, error, isKept } = entry;
+    if (what === "refused" || what === "settled" || (what === "failed" && isKept)) set(entry, error ? [error] : []);
+    if (what !== "began" || !record.isHandler(id)) continue;
+    const run = record.runs.find(({ entries }) => entries.includes(entry))!;
+    set(entry, isKept ? [] : endings.get(run)!.map((ending) => ending.error));
+  }
+  // A call may end without an entry when its turn runs again: its block returns, or none of its code runs.
+  for (const [{ isKept, turn }, all] of endings)
+    for (const { failure } of all.filter(
+      (ending) => !isKept && turn.commit && ending.hasWaited && isUncaught(ending),
+    )) {
+      const last = record.kept.findLast(({ call }) => call === failure.id)!;
+      const goesOn = last.turn > turn.number || (last.turn === turn.number && last.what === "awaited");
+      const errors = turn.runs.flatMap((run) => endings.get(run)!.map(({ error }) => error));
+      if (!goesOn && last.what !== "failed") set(failure, errors);
+    }
+  return [...failures.values()];
+}
+
+export function lossesOf(record: Record, failures: readonly Failure[]): Loss[] {
+  return failures.flatMap((failure) => {
+    const owners = ownersOf(record, failure.entry.id);
+    const isKnown = (error: ErrorFacts) => owners.some((id) => isAccountedFor(record, id, error, failure.entry));
+    return failure.errors.some(isKnown) ? [] : [{ ...failure, owner: owners.at(-1)! }];
+  });
+}
+
+/** The task, the call that has returned its reply, and so on. */
+function ownersOf(record: Record, id: string): string[] {
+  const returner = record.committed("returned").find(({ operands }) => operands?.[0]!.id === id);
+  return returner === undefined ? [id] : [id, ...ownersOf(record, returner.id)];
+}
+
+function isAccountedFor(record: Record, id: string, error: ErrorFacts, failure: Entry): boolean {
+  const isRecent = (entry: Entry) => error.tag !== undefined || entry.at > failure.at;
+  const names = (entry: Entry) => isSame(error, entry.error) && isRecent(entry);
+  if (isRejection(error) || isOwnCancellation(record, error, failure)) return true;
+  if (record.every("lettered").some(names)) return true;
+  if (record.kindOf(id) === "job") return record.every("answered", id).some(names) || hasLostClient(record, id);
+  // An ancestor that has seen the error has handled it, or has a failure of its own.
+  const callers = error.tag === undefined ? [record.parentOf(id)] : record.ancestorsOf(id);
+  if (record.all.some((entry) => callers.includes(entry.call) && names(entry))) return true;
+  if (["sync", "direct"].includes(record.kindOf(id))) return true;
+  const waiters = waitersOf(id, record.kept).filter((waiter) => waitsAfter(waiter, failure.at));
+  return waiters.some((waiter) => isTakenByJoin(record, waiter, failure) || isReplacedByBlock(record, waiter));
+}
+
+/** A callee is never its caller's key, so a cancellation is a call's own if it has happened in the call's key. */
+function isOwnCancellation(record: Record, error: ErrorFacts, { key, at }: Entry): boolean {
+  if (!isCancellation(error) || error.isFromCallee) return false;
+  if (error.tag !== undefined) return key === keyOfStop(record, error);
+  return cancellationsOf(record, key).some((entry) => entry.what !== "cancelled" && entry.at <= at);
+}
+
+export function keyOfStop(record: Record, { tag }: ErrorFacts): string | undefined {
+  return record.every("began", tag!.split("!")[0])[0]?.key;
+}
+
+/** The entries of the program's cancellations in a key, and the first entry of each turn in which an operator has cancelled. */
+function cancellationsOf(record: Record, key: string | undefined): Entry[] {
+  const turns = record.turns.filter(({ commit }) => commit?.text === "cancel a call");
+  const entries = [...record.committed("cancelled"), ...turns.map(({ runs }) => runs[0]!.entries[0]!)];
+  return entries.filter((entry) => entry.key === key);
+}
+
+/** A kill has ended the connection of a client that cannot ask again. */
+function hasLostClient(record: Record, id: string): boolean {
+  const answers = record.every("answered", id).filter(({ error }) => error?.code !== "MK_HELD_BACK");
+  return answers.length === 0 && record.every("restarted").some(({ app }) => app === "shop");
+}
+
+/** `allSettled` and `any` handle the errors of their operands, but not if they throw a cancellation that came earlier. */
+function isTakenByJoin(record: Record, { start, end, joins }: Waiter, failure: Entry): boolean {
+  if (!joins.includes("allSettled") && !joins.includes("any")) return false;
+  const thrown = record.kept.find(({ call, at, error }) => call === start.call && at > start.at && error !== undefined);
+  if (end?.what === "resumed" || !isCancellation(thrown?.error)) return true;
+  const during = cancellationsOf(record, start.key).filter(({ at }) => at > start.at && at <= end!.at);
+  return during.length === 0 || during.some(({ at }) => at > failure.at);
+}
+
+/** A `finally` block that throws, jumps or is interrupted forgets the error that has led there, as everywhere in JavaScript. */
+function isReplacedByBlock(record: Record, { start, end }: Waiter): boolean {
+  if (end?.kind !== "finally") return false;
+  const later = record.kept.filter(({ call, at }) => call === start.call && at >= end.at);
+  const hasEnded = (block: Entry) =>
+    later.some(({ what, id, at }) => what === "left" && id === block.id && at > block.at);
+  return later.some((entry) => entry.kind === "finally" && !hasEnded(entry));
+}
