@@ -7,12 +7,20 @@ import type { Consumed, TappedTurn } from "#maceken/sim/machines/kernel-tap.js";
 import type { MachinePorts, SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
 import { everyEffect, everyService, wholeLetters } from "#maceken/sim/world/whole-state.js";
 import { Random } from "../../lib/random.ts";
-import { factsOfError, type Ledger } from "./ledger.ts";
+import { type Facts, factsOfError, type Ledger } from "./ledger.ts";
 import type { AppName, Program } from "./program.ts";
 import { describeError, type Flow } from "./services.ts";
 
 /** Something that an operator or a client can choose to do. */
 export type Choice = () => void;
+
+/** The inputs of operators' commands. For a sleeping key, the node sends itself a message that wakes the key. */
+const commands: Readonly<Record<string, Facts["command"]>> = {
+  "cancel a call": "cancel",
+  cancel: "cancel",
+  "drop a dead letter": "drop",
+  dropLetter: "drop",
+};
 
 export class DeployedApp {
   machine!: SimulatedMachine;
@@ -25,6 +33,8 @@ export class DeployedApp {
   /** The letters for which a retry was asked. A later drop may come too late for them. */
   readonly #retried = new Set<number>();
   #isDying = false;
+  /** The command for which the present turn runs. */
+  #command: Facts["command"];
 
   constructor(name: AppName, program: Program, ledger: Ledger) {
     this.#name = name;
@@ -52,7 +62,7 @@ export class DeployedApp {
       runEffect: (process, request) => {
         const id = request.args[0] as string;
         this.#effects.set(request.key, id);
-        ledger.write("performed", id, { app, text: request.key });
+        ledger.write("performed", id, { app, idempotencyKey: request.key });
         runEffect(process, request);
       },
       listener: (machine) => {
@@ -75,6 +85,9 @@ export class DeployedApp {
 
   #begin(consumed: Consumed, turnNumber: number): void {
     this.#ledger.beginTurn(this.#name, turnNumber);
+    const local = consumed.kind === "local" ? this.#state.local.get(consumed.id) : undefined;
+    const method = local !== undefined && "request" in local ? local.request.method : "";
+    this.#command = commands[consumed.kind === "system" ? consumed.what : method];
     if (consumed.kind !== "effect") return;
     const { ok, error } = consumed.outcome;
     this.#ledger.writeInTurn("settled", this.#effects.get(consumed.key)!, ok ? {} : { error: describeError(error) });
@@ -91,8 +104,8 @@ export class DeployedApp {
       ledger.writeInTurn("lettered", "", { error: facts, isHeld: "promise" in input || "origin" in input });
     }
     const hasWarning = outputs.notes.some(({ level, message }) => level === "warn" && /finally.? block/.test(message));
-    const text = consumed.kind === "system" ? consumed.what : consumed.kind;
-    ledger.writeInTurn("committed", "", { text, ...(hasWarning && { hasWarning }) });
+    const command = parked === undefined ? this.#command : undefined;
+    ledger.writeInTurn("committed", "", { ...(command && { command }), ...(hasWarning && { hasWarning }) });
   }
 
   /** A request to a node that is down is lost. */

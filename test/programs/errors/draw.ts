@@ -15,8 +15,11 @@ interface Place {
 type Choices<T> = readonly (readonly [weight: number, draw: () => T])[];
 
 export function drawProgram(seed: number): Program {
-  const drawer = new Drawer(new Random(seed));
-  return { seed, shop: drawer.team(), billing: drawer.team(), history: drawer.history() };
+  const random = new Random(seed);
+  const drawer = new Drawer(random);
+  // A call that is held behind another held call needs "hold" in both apps.
+  const holdPercent = random.from([10, 40, 90]);
+  return { seed, shop: drawer.team(holdPercent), billing: drawer.team(holdPercent), history: drawer.history() };
 }
 
 const deeper = (place: Place): Place => ({ ...place, nesting: place.nesting + 1 });
@@ -48,12 +51,12 @@ class Drawer {
     return this.#budget > 0 && nesting < 5 ? weight : 0;
   }
 
-  team(): Team {
+  team(holdPercent: number): Team {
     const random = this.#random;
     const defaults = random.from(weightedDefaults);
     return {
       ...(defaults !== undefined && { defaults }),
-      ...(random.chance(45) && { holds: true }),
+      ...(random.chance(holdPercent) && { holds: true }),
       ...(random.chance(30) && { sleep: random.from(["idle", "often"] as const) }),
     };
   }
@@ -61,6 +64,7 @@ class Drawer {
   history(): Event[] {
     const actions = [this.#job(), ...this.#some(0, 7, () => this.#actions()).flat()];
     if (this.#random.chance(30)) actions.splice(1, 0, { op: this.#random.from(["stop", "cancel"] as const), which: 0 });
+    if (this.#random.chance(35)) actions.push({ op: "wait", ms: 6_000 }, { op: "dropLetter", which: this.#random.below(3) });
     return actions.map((action) => (this.#random.chance(15) ? { ...action, gap: this.#random.below(30) } : action));
   }
 
@@ -130,8 +134,8 @@ class Drawer {
     return [...first, ...this.#script(place, 0, this.#random.from([0, 1, 2]))];
   }
 
-  #check(): Step[] {
-    return this.#random.chance(35) ? [this.#throw()] : [];
+  #check(percent = 35): Step[] {
+    return this.#random.chance(percent) ? [this.#throw()] : [];
   }
 
   /** A step of a workflow with its compensation. */
@@ -140,7 +144,7 @@ class Drawer {
     const step: Step = { op: "await", of: this.#wait(place) };
     const undo = this.#choose<Script>([
       [3, () => [this.#send(place)]],
-      [2, () => [{ op: "ifReceipt", body: [this.#send(place)] }]],
+      [3, () => [{ op: "ifReceipt", body: [this.#send(place)] }]],
       [
         5,
         () => [
@@ -149,7 +153,7 @@ class Drawer {
         ],
       ],
     ]);
-    const body = [step, ...this.#check()];
+    const body = [step, ...this.#check(50)];
     return this.#random.chance(75)
       ? { op: "try", body, catch: [...undo, { op: "rethrow" }] }
       : { op: "try", body, finally: undo };

@@ -6,7 +6,7 @@ import { hasDefaults } from "../../lib/defaults.ts";
 import type { Violation } from "../judge.ts";
 import { BlockWalk } from "./blocks.ts";
 import { type Ending, endingsOf, isProtected, isUncaught } from "./endings.ts";
-import { type Entry, formatEntry } from "./ledger.ts";
+import { type Entry, type ErrorFacts, formatEntry } from "./ledger.ts";
 import { failuresOf, keyOfStop, type Loss, lossesOf } from "./losses.ts";
 import type { Program, Team } from "./program.ts";
 import { isCancellation, isRejection, isSame, Record, type Run, waitersOf } from "./record.ts";
@@ -34,7 +34,7 @@ class Case extends Record {
 
   /** The runs in which all code runs, and not only blocks. When a held call is dropped, the undone run lies far back. */
   get firstRuns(): Run[] {
-    return this.turns.filter(({ commit }) => commit?.text !== "drop a dead letter").map(({ runs }) => runs[0]!);
+    return this.turns.filter(({ commit }) => commit?.command !== "drop").map(({ runs }) => runs[0]!);
   }
 
   /** The first runs that an error has undone, although their turn was then committed. */
@@ -66,6 +66,12 @@ class Case extends Record {
   waitsInBlock(id: string, { view, turn }: Run): boolean {
     const last = new Map(view.filter((entry) => entry.turn < turn.number).map((entry) => [entry.call!, entry]));
     return [...last].some(([call, { what, depth }]) => what === "awaited" && depth! > 0 && this.isBelow(call, id));
+  }
+
+  /** Whether the error has ended a helper that nobody awaits in its first turn. That is a bug of the helper's caller. */
+  undoesCallersTurn(error: ErrorFacts): boolean {
+    const isNew = ({ failure, hasWaited }: Ending) => !hasWaited && !this.isHandler(failure.id);
+    return [...this.endings.values()].flat().some((ending) => isSame(error, ending.error) && isNew(ending) && !ending.hasLost);
   }
 
   lossesWhere(matches: (loss: Loss) => boolean): Entry[] {
@@ -102,7 +108,7 @@ export const rules = {
     }),
 
   "an effect has one idempotency key": (run) =>
-    run.every("performed").filter(({ id, text }) => text !== run.every("performed", id)[0]!.text),
+    run.every("performed").filter(({ id, idempotencyKey }) => idempotencyKey !== run.every("performed", id)[0]!.idempotencyKey),
 
   "the error of a call reaches somebody": (run) =>
     run.lossesWhere((loss) => !run.isLate(loss) && !isReturned(loss) && !isOfCallee(loss)),
@@ -142,7 +148,8 @@ export const rules = {
 
   "a Rejection and a call's own cancellation leave no dead letter": (run) =>
     run.every("lettered").filter(({ error }) => {
-      if (!isCancellation(error) || error!.tag === undefined) return isRejection(error!);
+      if (isRejection(error!)) return !run.undoesCallersTurn(error!);
+      if (!isCancellation(error) || error!.tag === undefined) return false;
       const [target] = error!.tag.split("!");
       const failures = run.every("failed").filter((failure) => isSame(error!, failure.error));
       const isOwn = ({ id, key }: Entry) => key === keyOfStop(run, error!) && run.isBelow(id, target!);

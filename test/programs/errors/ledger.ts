@@ -62,8 +62,9 @@ export interface Facts {
   readonly isHeld?: boolean;
   /** The turn has warned of a block. */
   readonly hasWarning?: boolean;
-  /** The input of a turn, or the idempotency key of an effect. */
-  readonly text?: string;
+  /** The turn has cancelled a call or dropped a letter for an operator. */
+  readonly command?: "cancel" | "drop";
+  readonly idempotencyKey?: string;
 }
 
 export interface Entry extends Facts {

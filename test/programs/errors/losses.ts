@@ -53,7 +53,7 @@ export function lossesOf(record: Record, failures: readonly Failure[]): Loss[] {
 
 /** The task, the call that has returned its reply, and so on. */
 function ownersOf(record: Record, id: string): string[] {
-  const returner = record.committed("returned").find(({ operands }) => operands?.[0]!.id === id);
+  const returner = record.committed("returned").find(({ operands }) => operands?.some((each) => each.id === id));
   return returner === undefined ? [id] : [id, ...ownersOf(record, returner.id)];
 }
 
@@ -82,9 +82,9 @@ export function keyOfStop(record: Record, { tag }: ErrorFacts): string | undefin
   return record.every("began", tag!.split("!")[0])[0]?.key;
 }
 
-/** The entries of the program's cancellations in a key, and the first entry of each turn in which an operator has cancelled. */
+/** The entries of the program's cancellations in a key, and the first entry of each turn in which an operator has cancelled or dropped a call. */
 function cancellationsOf(record: Record, key: string | undefined): Entry[] {
-  const turns = record.turns.filter(({ commit }) => commit?.text === "cancel a call");
+  const turns = record.turns.filter(({ commit }) => commit?.command !== undefined);
   const entries = [...record.committed("cancelled"), ...turns.map(({ runs }) => runs[0]!.entries[0]!)];
   return entries.filter((entry) => entry.key === key);
 }

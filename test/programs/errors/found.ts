@@ -1,0 +1,62 @@
+/** Short programs that have shown faults, by what must hold for them. */
+import { newestDefaults } from "../../lib/defaults.ts";
+import type { Event, Helper, Message, Program, Script, Step, Team, Wait } from "./program.ts";
+
+export const answering: Team = { defaults: newestDefaults };
+export const holding: Team = { defaults: newestDefaults, holds: true };
+
+export const waitFor = (of: Wait): Step => ({ op: "await", of });
+export const sleep = (ms: number): Step => waitFor({ op: "sleep", ms });
+export const helper = (...body: Script): Helper => ({ op: "helper", body });
+export const message = (...body: Script): Message => ({ op: "message", body });
+export const job = (...body: Script): Event => ({ op: "job", body });
+export const refused: Message = { ...message(), isRefused: true };
+export const rejection: Step = { op: "throw", error: "rejection" };
+export const bug: Step = { op: "throw", error: "bug" };
+export const rethrow: Step = { op: "rethrow" };
+export const refund: Step = { op: "ifReceipt", body: [{ op: "void", of: { op: "effect" } }] };
+
+export function programOf(team: Team, ...history: Event[]): Program {
+  return { seed: 1, shop: team, billing: team, history };
+}
+
+const leg = (undo: Message): Helper => helper({ op: "try", body: [sleep(5_000)], catch: [waitFor(undo), rethrow] });
+
+export const found: Readonly<Record<string, Program>> = {
+  "a refund that a catch block sends is made": programOf(
+    answering,
+    job({ op: "try", body: [waitFor({ op: "effect" }), rejection], catch: [refund, rethrow] }),
+  ),
+  "`continue` in a catch block does not defeat the undo": programOf(
+    answering,
+    job(
+      { op: "loop", body: [{ op: "try", body: [waitFor(message(rejection))], catch: [{ op: "continue" }] }] },
+      { op: "change" },
+      rejection,
+    ),
+  ),
+  "a bug after a time limit undoes its turn": programOf(
+    answering,
+    job(waitFor({ op: "within", ms: 50, of: [helper(sleep(100), { op: "change" }, bug)] })),
+  ),
+  "a cancelled join hides no failed refund": programOf(
+    holding,
+    job(waitFor({ op: "all", of: [leg(message()), leg(refused)] })),
+    { op: "cancel", which: 0 },
+  ),
+  "a returned reply that is refused is kept": programOf(
+    holding,
+    job({ op: "void", of: { op: "send", body: [], isSync: true, returns: refused } }),
+  ),
+  "a call whose callee is cancelled leaves a dead letter": programOf(
+    holding,
+    job({ op: "void", of: helper(waitFor(message(sleep(5_000)))) }),
+    { op: "cancel", which: 0 },
+  ),
+  "a dropped message does not run when its caller is retried": programOf(
+    holding,
+    job(waitFor({ ...message(bug), isSync: true })),
+    { op: "wait", ms: 2_000 },
+    { op: "dropLetter", which: 0 },
+  ),
+};
