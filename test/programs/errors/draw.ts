@@ -175,7 +175,9 @@ class Drawer {
     this.#budget--;
     const isSync = this.#random.chance(25);
     const place = { nesting: outer.nesting + 1, isSync };
-    const body = isSync ? this.#script(place, 0, 2) : this.#workflow(place);
+    const steps = isSync ? this.#script(place, 0, 2) : this.#workflow(place);
+    const isStoppable = !isSync && this.#random.chance(30);
+    const body: Script = isStoppable ? [{ op: "keep", of: { op: "helper", body: steps } }, ...this.#awaitKept(100)] : steps;
     return { body, ...this.#returns(place, isSync ? 40 : 12), ...(isSync && { isSync }) };
   }
 

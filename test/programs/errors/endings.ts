@@ -6,18 +6,19 @@ import { isRejection, isSame, type Record, type Run, waitersOf, waitsAfter } fro
 export interface Ending {
   readonly failure: Entry;
   readonly error: ErrorFacts;
-  /** False if a join or a time limit was still waiting for the call, and so may have taken the error. */
-  readonly isFinal: boolean;
   /** The call was an operand of an await that has ended without it. */
   readonly hasLost: boolean;
   /** The program has thrown the error in this run. */
   readonly isThrownHere: boolean;
   /** The call began in an earlier turn. */
   readonly hasWaited: boolean;
+  /** The error undoes its turn, unless it has left a block that has sent or waited. */
+  readonly isUncaught: boolean;
   readonly passage: Passage;
 }
 
-export function endingsOf(record: Record, run: Run): Ending[] {
+/** `isNewest`: the app has `defaults` from 0.9 on. */
+export function endingsOf(record: Record, run: Run, isNewest: boolean): Ending[] {
   const { entries, rolledBack, view, turn } = run;
   if (!entries.some(({ what }) => what === "failed")) return [];
   const thrown = [...entries, ...rolledBack].filter(({ what }) => what === "threw");
@@ -34,16 +35,17 @@ export function endingsOf(record: Record, run: Run): Ending[] {
     }
     const hasLetter =
       run.isKept && error.tag !== undefined && turn.letters.some((letter) => isSame(error, letter.error));
+    // A join or a time limit that is still waiting may have taken the error.
     const isFinal = open.length === 0 || hasLetter;
     const isThrownHere = thrown.some((entry) => entry.id === error.tag);
     const hasWaited = record.hasWaitedBefore(id, turn);
-    return [{ failure, error, isFinal, hasLost: waiters.length > 0 && isFinal, isThrownHere, hasWaited, passage }];
+    const hasLost = waiters.length > 0 && isFinal;
+    // These cases are in guide/await.md, "Errors that nobody wants", and in guide/older-programs.md.
+    const isLetGo = hasLost && (isNewest ? isRejection(error) && !hasWaited : isRejection(error) || !hasWaited);
+    const isUncaught = isFinal && isThrownHere && !isLetGo;
+    return [{ failure, error, hasLost, isThrownHere, hasWaited, isUncaught, passage }];
   });
 }
-
-/** Whether the error undoes its turn, unless it has left a block that has sent or waited. */
-export const isUncaught = ({ error, isFinal, hasLost, isThrownHere }: Ending): boolean =>
-  isFinal && isThrownHere && !(hasLost && isRejection(error));
 
 /** Whether the error undoes nothing from `defaults` 0.9 on, unless its call is held. */
 export const isProtected = ({ hasWaited, passage }: Ending): boolean => hasWaited && isCertain(passage);

@@ -84,7 +84,7 @@ const planted: Record<keyof typeof rules, string> = {
   "an await of a failed call fails": `${started} 2 failed MK_TIMED_OUT; lettered MK_TIMED_OUT; committed
     1 awaited 9 2:; +1 resumed 9; ->1 entered 4 catch MK_TIMED_OUT; committed`,
   "a Rejection and a call's own cancellation leave no dead letter": `${expired}
-    2 resumed 8; 2 threw 3 Rejection#3; 2 failed Rejection#3; +lettered Rejection#3; committed`,
+    ~2 resumed 8; ~2 threw 3 Rejection#3; ~2 failed Rejection#3; again; 2 failed Rejection#3; +lettered Rejection#3; committed`,
   "an uncaught error undoes its turn": `${expired} ${failsTwice(2, "TypeError#3")} lettered TypeError#3; committed`,
   "after an undo, a failed call runs only its blocks": `${waiting}
     ~>1 entered 4 catch MK_TIMED_OUT; ~>1 jumped 5; ~1 changed 6; ~1 threw 3 Rejection#3; ~1 failed Rejection#3; again
@@ -108,7 +108,7 @@ const planted: Record<keyof typeof rules, string> = {
   "a call that nobody wants is not held, unless it waits in a block": `hold ${expired}
     ~2 resumed 8; ~2 threw 3 TypeError#3; ~2 failed TypeError#3; +gave-up; +lettered TypeError#3 held
     -again; -2 failed TypeError#3; -lettered TypeError#3; committed`,
-  "a mismatch only delays a message that a block awaits": `hold ${started}
+  "a mismatch only delays a compensation": `hold ${started}
     >2 entered 4 catch MK_TIMED_OUT; >2 started 50 message; >2 awaited 7 50:; committed
     refused 50 MK_ARGUMENTS_INVALID#50; committed; +2 failed MK_ARGUMENTS_INVALID#50; +lettered MK_ARGUMENTS_INVALID#50
     -~2 failed MK_ARGUMENTS_INVALID#50; -gave-up; -lettered MK_ARGUMENTS_INVALID#50 held; committed`,

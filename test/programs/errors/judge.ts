@@ -5,7 +5,7 @@
 import { hasDefaults } from "../../lib/defaults.ts";
 import type { Violation } from "../judge.ts";
 import { BlockWalk } from "./blocks.ts";
-import { type Ending, endingsOf, isProtected, isUncaught } from "./endings.ts";
+import { type Ending, endingsOf, isProtected } from "./endings.ts";
 import { type Entry, type ErrorFacts, formatEntry } from "./ledger.ts";
 import { failuresOf, keyOfStop, type Loss, lossesOf } from "./losses.ts";
 import type { Program, Team } from "./program.ts";
@@ -20,7 +20,7 @@ class Case extends Record {
   constructor(entries: readonly Entry[], program: Program) {
     super(entries);
     this.#program = program;
-    this.endings = new Map(this.runs.map((run) => [run, endingsOf(this, run)]));
+    this.endings = new Map(this.runs.map((run) => [run, endingsOf(this, run, this.isNewest(run.entries[0]!))]));
     this.losses = lossesOf(this, failuresOf(this, this.endings));
   }
 
@@ -28,7 +28,8 @@ class Case extends Record {
     return this.#program[app!];
   }
 
-  keepsBlocks(entry: Entry): boolean {
+  /** Whether the entry's app has `defaults` from 0.9 on. */
+  isNewest(entry: Entry): boolean {
     return hasDefaults(this.teamOf(entry).defaults, "0.9");
   }
 
@@ -50,7 +51,7 @@ class Case extends Record {
   /** The undone runs whose errors have all left blocks that have sent or waited. */
   get protectedRuns(): Run[] {
     return this.undoneRuns.filter(
-      (run) => this.keepsBlocks(run.entries[0]!) && this.culpritsOf(run).every(isProtected),
+      (run) => this.isNewest(run.entries[0]!) && this.culpritsOf(run).every(isProtected),
     );
   }
 
@@ -121,11 +122,13 @@ export const rules = {
 
   // A refused message has done nothing, so nobody needs to know of it once its caller has stopped waiting.
   "a failure whose answer comes too late reaches somebody": (run) =>
-    run.lossesWhere((loss) => run.isLate(loss) && loss.entry.what !== "refused" && !isOfCallee(loss)),
+    run.lossesWhere(
+      (loss) => run.isLate(loss) && loss.entry.what !== "refused" && run.isNewest(run.every("started", loss.owner)[0]!),
+    ),
 
   "an error that undoes a turn reaches somebody": (run) =>
     run.firstRuns.flatMap((first) => {
-      const uncaught = first.isKept ? [] : run.endings.get(first)!.filter(isUncaught);
+      const uncaught = first.isKept ? [] : run.endings.get(first)!.filter(({ isUncaught }) => isUncaught);
       const later = run.all.filter(({ at }) => at > first.entries.at(-1)!.at);
       const isFinal = ({ isKept, call }: Entry) => isKept || call === undefined;
       const isKnown = ({ error }: Ending) =>
@@ -158,13 +161,13 @@ export const rules = {
 
   "an uncaught error undoes its turn": (run) =>
     run.firstRuns
-      .flatMap((first) => (first.isKept ? run.endings.get(first)!.filter(isUncaught) : []))
-      .filter(({ failure, hasWaited, passage }) => !(run.keepsBlocks(failure) && hasWaited && passage.isPossible))
+      .flatMap((first) => (first.isKept ? run.endings.get(first)!.filter(({ isUncaught }) => isUncaught) : []))
+      .filter(({ failure, hasWaited, passage }) => !(run.isNewest(failure) && hasWaited && passage.isPossible))
       .map(({ failure }) => failure),
 
   "after an undo, a failed call runs only its blocks": (run) =>
     run.undoneRuns.flatMap((first) => {
-      const failed = run.endings.get(first)!.filter((ending) => isUncaught(ending) && ending.hasWaited);
+      const failed = run.endings.get(first)!.filter((ending) => ending.isUncaught && ending.hasWaited);
       const before = first.view.filter(({ turn }) => turn < first.turn.number);
       const isUnwound = (id: string): boolean =>
         failed.some(({ failure }) => failure.id === id) ||
@@ -215,7 +218,7 @@ export const rules = {
         !isRejection(error) &&
         run.isBelow(start!.call!, failure.id) &&
         !run.waitsInBlock(failure.id, first);
-      const bugs = run.endings.get(first)!.filter((ending) => isUncaught(ending) && isHeld(ending));
+      const bugs = run.endings.get(first)!.filter((ending) => ending.isUncaught && isHeld(ending));
       return first.entries.some(({ error }) => isCancellation(error)) ? [] : bugs.map(({ failure }) => failure);
     }),
 
@@ -231,14 +234,14 @@ export const rules = {
       return endings.every(isUnwanted) ? letters.filter(isOwn) : [];
     }),
 
-  "a mismatch only delays a message that a block awaits": (run) =>
+  "a mismatch only delays a compensation": (run) =>
     run.committed("failed").filter((failure) => {
       const { error, id, at, turn } = failure;
       const { holds, defaults } = run.teamOf(failure);
       if (error!.code !== "MK_ARGUMENTS_INVALID" || !holds || !hasDefaults(defaults, "0.8")) return false;
       const [waiter] = waitersOf(error!.tag!, run.kept);
-      if (waiter?.start.call !== id || waiter.start.depth === 0 || waiter.joins.length > 0 || waiter.end!.turn !== turn)
-        return false;
+      if (waiter?.start.call !== id || waiter.joins.length > 0 || waiter.end!.turn !== turn) return false;
+      if (waiter.start.depth === 0 && run.kindOf(id) === "helper" && run.isAwaited(id)) return false;
       const isAbove = ({ call }: Entry) => run.ancestorsOf(id).includes(call!);
       const isPassedOn = run.committed("awaited").some((entry) => entry.at > at && isAbove(entry));
       const isDropped = run.every("ordered").some((entry) => entry.at < at);
@@ -249,7 +252,7 @@ export const rules = {
   "a second cancellation by the program spares a clean-up": (run) =>
     run.committed("entered").flatMap((block) => {
       const { error, call, at, depth } = block;
-      if (!isCancellation(error) || error!.tag === undefined || error!.isFromCallee || !run.keepsBlocks(block))
+      if (!isCancellation(error) || error!.tag === undefined || error!.isFromCallee || !run.isNewest(block))
         return [];
       const [target] = error!.tag.split("!");
       const later = run.kept.filter((entry) => entry.call === call && entry.at > at);
@@ -295,7 +298,7 @@ export function countsOf(entries: readonly Entry[], program: Program): { [what: 
   return {
     errors: run.every("threw").length,
     "second runs": run.undoneRuns.length,
-    compensations: endings.filter((ending) => ending.isKept && isUncaught(ending) && isProtected(ending)).length,
+    compensations: endings.filter((ending) => ending.isKept && ending.isUncaught && isProtected(ending)).length,
     "unwanted errors": endings.filter(({ hasLost, error }) => hasLost && !isRejection(error) && !isCancellation(error))
       .length,
     "cancelled calls": run.committed("failed").filter(({ error }) => isCancellation(error)).length,

@@ -1,5 +1,5 @@
 /** Finds the errors that have vanished: a task has failed, and no code, client or operator has learnt of it. */
-import { type Ending, isUncaught } from "./endings.ts";
+import type { Ending } from "./endings.ts";
 import type { Entry, ErrorFacts } from "./ledger.ts";
 import { isCancellation, isRejection, isSame, type Record, type Run, type Waiter } from "./record.ts";
 import { waitersOf, waitsAfter } from "./record.ts";
@@ -33,7 +33,7 @@ export function failuresOf(record: Record, endings: ReadonlyMap<Run, readonly En
   // A call may end without an entry when its turn runs again: its block returns, or none of its code runs.
   for (const [{ isKept, turn }, all] of endings)
     for (const { failure } of all.filter(
-      (ending) => !isKept && turn.commit && ending.hasWaited && isUncaught(ending),
+      (ending) => !isKept && turn.commit && ending.hasWaited && ending.isUncaught,
     )) {
       const last = record.kept.findLast(({ call }) => call === failure.id)!;
       const goesOn = last.turn > turn.number || (last.turn === turn.number && last.what === "awaited");
@@ -61,7 +61,7 @@ function isAccountedFor(record: Record, id: string, error: ErrorFacts, failure: 
   const isRecent = (entry: Entry) => error.tag !== undefined || entry.at > failure.at;
   const names = (entry: Entry) => isSame(error, entry.error) && isRecent(entry);
   if (isRejection(error) || isOwnCancellation(record, error, failure)) return true;
-  if (record.every("lettered").some(names)) return true;
+  if (record.every("lettered").some(names) || isDrop(record, error, failure)) return true;
   if (record.kindOf(id) === "job") return record.every("answered", id).some(names) || hasLostClient(record, id);
   // An ancestor that has seen the error has handled it, or has a failure of its own.
   const callers = error.tag === undefined ? [record.parentOf(id)] : record.ancestorsOf(id);
@@ -76,6 +76,11 @@ function isOwnCancellation(record: Record, error: ErrorFacts, { key, at }: Entry
   if (!isCancellation(error) || error.isFromCallee) return false;
   if (error.tag !== undefined) return key === keyOfStop(record, error);
   return cancellationsOf(record, key).some((entry) => entry.what !== "cancelled" && entry.at <= at);
+}
+
+/** An operator has seen the call's letter, and has dropped it. */
+function isDrop(record: Record, { code }: ErrorFacts, { turn }: Entry): boolean {
+  return code === "MK_PARKED" && record.every("committed").some((entry) => entry.turn === turn && entry.command === "drop");
 }
 
 export function keyOfStop(record: Record, { tag }: ErrorFacts): string | undefined {

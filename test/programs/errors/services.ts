@@ -9,8 +9,8 @@ export const running = {} as { ledger: Ledger; isRepaired: boolean; Generated: t
 export function describeError(error: unknown): ErrorFacts {
   const { name, message } = error as Error;
   if (!(error instanceof MaceKenError)) return factsOfError(name, message);
-  const { isFromCallee } = (error.details ?? {}) as { isFromCallee?: true };
-  return { ...factsOfError(error.code, message), ...(isFromCallee && { isFromCallee }) };
+  const { callee } = (error.details ?? {}) as { callee?: string };
+  return { ...factsOfError(error.code, message), ...(callee !== undefined && { isFromCallee: true }) };
 }
 
 /** A key is named after its level, which each message and each `direct` call raises. So a callee is never the caller's key. */
