@@ -203,6 +203,8 @@ export const rules = {
   "the node warns if a second run sends less than the blocks of the first": (run) =>
     run.undoneRuns.flatMap((first) => {
       const { number, commit } = first.turn;
+      // A handler that fails in its first turn has no second run.
+      if (first.entries[0]!.what === "began") return [];
       const sends = [...new BlockWalk(run, first).sends];
       const again = run.committed("started").filter(({ turn }) => turn === number);
       const isWarned = run.every("committed").some(({ hasWarning, at }) => hasWarning && at <= commit!.at);
