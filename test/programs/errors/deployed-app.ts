@@ -103,7 +103,7 @@ export class DeployedApp {
       const facts = factsOfError(code ?? /MK_\w+/.exec(text!)?.[0] ?? /\w*/.exec(text!)![0], text!);
       ledger.writeInTurn("lettered", "", { error: facts, isHeld: "promise" in input || "origin" in input });
     }
-    const hasWarning = outputs.notes.some(({ level, message }) => level === "warn" && /finally.? block/.test(message));
+    const hasWarning = outputs.notes.some(({ message }) => /finally.? block/.test(message));
     const command = parked === undefined ? this.#command : undefined;
     ledger.writeInTurn("committed", "", { ...(command && { command }), ...(hasWarning && { hasWarning }) });
   }

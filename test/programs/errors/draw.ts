@@ -2,7 +2,7 @@
 import { weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { appNames, joins } from "./program.ts";
-import type { Action, Effect, Event, Helper, Message, Method, Program, Script, Step, Team, Wait } from "./program.ts";
+import type { Action, Effect, Event, Helper, Join, Message, Method, Program, Script, Step, Team, Wait } from "./program.ts";
 
 /** Where a step is drawn. */
 interface Place {
@@ -62,8 +62,10 @@ class Drawer {
   }
 
   history(): Event[] {
-    const actions = [this.#job(), ...this.#some(0, 7, () => this.#actions()).flat()];
-    if (this.#random.chance(30)) actions.splice(1, 0, { op: this.#random.from(["stop", "cancel"] as const), which: 0 });
+    const isSaga = this.#random.chance(35);
+    const actions = [isSaga ? this.#saga() : this.#job(), ...this.#some(0, isSaga ? 4 : 7, () => this.#actions()).flat()];
+    const cancellation: Action = { op: this.#random.from(["stop", "cancel"] as const), which: 0 };
+    if (this.#random.chance(isSaga ? 75 : 25)) actions.splice(1 + this.#random.below(2), 0, cancellation);
     if (this.#random.chance(35)) actions.push({ op: "wait", ms: 6_000 }, { op: "dropLetter", which: this.#random.below(3) });
     return actions.map((action) => (this.#random.chance(15) ? { ...action, gap: this.#random.below(30) } : action));
   }
@@ -117,6 +119,23 @@ class Drawer {
       ],
     ]);
     return { op: "job", body, ...(random.chance(15) && { isUnkeyed: true }) };
+  }
+
+  /** Parallel steps with compensations, in a call that can be stopped. */
+  #saga(): Action {
+    const random = this.#random;
+    const place = { nesting: 3 };
+    const leg = (): Wait => {
+      this.#budget = random.below(3);
+      const step = random.chance(65) ? this.#leg(place) : this.#try(place);
+      return { op: "helper", body: [step, ...this.#check(), ...this.#script(place, 0, 1)] };
+    };
+    const join = (operand: () => Wait): Join =>
+      random.chance(20) ? { op: "within", ms: random.from([50, 500, 3_000]), of: [operand()] } : { op: random.from(joins), of: this.#some(2, 3, operand) };
+    const inner = (): Wait => (random.chance(50) ? join(leg) : { op: "helper", body: [{ op: "await", of: join(leg) }] });
+    const step: Step = { op: "await", of: join(() => (random.chance(15) ? inner() : leg())) };
+    const body = [random.chance(50) ? step : { ...this.#try(place), body: [step, ...this.#check()] }, ...this.#check()];
+    return { op: "job", body: [{ op: "keep", of: { op: "helper", body } }, ...this.#awaitKept(50)] };
   }
 
   #awaitKept(percent: number): Step[] {
@@ -226,7 +245,7 @@ class Drawer {
     ]);
   }
 
-  #join(place: Place): Wait {
+  #join(place: Place): Join {
     const random = this.#random;
     const operand = (): Wait =>
       random.chance(this.#nested(70, place)) ? this.#helper(place) : this.#wait(deeper(place));
@@ -259,7 +278,7 @@ class Drawer {
     const inner = deeper(place);
     const sync = { nesting: inner.nesting, isSync: true };
     const keep = (): Script => [
-      { op: "keep", of: this.#helper(place) },
+      { op: "keep", of: this.#random.chance(60) ? this.#helper(place) : this.#join(place) },
       ...this.#script(inner, 0, 1),
       ...this.#awaitKept(70),
     ];

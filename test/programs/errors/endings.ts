@@ -35,11 +35,12 @@ export function endingsOf(record: Record, run: Run, isNewest: boolean): Ending[]
     }
     const hasLetter =
       run.isKept && error.tag !== undefined && turn.letters.some((letter) => isSame(error, letter.error));
-    // A join or a time limit that is still waiting may have taken the error.
-    const isFinal = open.length === 0 || hasLetter;
+    // A join or a time limit that is stored or still awaited may have taken the error.
+    const isStored = record.storedJoinsOf(id) !== undefined;
+    const isFinal = (open.length === 0 && !isStored) || hasLetter;
     const isThrownHere = thrown.some((entry) => entry.id === error.tag);
     const hasWaited = record.hasWaitedBefore(id, turn);
-    const hasLost = waiters.length > 0 && isFinal;
+    const hasLost = (waiters.length > 0 || isStored) && isFinal;
     // These cases are in guide/await.md, "Errors that nobody wants", and in guide/older-programs.md.
     const isLetGo = hasLost && (isNewest ? isRejection(error) && !hasWaited : isRejection(error) || !hasWaited);
     const isUncaught = isFinal && isThrownHere && !isLetGo;

@@ -113,11 +113,11 @@ const planted: Record<keyof typeof rules, string> = {
     refused 50 MK_ARGUMENTS_INVALID#50; committed; +2 failed MK_ARGUMENTS_INVALID#50; +lettered MK_ARGUMENTS_INVALID#50
     -~2 failed MK_ARGUMENTS_INVALID#50; -gave-up; -lettered MK_ARGUMENTS_INVALID#50 held; committed`,
   "a second cancellation by the program spares a clean-up": `${started}
-    >2 entered 4 catch MK_CANCELLED#2!1; >2 awaited 7; committed
+    9 cancelled 2; >2 entered 4 catch MK_CANCELLED#2!1; >2 awaited 7; committed
     +2 failed MK_CANCELLED#2!2; ->2 resumed 7; -2 failed MK_CANCELLED#2!1; committed`,
   "a program can tell its callee's cancellation from its own": `
     1 began; 1 started 50 message; 1 awaited 9 50:; committed; 50 began; 50 awaited 58; committed
-    50 failed MK_CANCELLED#50!1; committed; ->1 entered 4 callee MK_CANCELLED#50!1; +>1 entered 4 catch MK_CANCELLED#50!1`,
+    59 cancelled 50; 50 failed MK_CANCELLED#50!1; committed; ->1 entered 4 callee MK_CANCELLED#50!1; +>1 entered 4 catch MK_CANCELLED#50!1`,
   "what an operator has dropped never runs": `hold
     1 began; 1 started 50 message; committed; ~50 began; ~50 threw 53 TypeError#53; ~50 failed TypeError#53; gave-up
     lettered TypeError#53 held; committed; ordered 50 letter; dropped 50; +50 began; committed`,

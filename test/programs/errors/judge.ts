@@ -60,7 +60,7 @@ class Case extends Record {
   }
 
   isAwaited(id: string): boolean {
-    return waitersOf(id, this.kept).length > 0;
+    return waitersOf(id, this.kept).length > 0 || this.storedJoinsOf(id) !== undefined;
   }
 
   /** Whether the call, or one below it, was waiting in a block when the run began. */

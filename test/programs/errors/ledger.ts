@@ -8,8 +8,8 @@
 import type { AppName } from "./program.ts";
 
 export type What =
-  // A call writes these: it begins and ends, starts a task, and awaits an expression.
-  | ("began" | "returned" | "failed" | "started" | "awaited" | "resumed" | "changed" | "cancelled")
+  // A call writes these: it begins and ends, starts a task, and stores or awaits an expression.
+  | ("began" | "returned" | "failed" | "started" | "stored" | "awaited" | "resumed" | "changed" | "cancelled")
   // It throws an error, or passes a bug that has been repaired.
   | ("threw" | "passed")
   // It reaches the end of a `try` block, enters and leaves a `catch` or `finally` block, and jumps.
@@ -58,6 +58,8 @@ export interface Facts {
   readonly kind?: TaskKind | "catch" | "finally" | "async" | "letter";
   readonly operands?: readonly Operand[];
   readonly error?: ErrorFacts;
+  /** The errors in the result of an `allSettled`. */
+  readonly taken?: readonly ErrorFacts[];
   /** The letter keeps a call or a message whose caller goes on waiting. */
   readonly isHeld?: boolean;
   /** The turn has warned of a block. */

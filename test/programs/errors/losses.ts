@@ -67,8 +67,9 @@ function isAccountedFor(record: Record, id: string, error: ErrorFacts, failure: 
   const callers = error.tag === undefined ? [record.parentOf(id)] : record.ancestorsOf(id);
   if (record.all.some((entry) => callers.includes(entry.call) && names(entry))) return true;
   if (["sync", "direct"].includes(record.kindOf(id))) return true;
+  if (record.storedJoinsOf(id)?.some(takesErrors)) return true;
   const waiters = waitersOf(id, record.kept).filter((waiter) => waitsAfter(waiter, failure.at));
-  return waiters.some((waiter) => isTakenByJoin(record, waiter, failure) || isReplacedByBlock(record, waiter));
+  return waiters.some((waiter) => isTakenByJoin(record, waiter, error, failure) || isReplacedByBlock(record, waiter));
 }
 
 /** A callee is never its caller's key, so a cancellation is a call's own if it has happened in the call's key. */
@@ -84,7 +85,7 @@ function isDrop(record: Record, { code }: ErrorFacts, { turn }: Entry): boolean 
 }
 
 export function keyOfStop(record: Record, { tag }: ErrorFacts): string | undefined {
-  return record.every("began", tag!.split("!")[0])[0]?.key;
+  return record.every("cancelled", tag!.split("!")[0])[0]?.key;
 }
 
 /** The entries of the program's cancellations in a key, and the first entry of each turn in which an operator has cancelled or dropped a call. */
@@ -100,9 +101,12 @@ function hasLostClient(record: Record, id: string): boolean {
   return answers.length === 0 && record.every("restarted").some(({ app }) => app === "shop");
 }
 
+const takesErrors = (join: string): boolean => join === "allSettled" || join === "any";
+
 /** `allSettled` and `any` handle the errors of their operands, but not if they throw a cancellation that came earlier. */
-function isTakenByJoin(record: Record, { start, end, joins }: Waiter, failure: Entry): boolean {
-  if (!joins.includes("allSettled") && !joins.includes("any")) return false;
+function isTakenByJoin(record: Record, { start, end, joins }: Waiter, error: ErrorFacts, failure: Entry): boolean {
+  if (!joins.some(takesErrors)) return false;
+  if (end?.taken !== undefined && !joins.slice(1).some(takesErrors)) return end.taken.some((each) => isSame(error, each));
   const thrown = record.kept.find(({ call, at, error }) => call === start.call && at > start.at && error !== undefined);
   if (end?.what === "resumed" || !isCancellation(thrown?.error)) return true;
   const during = cancellationsOf(record, start.key).filter(({ at }) => at > start.at && at <= end!.at);

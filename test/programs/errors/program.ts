@@ -48,6 +48,9 @@ export type Wait =
   | Helper
   | { readonly op: "kept" }
   | { readonly op: "sleep"; readonly ms: number }
+  | Join;
+
+export type Join =
   | { readonly op: "within"; readonly ms: number; readonly of: readonly [Wait] }
   | { readonly op: (typeof joins)[number]; readonly of: readonly Wait[] };
 
@@ -55,8 +58,8 @@ export type Wait =
 export type Step =
   | { readonly op: "await"; readonly of: Wait }
   | { readonly op: "void"; readonly of: Message | Effect | Helper | Later }
-  /** Starts a helper and stores its promise, which the step "cancel" and the event "stop" can then cancel. */
-  | { readonly op: "keep"; readonly of: Helper }
+  /** Starts a helper or a join and stores its promise, which the step "cancel" and the event "stop" can then cancel. */
+  | { readonly op: "keep"; readonly of: Helper | Join }
   /** The repair removes a "bug", and leaves a "lasting" one. */
   | { readonly op: "throw"; readonly error: "rejection" | "bug" | "lasting" }
   | { readonly op: "change" | "cancel" | "rethrow" | "break" | "continue" | "return" }

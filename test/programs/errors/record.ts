@@ -97,6 +97,11 @@ export class Record {
     return ["job", "message", "timer", "send"].includes(this.kindOf(id));
   }
 
+  /** The joins around the task in an expression that was stored, or undefined if it is in none. */
+  storedJoinsOf(id: string): readonly string[] | undefined {
+    return this.every("stored").flatMap(({ operands }) => operands!).find((operand) => operand.id === id)?.joins;
+  }
+
   hasWaitedBefore(id: string, { number }: Turn): boolean {
     return this.committed("began", id).some(({ turn }) => turn < number);
   }

@@ -1,6 +1,6 @@
 /** What all generated classes share (source.ts): how they write their entries, and reach other keys. Also their apps. */
 import { app, direct, effect, MaceKenError, peerKeys, Rejection, Service } from "#maceken/index.js";
-import { type ErrorFacts, type Facts, factsOfError, type Ledger, type What } from "./ledger.ts";
+import { type ErrorFacts, type Facts, factsOfError, type Ledger, type Operand, type What } from "./ledger.ts";
 import type { Effect, Team } from "./program.ts";
 
 /** The run that is under way. Both apps and all their releases have the same class, which looks here for what differs. */
@@ -29,11 +29,19 @@ export class Flow extends Service {
   note(what: What, call: string, id: string, depth: number, facts?: Facts): void {
     const { ledger } = running;
     const where = { key: `${ledger.app}/${this.level}`, previous: this.journal.at(-1) ?? -1, call, depth };
-    this.journal.push(ledger.writeInTurn(what, id, { ...where, ...facts }));
+    this.journal.push(ledger.writeInTurn(what, id, { ...where, ...structuredClone(facts) }));
   }
 
   noteError(what: What, call: string, id: string, depth: number, error: unknown): void {
     this.note(what, call, id, depth, { error: describeError(error), ...(what === "entered" && { kind: "catch" }) });
+  }
+
+  inJoins(operands: readonly Operand[], around: readonly string[]): Operand[] {
+    return operands.map(({ id, joins }) => ({ id, joins: [...around, ...joins] }));
+  }
+
+  errorsIn(results: readonly PromiseSettledResult<unknown>[]): ErrorFacts[] {
+    return results.flatMap((result) => (result.status === "rejected" ? [describeError(result.reason)] : []));
   }
 
   check(call: string, id: string, depth: number, kind: "rejection" | "bug" | "lasting"): void {

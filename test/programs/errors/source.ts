@@ -53,7 +53,7 @@ export function sourceOf({ history }: Program): Source {
 
 /** The text for people. The outermost `try` of each method only writes an entry, too. */
 export function withoutNotes(text: string): string[] {
-  return text.split("\n").filter((line) => !/^ *(this\.note|const s =|let kept)/.test(line));
+  return text.split("\n").filter((line) => !/^ *(this\.note|const s =|let kept|keptOperands)/.test(line));
 }
 
 class Writer {
@@ -72,7 +72,7 @@ class Writer {
     const reply = returns && this.#task(returns, scope, []);
     const lines = [
       `const s = c.replace(/^\\d+/, "");`,
-      `let kept, keptId = "", receipt = false;`,
+      `let kept, keptId = "", keptOperands = [], receipt = false;`,
       note("began", "c", 0, `kind: "${isSync ? "sync" : "async"}"`),
       "try {",
       ...indented(steps),
@@ -99,15 +99,24 @@ class Writer {
         if (scope.isSync) return [];
         const { notes, text, operands } = this.#wait(step.of, scope, []);
         const awaited = note("awaited", id, depth, `operands: [${operands.join(", ")}]`);
-        return [...notes, awaited, `await ${text};`, note("resumed", id, depth), "receipt = true;"];
+        const resumed =
+          step.of.op === "allSettled"
+            ? [`const r${number} = await ${text};`, note("resumed", id, depth, `taken: this.errorsIn(r${number})`)]
+            : [`await ${text};`, note("resumed", id, depth)];
+        return [...notes, awaited, ...resumed, "receipt = true;"];
       }
       case "void": {
         const { notes, text } = this.#task(step.of, scope, []);
         return [...notes, `void ${text};`];
       }
       case "keep": {
-        const { notes, text } = this.#task(step.of, scope, [], number);
-        return [...notes, `keptId = ${id};`, `kept = this.keep(keptId, ${text});`];
+        const { of } = step;
+        // A method that is not async cannot join durable promises.
+        if (scope.isSync && of.op !== "helper") return [];
+        const { notes, text, operands } = of.op === "helper" ? this.#task(of, scope, [], number) : this.#wait(of, scope, []);
+        const stored = of.op === "helper" ? [] : [note("stored", id, depth, "operands: keptOperands")];
+        const facts = [`keptOperands = [${operands.join(", ")}];`, `keptId = ${id};`];
+        return [...notes, ...facts, ...stored, `kept = this.keep(keptId, ${text});`];
       }
       case "cancel":
         return [`this.stop(keptId, ${number}, c, ${depth});`];
@@ -175,7 +184,7 @@ class Writer {
       case "helper":
         return this.#task(wait, scope, joins);
       case "kept":
-        return { notes: [], text: "kept", operands: [`{ id: keptId, joins: ${JSON.stringify(joins)} }`] };
+        return { notes: [], text: "kept", operands: [`...this.inJoins(keptOperands, ${JSON.stringify(joins)})`] };
       case "sleep":
         return { notes: [this.#timer("sleep", scope)], text: `this.turn.sleep(${wait.ms})`, operands: [] };
       case "within": {
