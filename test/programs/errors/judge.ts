@@ -85,6 +85,7 @@ class Case extends Record {
   }
 }
 
+const isOutsideOfBlocks = ({ what, depth }: Entry): boolean => depth === 0 && what !== "failed";
 const isOfCallee = ({ errors }: Loss): boolean => isCancellation(errors[0]);
 const isReturned = ({ entry, owner }: Loss): boolean => entry.id !== owner;
 
@@ -160,10 +161,17 @@ export const rules = {
     }),
 
   "an uncaught error undoes its turn": (run) =>
-    run.firstRuns
-      .flatMap((first) => (first.isKept ? run.endings.get(first)!.filter(({ isUncaught }) => isUncaught) : []))
-      .filter(({ failure, hasWaited, passage }) => !(run.isNewest(failure) && hasWaited && passage.isPossible))
-      .map(({ failure }) => failure),
+    run.firstRuns.flatMap((first) => {
+      const { isKept, entries, turn } = first;
+      const uncaught = isKept ? run.endings.get(first)!.filter(({ isUncaught }) => isUncaught) : [];
+      const mayStay = ({ failure, hasWaited, passage }: Ending): boolean => {
+        if (!hasWaited) return false;
+        // If the call has run nothing but its blocks, a second run would commit the same.
+        const own = entries.filter(({ call }) => run.isBelow(call!, failure.id) && run.hasWaitedBefore(call!, turn));
+        return !own.some(isOutsideOfBlocks) || (run.isNewest(failure) && passage.isPossible);
+      };
+      return uncaught.filter((ending) => !mayStay(ending)).map(({ failure }) => failure);
+    }),
 
   "after an undo, a failed call runs only its blocks": (run) =>
     run.undoneRuns.flatMap((first) => {
@@ -176,7 +184,7 @@ export const rules = {
       const hasRun = (id: string) => first.entries.some(({ call }) => call === id);
       const second = run.kept.filter(({ turn }) => turn === first.turn.number);
       return second.filter(
-        ({ what, depth, call }) => depth === 0 && what !== "failed" && hasRun(call!) && isUnwound(call!),
+        (entry) => isOutsideOfBlocks(entry) && hasRun(entry.call!) && isUnwound(entry.call!),
       );
     }),
 
