@@ -59,4 +59,22 @@ export const found: Readonly<Record<string, Program>> = {
     { op: "wait", ms: 2_000 },
     { op: "dropLetter", which: 0 },
   ),
+  "a callee's bug leaves a dead letter if its answer comes after the time limit": programOf(
+    answering,
+    job(waitFor({ op: "within", ms: 50, of: [message(sleep(100), bug)] })),
+  ),
+  "an effect that has lost its join leaves a dead letter if it fails": programOf(
+    answering,
+    job(waitFor({ op: "any", of: [{ op: "sleep", ms: 10 }, { op: "effect", fault: "fails" }] })),
+  ),
+  "the bug of an operand that has survived a cancellation does not vanish": programOf(
+    answering,
+    job(waitFor({ op: "any", of: [leg(message(rejection)), helper({ op: "try", body: [sleep(5_000)], catch: [] }, bug)] })),
+    { op: "cancel", which: 0 },
+  ),
+  "two cancelled joins hide no failed refund": programOf(
+    answering,
+    job(waitFor({ op: "allSettled", of: [{ op: "all", of: [leg(refused), leg(message(sleep(100)))] }] })),
+    { op: "cancel", which: 0 },
+  ),
 };

@@ -117,9 +117,10 @@ export class Ledger {
 }
 
 export function factsOfError(code: string, message: string): ErrorFacts {
+  // A caller in another service gets this class only as text. The tags in a letter's text are those of its members.
+  if (code === "AggregateError" || message.includes("AggregateError")) return { code: "AggregateError" };
   const tag = /#([\d.!]+)#/.exec(message)?.[1];
-  // A caller in another service gets this class only as text.
-  return { code: message.includes("AggregateError") ? "AggregateError" : code, ...(tag !== undefined && { tag }) };
+  return { code, ...(tag !== undefined && { tag }) };
 }
 
 export function formatEntry({

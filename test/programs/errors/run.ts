@@ -106,7 +106,7 @@ class Run {
 
   async #start(): Promise<void> {
     const { seed, shop, billing } = this.#program;
-    Object.assign(running, { ledger: this.#ledger, isRepaired: false });
+    Object.assign(running, { ledger: this.#ledger, isRepaired: false, triedEffects: new Set() });
     running.Generated = compileClass(this.#source);
     const apps = { shop: appOf(shop, running.Generated), billing: appOf(billing, running.Generated) };
     const fakes = { act: perform as () => void };

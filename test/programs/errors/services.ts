@@ -3,8 +3,8 @@ import { app, direct, effect, MaceKenError, peerKeys, Rejection, Service } from 
 import { type ErrorFacts, type Facts, factsOfError, type Ledger, type Operand, type What } from "./ledger.ts";
 import type { Effect, Team } from "./program.ts";
 
-/** The run that is under way. Both apps and all their releases have the same class, which looks here for what differs. */
-export const running = {} as { ledger: Ledger; isRepaired: boolean; Generated: typeof Flow };
+/** The run that is under way. Both apps have the same class. */
+export const running = {} as { ledger: Ledger; isRepaired: boolean; triedEffects: Set<string>; Generated: typeof Flow };
 
 export function describeError(error: unknown): ErrorFacts {
   const { name, message } = error as Error;
@@ -111,18 +111,13 @@ export const refusingSchema = {
 
 /** The fake of the only effect. */
 export function perform(id: string, { fault, ms }: Effect): void {
-  const tries = running.ledger.entries.filter((entry) => entry.what === "performed" && entry.id === id);
-  const slow = new Error("the provider is busy");
-  if (ms !== undefined && tries.length === 1 && !busy.has(tries[0]!)) {
-    busy.add(tries[0]!);
-    throw Object.assign(slow, { retryAfterMs: ms });
+  if (ms !== undefined && !running.triedEffects.has(id)) {
+    running.triedEffects.add(id);
+    throw Object.assign(new Error("the provider is busy"), { retryAfterMs: ms });
   }
   if (fault === "rejects") throw new Rejection(`#${id}#`);
   if (fault === "fails" && !running.isRepaired) throw new Error(`#${id}#`);
 }
-
-/** The first runs of the effects that have asked for their backoff. */
-const busy = new WeakSet<object>();
 
 export function appOf({ defaults, holds, sleep }: Team, Generated: typeof Flow): any {
   const built: any = app({ version: 1, defaults, parts: false, failure: holds ? "hold" : "answer" });
