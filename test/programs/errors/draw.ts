@@ -2,7 +2,20 @@
 import { weightedDefaults } from "../../lib/defaults.ts";
 import { Random } from "../../lib/random.ts";
 import { appNames, joins } from "./program.ts";
-import type { Action, Effect, Event, Helper, Join, Message, Method, Program, Script, Step, Team, Wait } from "./program.ts";
+import type {
+  Action,
+  Effect,
+  Event,
+  Helper,
+  Join,
+  Message,
+  Method,
+  Program,
+  Script,
+  Step,
+  Team,
+  Wait,
+} from "./program.ts";
 
 /** Where a step is drawn. */
 interface Place {
@@ -63,10 +76,14 @@ class Drawer {
 
   history(): Event[] {
     const isSaga = this.#random.chance(35);
-    const actions = [isSaga ? this.#saga() : this.#job(), ...this.#some(0, isSaga ? 4 : 7, () => this.#actions()).flat()];
+    const actions = [
+      isSaga ? this.#saga() : this.#job(),
+      ...this.#some(0, isSaga ? 4 : 7, () => this.#actions()).flat(),
+    ];
     const cancellation: Action = { op: this.#random.from(["stop", "cancel"] as const), which: 0 };
     if (this.#random.chance(isSaga ? 75 : 25)) actions.splice(1 + this.#random.below(2), 0, cancellation);
-    if (this.#random.chance(35)) actions.push({ op: "wait", ms: 6_000 }, { op: "dropLetter", which: this.#random.below(3) });
+    if (this.#random.chance(35))
+      actions.push({ op: "wait", ms: 6_000 }, { op: "dropLetter", which: this.#random.below(3) });
     return actions.map((action) => (this.#random.chance(15) ? { ...action, gap: this.#random.below(30) } : action));
   }
 
@@ -131,8 +148,11 @@ class Drawer {
       return { op: "helper", body: [step, ...this.#check(), ...this.#script(place, 0, 1)] };
     };
     const join = (operand: () => Wait): Join =>
-      random.chance(20) ? { op: "within", ms: random.from([50, 500, 3_000]), of: [operand()] } : { op: random.from(joins), of: this.#some(2, 3, operand) };
-    const inner = (): Wait => (random.chance(50) ? join(leg) : { op: "helper", body: [{ op: "await", of: join(leg) }] });
+      random.chance(20)
+        ? { op: "within", ms: random.from([50, 500, 3_000]), of: [operand()] }
+        : { op: random.from(joins), of: this.#some(2, 3, operand) };
+    const inner = (): Wait =>
+      random.chance(50) ? join(leg) : { op: "helper", body: [{ op: "await", of: join(leg) }] };
     const step: Step = { op: "await", of: join(() => (random.chance(15) ? inner() : leg())) };
     const body = [random.chance(50) ? step : { ...this.#try(place), body: [step, ...this.#check()] }, ...this.#check()];
     return { op: "job", body: [{ op: "keep", of: { op: "helper", body } }, ...this.#awaitKept(50)] };
@@ -196,7 +216,9 @@ class Drawer {
     const place = { nesting: outer.nesting + 1, isSync };
     const steps = isSync ? this.#script(place, 0, 2) : this.#workflow(place);
     const isStoppable = !isSync && this.#random.chance(30);
-    const body: Script = isStoppable ? [{ op: "keep", of: { op: "helper", body: steps } }, ...this.#awaitKept(100)] : steps;
+    const body: Script = isStoppable
+      ? [{ op: "keep", of: { op: "helper", body: steps } }, ...this.#awaitKept(100)]
+      : steps;
     return { body, ...this.#returns(place, isSync ? 40 : 12), ...(isSync && { isSync }) };
   }
 

@@ -65,11 +65,24 @@ export const found: Readonly<Record<string, Program>> = {
   ),
   "an effect that has lost its join leaves a dead letter if it fails": programOf(
     answering,
-    job(waitFor({ op: "any", of: [{ op: "sleep", ms: 10 }, { op: "effect", fault: "fails" }] })),
+    job(
+      waitFor({
+        op: "any",
+        of: [
+          { op: "sleep", ms: 10 },
+          { op: "effect", fault: "fails" },
+        ],
+      }),
+    ),
   ),
   "the bug of an operand that has survived a cancellation does not vanish": programOf(
     answering,
-    job(waitFor({ op: "any", of: [leg(message(rejection)), helper({ op: "try", body: [sleep(5_000)], catch: [] }, bug)] })),
+    job(
+      waitFor({
+        op: "any",
+        of: [leg(message(rejection)), helper({ op: "try", body: [sleep(5_000)], catch: [] }, bug)],
+      }),
+    ),
     { op: "cancel", which: 0 },
   ),
   "two cancelled joins hide no failed refund": programOf(

@@ -22,7 +22,16 @@ function ledgerOf(text: string, isWrong: boolean): Entry[] {
     const where = call && { call, key: `${app}/0`, previous, depth: marks.split(">").length - 1 };
     const isKept = call !== undefined && !marks.includes("~");
     if (what !== "again" && what !== "gave-up")
-      entries.push({ at: entries.length, turn, app, what: what as What, id, isKept, ...where, ...factsOf(what!, words) });
+      entries.push({
+        at: entries.length,
+        turn,
+        app,
+        what: what as What,
+        id,
+        isKept,
+        ...where,
+        ...factsOf(what!, words),
+      });
     if (call !== undefined) previous = entries.length - 1;
     if (what === "again") previous = -1;
     if (what === "committed" || what === "gave-up") turn++;
@@ -126,7 +135,8 @@ const planted: Record<keyof typeof rules, string> = {
 for (const [rule, text] of Object.entries(planted))
   test(`the judge finds a planted violation of "${rule}"`, () => {
     const program = programOf(text.startsWith("hold") ? holding : answering);
-    const broken = (isWrong: boolean) => judge(ledgerOf(text.replace(/^hold/, ""), isWrong), program).map((each) => each.rule);
+    const broken = (isWrong: boolean) =>
+      judge(ledgerOf(text.replace(/^hold/, ""), isWrong), program).map((each) => each.rule);
     assert.deepEqual(broken(false), []);
     assert.ok(broken(true).includes(rule), `it has found only: ${broken(true)}`);
   });

@@ -50,9 +50,7 @@ class Case extends Record {
 
   /** The undone runs whose errors have all left blocks that have sent or waited. */
   get protectedRuns(): Run[] {
-    return this.undoneRuns.filter(
-      (run) => this.isNewest(run.entries[0]!) && this.culpritsOf(run).every(isProtected),
-    );
+    return this.undoneRuns.filter((run) => this.isNewest(run.entries[0]!) && this.culpritsOf(run).every(isProtected));
   }
 
   hasCommitted({ what, id, call }: Entry): boolean {
@@ -72,7 +70,9 @@ class Case extends Record {
   /** Whether the error has ended a helper that nobody awaits in its first turn. That is a bug of the helper's caller. */
   undoesCallersTurn(error: ErrorFacts): boolean {
     const isNew = ({ failure, hasWaited }: Ending) => !hasWaited && !this.isHandler(failure.id);
-    return [...this.endings.values()].flat().some((ending) => isSame(error, ending.error) && isNew(ending) && !ending.hasLost);
+    return [...this.endings.values()]
+      .flat()
+      .some((ending) => isSame(error, ending.error) && isNew(ending) && !ending.hasLost);
   }
 
   lossesWhere(matches: (loss: Loss) => boolean): Entry[] {
@@ -110,7 +110,9 @@ export const rules = {
     }),
 
   "an effect has one idempotency key": (run) =>
-    run.every("performed").filter(({ id, idempotencyKey }) => idempotencyKey !== run.every("performed", id)[0]!.idempotencyKey),
+    run
+      .every("performed")
+      .filter(({ id, idempotencyKey }) => idempotencyKey !== run.every("performed", id)[0]!.idempotencyKey),
 
   "the error of a call reaches somebody": (run) =>
     run.lossesWhere((loss) => !run.isLate(loss) && !isReturned(loss) && !isOfCallee(loss)),
@@ -183,9 +185,7 @@ export const rules = {
           waitersOf(id, before).some(({ start, end }) => end === undefined && isUnwound(start.call!)));
       const hasRun = (id: string) => first.entries.some(({ call }) => call === id);
       const second = run.kept.filter(({ turn }) => turn === first.turn.number);
-      return second.filter(
-        (entry) => isOutsideOfBlocks(entry) && hasRun(entry.call!) && isUnwound(entry.call!),
-      );
+      return second.filter((entry) => isOutsideOfBlocks(entry) && hasRun(entry.call!) && isUnwound(entry.call!));
     }),
 
   "a failed direct call commits nothing": (run) =>
@@ -262,8 +262,7 @@ export const rules = {
   "a second cancellation by the program spares a clean-up": (run) =>
     run.committed("entered").flatMap((block) => {
       const { error, call, at, depth } = block;
-      if (!isCancellation(error) || error!.tag === undefined || error!.isFromCallee || !run.isNewest(block))
-        return [];
+      if (!isCancellation(error) || error!.tag === undefined || error!.isFromCallee || !run.isNewest(block)) return [];
       const [target] = error!.tag.split("!");
       const later = run.kept.filter((entry) => entry.call === call && entry.at > at);
       const end = later.find(

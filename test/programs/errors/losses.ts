@@ -32,9 +32,7 @@ export function failuresOf(record: Record, endings: ReadonlyMap<Run, readonly En
   }
   // A call may end without an entry when its turn runs again: its block returns, or none of its code runs.
   for (const [{ isKept, turn }, all] of endings)
-    for (const { failure } of all.filter(
-      (ending) => !isKept && turn.commit && ending.hasWaited && ending.isUncaught,
-    )) {
+    for (const { failure } of all.filter((ending) => !isKept && turn.commit && ending.hasWaited && ending.isUncaught)) {
       const last = record.kept.findLast(({ call }) => call === failure.id)!;
       const goesOn = last.turn > turn.number || (last.turn === turn.number && last.what === "awaited");
       const errors = turn.runs.flatMap((run) => endings.get(run)!.map(({ error }) => error));
@@ -81,7 +79,9 @@ function isOwnCancellation(record: Record, error: ErrorFacts, { key, at }: Entry
 
 /** An operator has seen the call's letter, and has dropped it. */
 function isDrop(record: Record, { code }: ErrorFacts, { turn }: Entry): boolean {
-  return code === "MK_PARKED" && record.every("committed").some((entry) => entry.turn === turn && entry.command === "drop");
+  return (
+    code === "MK_PARKED" && record.every("committed").some((entry) => entry.turn === turn && entry.command === "drop")
+  );
 }
 
 export function keyOfStop(record: Record, { tag }: ErrorFacts): string | undefined {
@@ -106,7 +106,8 @@ const takesErrors = (join: string): boolean => join === "allSettled" || join ===
 /** `allSettled` and `any` handle the errors of their operands, but not if they throw a cancellation that came earlier. */
 function isTakenByJoin(record: Record, { start, end, joins }: Waiter, error: ErrorFacts, failure: Entry): boolean {
   if (!joins.some(takesErrors)) return false;
-  if (end?.taken !== undefined && !joins.slice(1).some(takesErrors)) return end.taken.some((each) => isSame(error, each));
+  if (end?.taken !== undefined && !joins.slice(1).some(takesErrors))
+    return end.taken.some((each) => isSame(error, each));
   const thrown = record.kept.find(({ call, at, error }) => call === start.call && at > start.at && error !== undefined);
   if (end?.what === "resumed" || !isCancellation(thrown?.error)) return true;
   const during = cancellationsOf(record, start.key).filter(({ at }) => at > start.at && at <= end!.at);

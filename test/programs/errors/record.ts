@@ -99,7 +99,9 @@ export class Record {
 
   /** The joins around the task in an expression that was stored, or undefined if it is in none. */
   storedJoinsOf(id: string): readonly string[] | undefined {
-    return this.every("stored").flatMap(({ operands }) => operands!).find((operand) => operand.id === id)?.joins;
+    return this.every("stored")
+      .flatMap(({ operands }) => operands!)
+      .find((operand) => operand.id === id)?.joins;
   }
 
   hasWaitedBefore(id: string, { number }: Turn): boolean {

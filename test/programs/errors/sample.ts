@@ -11,7 +11,8 @@ export async function runSample(first: number, seeds: number): Promise<Map<strin
     const program = drawProgram(seed);
     const { violations, entries } = await runProgram(program);
     assert.deepEqual(violations, [], `npm run campaign -- programs:errors --seed ${seed} --seeds 1`);
-    for (const [what, count] of Object.entries(countsOf(entries, program))) totals.set(what, (totals.get(what) ?? 0) + count);
+    for (const [what, count] of Object.entries(countsOf(entries, program)))
+      totals.set(what, (totals.get(what) ?? 0) + count);
   }
   return totals;
 }

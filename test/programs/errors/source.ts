@@ -113,7 +113,8 @@ class Writer {
         const { of } = step;
         // A method that is not async cannot join durable promises.
         if (scope.isSync && of.op !== "helper") return [];
-        const { notes, text, operands } = of.op === "helper" ? this.#task(of, scope, [], number) : this.#wait(of, scope, []);
+        const { notes, text, operands } =
+          of.op === "helper" ? this.#task(of, scope, [], number) : this.#wait(of, scope, []);
         const stored = of.op === "helper" ? [] : [note("stored", id, depth, "operands: keptOperands")];
         const facts = [`keptOperands = [${operands.join(", ")}];`, `keptId = ${id};`];
         return [...notes, ...facts, ...stored, `kept = this.keep(keptId, ${text});`];
