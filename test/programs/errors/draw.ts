@@ -124,11 +124,15 @@ class Drawer {
     this.#budget = random.from([4, 6, 9, 13]);
     const place = { nesting: 0 };
     const main = (): Script =>
-      random.chance(35)
-        ? [{ op: "await", of: this.#join(place) }, ...this.#script(place, 0, 1)]
-        : this.#workflow(place);
+      this.#choose<Script>([
+        [3, () => [{ op: "await", of: this.#join(place) }, ...this.#script(place, 0, 1)]],
+        [2, () => this.#loop(place)],
+        [2, () => [{ op: "await", of: this.#relay(place) }, ...this.#script(place, 0, 1)]],
+        [5, () => this.#workflow(place)],
+      ]);
     const body = this.#choose<Script>([
       [3, main],
+      [1, () => [{ op: "void", of: this.#relay(place) }]],
       [3, () => [{ op: "keep", of: { op: "helper", body: main() } }, ...this.#awaitKept(50)]],
       [
         2,
@@ -205,7 +209,7 @@ class Drawer {
     const round = this.#try(inner);
     return [
       { op: "loop", body: [this.#random.chance(50) ? round : { ...round, body: failing }] },
-      ...this.#check(),
+      ...this.#check(60),
       ...this.#script(deeper(place), 0, 1),
     ];
   }
@@ -243,6 +247,17 @@ class Drawer {
       ...(random.chance(25) && { isLocal: true }),
       ...(random.chance(22) && { isRefused: true }),
     };
+  }
+
+  /** A message that fails at once, or whose handler only returns the reply of other work. */
+  #relay(place: Place): Message {
+    const method = this.#choose<Method>([
+      [2, () => ({ body: [{ op: "throw", error: "bug" }] })],
+      [2, () => ({ body: [], returns: this.#relay(place) })],
+      [2, () => ({ body: [], returns: { op: "message", body: [], isRefused: true } })],
+      [2, () => ({ body: [], ...this.#returns(place, 100) })],
+    ]);
+    return { op: "message", ...method, ...(this.#random.chance(60) && { isSync: true }) };
   }
 
   #effect(): Effect {

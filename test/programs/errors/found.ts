@@ -85,6 +85,16 @@ export const found: Readonly<Record<string, Program>> = {
     ),
     { op: "cancel", which: 0 },
   ),
+  "a clean-up is held although its cancelled caller throws a Rejection": programOf(
+    holding,
+    job({ op: "try", body: [waitFor({ op: "allSettled", of: [leg(refused)] })], catch: [rejection] }),
+    { op: "cancel", which: 0 },
+  ),
+  "a callee whose effect is dropped leaves a dead letter if its answer comes too late": programOf(
+    answering,
+    job(waitFor({ op: "race", of: [helper(), message(waitFor({ op: "effect", ms: 2_500 }))] })),
+    { op: "dropEffect", which: 0 },
+  ),
   "two cancelled joins hide no failed refund": programOf(
     answering,
     job(waitFor({ op: "allSettled", of: [{ op: "all", of: [leg(refused), leg(message(sleep(100)))] }] })),

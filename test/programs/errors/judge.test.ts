@@ -98,6 +98,8 @@ const planted: Record<keyof typeof rules, string> = {
   "after an undo, a failed call runs only its blocks": `${waiting}
     ~>1 entered 4 catch MK_TIMED_OUT; ~>1 jumped 5; ~1 changed 6; ~1 threw 3 Rejection#3; ~1 failed Rejection#3; again
     >1 entered 4 catch MK_TIMED_OUT; >1 jumped 5; +1 changed 6; 1 failed Rejection#3; committed`,
+  "after an undo, a failed call does not go on at its await": `${waiting}
+    ~1 resumed 9; ~1 threw 3 Rejection#3; ~1 failed Rejection#3; again; -1 failed Rejection#3; committed; +1 resumed 9`,
   "a failed direct call commits nothing": `
     1 began; 1 started 50 direct; -~50 began; +50 began; ~50 failed Rejection#3; >1 entered 4 catch Rejection#3; committed`,
   "what a block sends before its error leaves it is sent": `${waiting} ${compensated("Rejection#3")}

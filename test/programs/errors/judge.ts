@@ -188,6 +188,15 @@ export const rules = {
       return second.filter((entry) => isOutsideOfBlocks(entry) && hasRun(entry.call!) && isUnwound(entry.call!));
     }),
 
+  "after an undo, a failed call does not go on at its await": (run) =>
+    run.undoneRuns.flatMap((first) =>
+      run.endings.get(first)!.flatMap(({ failure, isUncaught, hasWaited }) => {
+        const own = run.kept.filter(({ call }) => call === failure.id);
+        const next = own.find(({ turn }) => turn >= first.turn.number);
+        return isUncaught && hasWaited && next !== undefined && isOutsideOfBlocks(next) ? [next] : [];
+      }),
+    ),
+
   "a failed direct call commits nothing": (run) =>
     run.runs.flatMap(({ rolledBack }) => rolledBack.filter(({ isKept }) => isKept)),
 
