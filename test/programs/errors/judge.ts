@@ -79,15 +79,27 @@ class Case extends Record {
     return this.losses.filter(matches).map(({ entry }) => entry);
   }
 
-  /** Whether the outcome was on its way to a caller that had stopped waiting for it. */
-  isLate({ entry, owner }: Loss): boolean {
-    return ["message", "effect"].includes(this.kindOf(entry.id)) && this.isAwaited(owner);
+  /** If the outcome was on its way to a caller that had stopped waiting for it, returns an entry of that caller. */
+  formerCallerOf({ entry, owners }: Loss): Entry | undefined {
+    if (!["message", "effect"].includes(this.kindOf(entry.id))) return undefined;
+    // An async method waits for the reply that it has returned, so an operator can cancel it. None of its code runs then.
+    const cancellations = this.every("committed").filter(({ command }) => command === "cancel");
+    const returners = owners.slice(1).flatMap((id) => this.committed("began", id));
+    const cancelled = returners.find(
+      ({ kind, app, at }) => kind === "async" && cancellations.some((turn) => turn.app === app && turn.at > at),
+    );
+    const last = owners.at(-1)!;
+    return cancelled ?? (this.isAwaited(last) ? this.every("started", last)[0] : undefined);
+  }
+
+  isLate(loss: Loss): boolean {
+    return this.formerCallerOf(loss) !== undefined;
   }
 }
 
 const isOutsideOfBlocks = ({ what, depth }: Entry): boolean => depth === 0 && what !== "failed";
 const isOfCallee = ({ errors }: Loss): boolean => isCancellation(errors[0]);
-const isReturned = ({ entry, owner }: Loss): boolean => entry.id !== owner;
+const isReturned = ({ owners }: Loss): boolean => owners.length > 1;
 
 /** Each rule returns the entries that break it. */
 export const rules = {
@@ -123,11 +135,13 @@ export const rules = {
   "a cancellation that is not the call's own reaches somebody": (run) =>
     run.lossesWhere((loss) => !run.isLate(loss) && !isReturned(loss) && isOfCallee(loss)),
 
-  // A refused message has done nothing, so nobody needs to know of it once its caller has stopped waiting.
+  // A refused message has done nothing, and MK_PARKED tells of a letter that an operator has already.
   "a failure whose answer comes too late reaches somebody": (run) =>
-    run.lossesWhere(
-      (loss) => run.isLate(loss) && loss.entry.what !== "refused" && run.isNewest(run.every("started", loss.owner)[0]!),
-    ),
+    run.lossesWhere((loss) => {
+      const caller = run.formerCallerOf(loss);
+      const isHarmless = loss.entry.what === "refused" || loss.errors[0]!.code === "MK_PARKED";
+      return caller !== undefined && run.isNewest(caller) && !isHarmless;
+    }),
 
   "an error that undoes a turn reaches somebody": (run) =>
     run.firstRuns.flatMap((first) => {

@@ -12,8 +12,8 @@ export interface Failure {
 }
 
 export interface Loss extends Failure {
-  /** The task's last call: itself, or the call that has returned its reply. */
-  readonly owner: string;
+  /** The task, the call that has returned its reply, and so on. */
+  readonly owners: readonly string[];
 }
 
 /** The last outcome of each task, if that is an error. */
@@ -45,11 +45,10 @@ export function lossesOf(record: Record, failures: readonly Failure[]): Loss[] {
   return failures.flatMap((failure) => {
     const owners = ownersOf(record, failure.entry.id);
     const isKnown = (error: ErrorFacts) => owners.some((id) => isAccountedFor(record, id, error, failure.entry));
-    return failure.errors.some(isKnown) ? [] : [{ ...failure, owner: owners.at(-1)! }];
+    return failure.errors.some(isKnown) ? [] : [{ ...failure, owners }];
   });
 }
 
-/** The task, the call that has returned its reply, and so on. */
 function ownersOf(record: Record, id: string): string[] {
   const returner = record.committed("returned").find(({ operands }) => operands?.some((each) => each.id === id));
   return returner === undefined ? [id] : [id, ...ownersOf(record, returner.id)];
