@@ -95,6 +95,10 @@ export const found: Readonly<Record<string, Program>> = {
     job(waitFor({ op: "race", of: [helper(), message(waitFor({ op: "effect", ms: 2_500 }))] })),
     { op: "dropEffect", which: 0 },
   ),
+  "a bug behind `Promise.any` ends its call": programOf(
+    answering,
+    job(waitFor({ op: "any", of: [helper(sleep(10)), { op: "effect", fault: "fails" }] }), bug),
+  ),
   "two cancelled joins hide no failed refund": programOf(
     answering,
     job(waitFor({ op: "allSettled", of: [{ op: "all", of: [leg(refused), leg(message(sleep(100)))] }] })),
