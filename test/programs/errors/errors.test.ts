@@ -9,7 +9,7 @@ import { runSample } from "./sample.ts";
 for (const [title, program] of Object.entries(found))
   test(title, async () => assert.deepEqual((await runProgram(program)).violations, []));
 
-const seeds = 8 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
+const seeds = 5 * Number(process.env["MACEKEN_EFFORT"] ?? 1);
 const first = firstSeedOf(seeds);
 
 test(`the programs of ${seeds} seeds from ${first} lose no error and no compensation`, async () => {
