@@ -8,6 +8,7 @@ import type { SleepView } from "#maceken/kernel/kernel-view.js";
 import { TurnStopwatch } from "#maceken/node/watching/turn-stopwatch.js";
 import type { Watchdog } from "#maceken/node/watching/watchdog.js";
 import type { MachinePorts, SimulatedMachine } from "#maceken/sim/machines/simulated-machine.js";
+import type { SystemUnderTest } from "#maceken/testing/system-under-test.js";
 import { serviceOfWork, nameOfLetter } from "#maceken/turn/work/key-of-work.js";
 import { Random } from "../lib/random.ts";
 import type { Ledger } from "./ledger.ts";
@@ -25,6 +26,17 @@ export function limitEvents(timeline: MachinePorts["timeline"]): void {
     if (++events > maxEvents) throw new Error("the nodes do not come to rest");
     return step(untilMs);
   };
+}
+
+/** Lets so many simulated events pass. Without a number, the nodes come to rest. */
+export async function passEvents(system: SystemUnderTest, events: number | undefined): Promise<void> {
+  if (events === undefined) return system.advance(0);
+  let left = events;
+  try {
+    await system.waitUntil(() => left-- <= 0);
+  } catch (error) {
+    if (!/is at rest/.test(String(error))) throw error;
+  }
 }
 
 export class Machines {

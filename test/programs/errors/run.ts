@@ -9,7 +9,7 @@ import type { MachinePorts } from "#maceken/sim/machines/simulated-machine.js";
 import { systemOf, type SystemUnderTest } from "#maceken/testing/system-under-test.js";
 import type { Violation } from "../judge.ts";
 import { findOpenWork } from "../leftovers.ts";
-import { limitEvents } from "../machines.ts";
+import { limitEvents, passEvents } from "../machines.ts";
 import { type Choice, DeployedApp } from "./deployed-app.ts";
 import { judge } from "./judge.ts";
 import { type Entry, Ledger } from "./ledger.ts";
@@ -88,7 +88,7 @@ class Run {
     await this.#start();
     for (const [index, event] of this.#program.history.entries()) {
       await this.#perform(event, index);
-      await this.#pause(event.gap);
+      await passEvents(this.#system, event.gap);
     }
     await this.#system.advance(15_000);
     await this.#finish();
@@ -124,16 +124,6 @@ class Run {
         if (code === "MK_HEAP_UNTRACKED_WRITE") throw new Error(message);
       },
     };
-  }
-
-  async #pause(events: number | undefined): Promise<void> {
-    if (events === undefined) return this.#system.advance(0);
-    let left = events;
-    try {
-      await this.#system.waitUntil(() => left-- <= 0);
-    } catch (error) {
-      if (!/is at rest/.test(String(error))) throw error;
-    }
   }
 
   async #perform(event: Event, index: number): Promise<void> {

@@ -7,7 +7,7 @@ import type { MachinePorts, SimulatedMachine } from "#maceken/sim/machines/simul
 import { systemOf, type SystemUnderTest } from "#maceken/testing/system-under-test.js";
 import type { Violation } from "../judge.ts";
 import { findLeftovers, findOpenWork } from "../leftovers.ts";
-import { limitEvents } from "../machines.ts";
+import { limitEvents, passEvents } from "../machines.ts";
 import { DeployedApp } from "./deployed-app.ts";
 import { keyNames } from "./draw.ts";
 import { judge, probeId } from "./judge.ts";
@@ -69,7 +69,7 @@ class Run {
     await this.#start();
     for (const [index, event] of this.#program.history.entries()) {
       await this.#perform(event, `j${index}`);
-      await this.#pause(event.gap);
+      await passEvents(this.#system, event.gap);
     }
     await this.#probe();
     await this.#makeReleasesFit();
@@ -116,16 +116,6 @@ class Run {
         if (code === "MK_HEAP_UNTRACKED_WRITE") throw new Error(message);
       },
     };
-  }
-
-  async #pause(events: number | undefined): Promise<void> {
-    if (events === undefined) return this.#system.advance(0);
-    let left = events;
-    try {
-      await this.#system.waitUntil(() => left-- <= 0);
-    } catch (error) {
-      if (!/is at rest/.test(String(error))) throw error;
-    }
   }
 
   async #perform(event: Event, id: string): Promise<void> {
