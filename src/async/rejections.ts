@@ -62,6 +62,12 @@ export function noteHandled(promise: DurablePromise | null): void {
   updateRejection(promise, { fate: "received" });
 }
 
+/** The function that has received the error of this promise lets no code see it. */
+export function noteIgnored(promise: DurablePromise | null): void {
+  const record = promise && rejections()?.get(promise);
+  if (record) addRejection(promise, { ...record, fate: "relayed" });
+}
+
 /** The rejected promises that nothing waits for. To be called when no job is left. */
 export function unhandledRejections(): readonly DurablePromise[] {
   return unhandled.size > 0 && turn === turnCount() ? [...unhandled] : none;

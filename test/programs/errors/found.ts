@@ -99,6 +99,25 @@ export const found: Readonly<Record<string, Program>> = {
     answering,
     job(waitFor({ op: "any", of: [helper(sleep(10)), { op: "effect", fault: "fails" }] }), bug),
   ),
+  "the bug of a block that runs only in the second run does not vanish": programOf(
+    answering,
+    job(
+      {
+        op: "try",
+        body: [
+          waitFor({
+            op: "all",
+            of: [
+              helper({ op: "try", body: [refused], catch: [message(rejection)] }),
+              helper({ op: "try", body: [sleep(5_000)], catch: [bug] }),
+            ],
+          }),
+        ],
+        catch: [],
+      },
+      rejection,
+    ),
+  ),
   "two cancelled joins hide no failed refund": programOf(
     answering,
     job(waitFor({ op: "allSettled", of: [{ op: "all", of: [leg(refused), leg(message(sleep(100)))] }] })),
