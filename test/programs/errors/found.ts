@@ -108,7 +108,7 @@ export const found: Readonly<Record<string, Program>> = {
           waitFor({
             op: "all",
             of: [
-              helper({ op: "try", body: [refused], catch: [message(rejection)] }),
+              helper({ op: "try", body: [waitFor(refused)], catch: [waitFor(message(rejection))] }),
               helper({ op: "try", body: [sleep(5_000)], catch: [bug] }),
             ],
           }),
