@@ -7,6 +7,9 @@ import type { Widened } from "../service/widened.ts";
 import type { CheckGap, Verdict } from "./verdict/gaps.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
+import type { DeploymentSummary } from "./deploy/advice.ts";
+import { checkDeployment } from "./deploy/check-deployment.ts";
+import type { DeploymentPlan } from "./deploy/deployed-world.ts";
 import { explore } from "./explore.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
 import type { WalkOptions } from "./search/random-walk.ts";
@@ -17,6 +20,8 @@ export type { PropertyViolation, SentMessage, TraceStep } from "./trace/countere
 export type { CheckGap, GapKind, Verdict } from "./verdict/gaps.ts";
 export type { FailedMessage } from "../sim/judges/failed-calls.ts";
 export type { WalkOptions } from "./search/random-walk.ts";
+export type { DeploymentSummary } from "./deploy/advice.ts";
+export type { DeploymentPlan } from "./deploy/deployed-world.ts";
 export type { Refinements } from "./tables/refinements.ts";
 export { violationInWords } from "./trace/trace-table.ts";
 export { closure } from "../sim/world/closure.ts";
@@ -91,6 +96,12 @@ export interface CheckOptions<Time extends DurationLike = number> {
    * The other nodes start as new ones. `kernel` is an internal object, whose members no release promises.
    */
   readonly from?: ReadonlyMap<string, { readonly kernel: any; readonly nowMs: number }> | undefined;
+  /**
+   * Checks that the world can be deployed at any moment: each node begins with its app of `release`, and gets the present one in an
+   * action of the search. `file` is the module that exports the world, and is loaded from that release too. Not together with `faults`,
+   * `from` or `persistence: "none"`. Errors: MK_USAGE, MK_FILE_FAILED.
+   */
+  readonly deployed?: (DeploymentPlan & { readonly file: string }) | undefined;
   /** An AbortSignal that stops the search. The result is then what was found so far. */
   readonly signal?: { readonly aborted: boolean } | undefined;
   /** Called several times a second. */
@@ -153,6 +164,8 @@ export interface CheckResult extends CheckProgress {
   readonly neverRan: readonly string[];
   /** The messages to which MaceKen has failed every call. Unless the app declares the refusal, no verdict says "holds". */
   readonly alwaysFailed: readonly FailedMessage[];
+  /** Given with the option `deployed`. */
+  readonly deployment?: DeploymentSummary;
 }
 
 /**
@@ -202,14 +215,22 @@ export async function check<Read = never, Use extends unknown = null>(
   definition: WorldDefinition,
   options: OptionsParameter<
     CheckOptions<Widened<DurationLike, Read>>,
-    "closely" | "faults" | "firings" | "maxSeconds",
+    "closely" | "deployed" | "faults" | "firings" | "maxSeconds",
     Use
   > = {},
 ): Promise<CheckResult> {
-  return explore(definition, screenOptions("the check", options, laterOptionTypes));
+  const screened = screenOptions("the check", options, laterOptionTypes);
+  const { deployed } = screened;
+  if (deployed === undefined) return explore(definition, screened);
+  const { deploymentOfWorld } = await import("./deploy/load-release.ts");
+  return checkDeployment(definition, await deploymentOfWorld(deployed, deployed.file, definition), screened);
 }
 
 const laterOptionTypes: Readonly<Record<string, OptionType>> = {
+  deployed: [
+    "an object with `release` and `file`",
+    (value) => [Object(value).release, Object(value).file].every((each) => typeof each === "string"),
+  ],
   faults: ["a list", (value) => Symbol.iterator in Object(value)],
   // Digits in a string have always worked here.
   firings: aNumberOrDigits,

@@ -40,7 +40,7 @@ export type { LastUses };
 
 type Type = abstract new (...args: never[]) => object;
 
-interface FinishOptions {
+export interface FinishOptions {
   /** Returns what the state says about the code that ran last. If it is given, `risks` are collected. */
   readonly lastCode?: (root: object) => LastCode;
   /** Skips the search for objects whose class has changed, because the caller will not update them. */

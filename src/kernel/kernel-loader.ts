@@ -9,7 +9,7 @@ import { HeapLoader, type LastUses } from "../heap/heap-loader.ts";
 import type { TurnClock } from "../turn/contract/turn-ports.ts";
 import type { LoaderWatch } from "../heap/loading/loader-watch.ts";
 import { AdvanceStart } from "./start/advance-start.ts";
-import { livenessOfKeys, watchFormerKeys } from "../executor/start/live-roots.ts";
+import { watchFormerKeys } from "../executor/start/live-roots.ts";
 import { StartCheck, type StartFindings } from "../executor/start/start-check.ts";
 import { type NodeState, ReplyState } from "../turn/state/node-state.ts";
 import { callOf } from "../turn/state/payload.ts";
@@ -331,20 +331,14 @@ export class KernelLoader {
     const kernel = this.#kernel;
     const { app, memory, tracer, restoredAs } = kernel.options;
     const check = this.#check;
-    const last = check.lastCode();
     const { indexes, timers, replies } = this.#advance ?? {};
     const waiting: ReplyState[] = [];
     const postponed = isHandOver ? postponableClasses(app, this.state, kernel.heap.shapes.all) : undefined;
-    const outdated = this.#heap.finish((reply) => waiting.push(reply as ReplyState), {
+    const outdated = check.finishHeap((reply) => waiting.push(reply), {
       type: replies?.hasUnclaimed === false ? null : ReplyState,
-      grows: true,
       postponed,
-      liveRoots: (wanted) => check.liveRoots(wanted),
-      isLive: livenessOfKeys(this.state, app),
-      skipsDroppedVolatiles: app.hasKeys,
       onProgress: () => this.#gauge?.loading(this.#readBytes),
       onComplete: () => memory?.loaded(this.#heap.transientBytes),
-      lastCode: () => last,
     });
     if (postponed !== undefined) postponeVolatiles(kernel.heap, postponed);
     check.compare(outdated);

@@ -11,6 +11,7 @@ export function chooseList(
   turn: ActiveTurn,
   definition: ListDefinition,
 ): { readonly id: string; readonly owner: string | undefined } {
+  turn.ports.callWatch?.usedList?.();
   const reader = readerOf(turn);
   const { id, isGlobal } = listFor(turn.keys!.kinds, definition, reader, turn.keys!.isUndivided);
   return { id, owner: isGlobal ? undefined : (reader as KindKey).params[0] };

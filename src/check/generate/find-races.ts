@@ -14,10 +14,14 @@ import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { SearchWatch, type WatchOptions } from "../search/search-watch.ts";
 import { type CheckGap, isFatal } from "../verdict/gaps.ts";
 import { SearchNotes } from "../verdict/search-notes.ts";
+import { type DeploymentSummary, summaryOf } from "../deploy/advice.ts";
+import type { Deployment } from "../deploy/deployed-world.ts";
 import { PairSearch } from "./call-pairs.ts";
+import { DeploymentSearch } from "./deployed-calls.ts";
+import { maxTimers } from "./deployed-runs.ts";
 import { type GivenApp, type LeftOut, Operations } from "./operations.ts";
 import { maxTimersPerRun } from "./runs.ts";
-import type { Finding, Scenario } from "./scenario.ts";
+import { type Finding, type Scenario, withEffects } from "./scenario.ts";
 import { Workbench } from "./workbench.ts";
 
 export interface RaceSearch {
@@ -41,6 +45,7 @@ export interface RaceSearch {
   readonly leftOut: readonly LeftOut[];
   /** The arguments and results of which some or all values could not be generated. */
   readonly missingValues: readonly LeftOut[];
+  readonly deployment: DeploymentSummary | undefined;
   readonly seedStates: number;
   readonly scenarios: number;
   readonly states: number;
@@ -53,21 +58,32 @@ interface PassResult {
   readonly singleFailure: Finding | undefined;
 }
 
-const bounds = `not tried: other values and states, three calls at once, and more than ${maxTimersPerRun} timers in a run`;
+const boundsOf = (timers: number): string =>
+  `not tried: other values and states, three calls at once, and more than ${timers} timers in a run`;
 
-/** Errors: MK_START_FAILED, MK_NONDETERMINISTIC. */
+/** With `deployment`, the calls race with that instead of each other. Errors: MK_START_FAILED, MK_NONDETERMINISTIC. */
 export async function findRaces(
   apps: readonly GivenApp[],
   { maxStates = Infinity, ...options }: WatchOptions & { readonly maxStates?: number | undefined },
+  deployment?: Deployment,
 ): Promise<RaceSearch> {
   const removeTraps = installTraps();
   try {
     const watch = new SearchWatch(options);
     const operations = new Operations(apps);
+    const old = deployment && new Operations(deployment.earlierApps!, deployment);
     const passes: PairSearch[] = [];
     const countStates = (): number => passes.reduce((sum, { bench }) => sum + bench.states, 0);
     const search = (effectsFail: boolean): Promise<PassResult> => {
-      const pass = new PairSearch(new Workbench(apps, operations.effects(effectsFail)), operations, effectsFail);
+      const bench = new Workbench(
+        apps,
+        operations.effects(effectsFail),
+        old && withEffects(deployment, old, effectsFail),
+      );
+      const pass =
+        old === undefined
+          ? new PairSearch(bench, operations, effectsFail)
+          : new DeploymentSearch(bench, old, operations, effectsFail);
       passes.push(pass);
       return runPass(pass, watch, () => countStates() >= maxStates, !effectsFail);
     };
@@ -88,7 +104,7 @@ export async function findRaces(
       isWhole: verdict === "complete" && first.scenarioCount > 0 && !isPartial,
       alwaysFailed: notes.failedCalls.alwaysFailed,
       stoppedIn,
-      bounds,
+      bounds: boundsOf(deployment === undefined ? maxTimersPerRun : maxTimers.oneShot),
       // Effects that never fail are no gap, because the second pass lets them fail.
       gaps: notes.gaps.filter(({ kind }) => kind !== "effect"),
       finding,
@@ -97,6 +113,7 @@ export async function findRaces(
       calls: first.calls(),
       leftOut: first.leftOut(verdict === "complete"),
       missingValues: first.missingValues(),
+      deployment: deployment && summaryOf(deployment),
       seedStates: first.seedCount,
       scenarios: passes.reduce((sum, { scenarioCount }) => sum + scenarioCount, 0),
       states: countStates(),

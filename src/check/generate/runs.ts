@@ -73,7 +73,7 @@ export function runsFrom(bench: Workbench, start: Int32Array, order: "overlappin
   return runs;
 }
 
-function isWorkInProgress({ kind }: Move): boolean {
+export function isWorkInProgress({ kind }: Move): boolean {
   return kind !== "timer" && kind !== "call";
 }
 

@@ -7,7 +7,9 @@ import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { withTraps } from "../../sim/time/turn-traps.ts";
 import { bytesOf, valuesOf } from "../../sim/world/message-copies.ts";
-import { always, type ClientCall, WorldDefinition } from "../../sim/world/world-definition.ts";
+import { always, type ClientCall, WorldDefinition, type WorldOptions } from "../../sim/world/world-definition.ts";
+import { adviceFor, withoutCopy } from "../deploy/advice.ts";
+import { type Deployment, withDeployment } from "../deploy/deployed-world.ts";
 import { walkActions } from "../search/trace-walk.ts";
 import { Successors } from "../tables/model.ts";
 import type { Counterexample, TraceFile } from "../trace/counterexample.ts";
@@ -42,6 +44,38 @@ export interface Finding {
   readonly path: readonly Move[];
 }
 
+/** A world whose calls are not validated, because they may be for services that only an earlier release has. */
+class ScenarioWorld extends WorldDefinition {
+  override readonly clients: ReadonlyMap<string, readonly ClientCall[]>;
+
+  constructor({ clients, ...options }: WorldOptions) {
+    super(options);
+    this.clients = new Map(Object.entries(clients as Record<string, ClientCall[]>));
+  }
+}
+
+/** The old code's effects return values of the types that it declares. */
+export function withEffects(deployment: Deployment, old: Operations, effectsFail: boolean): Deployment {
+  const before = new WorldDefinition(worldOptions(deployment.earlierApps!, {}, old.effects(effectsFail)));
+  return { ...deployment, before };
+}
+
+function deployedIn(
+  world: WorldDefinition,
+  deployment: Deployment | undefined,
+  { effectsFail }: Scenario,
+): WorldDefinition {
+  if (deployment === undefined) return world;
+  return withDeployment(
+    world,
+    withEffects(
+      deployment,
+      withTraps(() => new Operations(deployment.earlierApps!, deployment)),
+      effectsFail,
+    ),
+  );
+}
+
 function optionsOf(
   apps: NodeApps,
   operations: Operations,
@@ -59,9 +93,10 @@ export function counterexampleOf(
   apps: NodeApps,
   operations: Operations,
   { property, what, scenario, path }: Finding,
+  deployment?: Deployment,
 ): Counterexample {
   return withTraps(() => {
-    const definition = new WorldDefinition(optionsOf(apps, operations, scenario));
+    const definition = deployedIn(new ScenarioWorld(optionsOf(apps, operations, scenario)), deployment, scenario);
     const model = new AppModel(definition, { refined });
     const successors = new Successors(model.width);
     const actions = [0];
@@ -80,9 +115,10 @@ export function counterexampleOf(
       nodes: [...definition.nodes.keys()],
       clients: [...definition.clients.keys()],
       property,
-      what,
+      what: deployment === undefined ? what : withoutCopy(what, deployment),
       steps,
       refined,
+      ...(deployment && { advice: adviceFor({ property, trace: steps }, []) }),
     };
   });
 }
@@ -99,6 +135,7 @@ export function scenarioAsText(scenario: Scenario): string {
 export function worldOfTrace(
   apps: readonly GivenApp[],
   { scenario: text = "", property, what }: TraceFile,
+  deployment?: Deployment,
 ): WorldDefinition {
   const scenario = readScenario(text);
   const options = optionsOf(
@@ -108,7 +145,8 @@ export function worldOfTrace(
   );
   const names = clientNames.slice(0, scenario.calls.length);
   const ended = always(asIfOneAtATime, (view) => names.some((name) => view.answers(name).length === 0) || what);
-  return new WorldDefinition({ ...options, properties: property === asIfOneAtATime ? [ended] : [] });
+  const world = new ScenarioWorld({ ...options, properties: property === asIfOneAtATime ? [ended] : [] });
+  return deployedIn(world, deployment, scenario);
 }
 
 function readScenario(text: string): Scenario {

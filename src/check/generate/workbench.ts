@@ -4,12 +4,14 @@
  */
 import type { Outcome } from "../../base/rejection.ts";
 import type { AppDefinition } from "../../service/app.ts";
-import { bytesOf } from "../../sim/world/message-copies.ts";
+import { bytesOf, valuesOf } from "../../sim/world/message-copies.ts";
 import { type ClientCall, WorldDefinition, type WorldOptions } from "../../sim/world/world-definition.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { bytesKey } from "../node/messages.ts";
 import { type EventSubject, type NodeEvent, subjectOfEvent } from "../node/node-events.ts";
 import { Successors } from "../tables/model.ts";
+import { type Deployment, withDeployment } from "../deploy/deployed-world.ts";
+import type { Action } from "../world/actions.ts";
 import { AppModel } from "../world/app-model.ts";
 
 export type NodeApps = readonly { readonly name: string; readonly app: AppDefinition }[];
@@ -33,6 +35,10 @@ export interface Move extends EventSubject {
   readonly client: string | undefined;
   /** Identifies the move among those of its state, also in another model of the same apps. */
   readonly id: string;
+  readonly isPeriodic: boolean;
+  readonly isRollback: boolean;
+  /** The index of the effect whose outcome the turn consumes, or -1. */
+  readonly endedPlace: number;
   readonly to: Int32Array;
   /** The effects that the turn starts. */
   readonly effects: readonly StartedEffect[];
@@ -42,6 +48,9 @@ export interface StartedEffect {
   readonly name: string;
   /** The first argument if it is a string, and otherwise an empty string. */
   readonly firstArgument: string;
+  readonly args: readonly unknown[];
+  /** Effects with the same name and arguments have the same key. */
+  readonly key: string;
 }
 
 export function callKey({ node, service, method, args, user }: ClientCall): string {
@@ -60,9 +69,13 @@ export function worldOptions(
  * Describes the actions of a state as data, in the order of the model. A generated model has no faults, so their
  * entries are undefined.
  */
-export function describeActions(model: AppModel, state: Int32Array): (Omit<Move, "to" | "effects"> | undefined)[] {
+export function describeActions(
+  model: AppModel,
+  state: Int32Array,
+  actions: Iterable<Action> = model.actions(state),
+): (Omit<Move, "to" | "effects"> | undefined)[] {
   const counts = new Map<string, number>();
-  return [...model.actions(state)].map(({ node, event, from, client, effect }) => {
+  return [...actions].map(({ node, event, from, client, effect }) => {
     if (event === undefined || event.kind === "restart" || event.kind === "lost") return undefined;
     const { number, states } = model.nodes.find(({ name }) => name === node)!;
     const subject = subjectOfEvent(event, states.view(state[number]!));
@@ -70,7 +83,17 @@ export function describeActions(model: AppModel, state: Int32Array): (Omit<Move,
     // Several actions may have the same description, such as two timers of one method, so they are numbered.
     const earlier = counts.get(key) ?? 0;
     counts.set(key, earlier + 1);
-    return { ...subject, kind: event.kind, node, client, id: `${key} ${earlier}` };
+    const { state: stored, runsEarlierRelease } = states.view(state[number]!);
+    return {
+      ...subject,
+      kind: event.kind,
+      node,
+      client,
+      id: `${key} ${earlier}`,
+      isPeriodic: event.kind === "timer" && [...stored.timers.values()][event.place]!.periodMs !== 0,
+      isRollback: event.kind === "start" && !runsEarlierRelease,
+      endedPlace: event.kind === "effect" ? event.place : -1,
+    };
   });
 }
 
@@ -92,12 +115,15 @@ export class Workbench {
   /** The same states by the call's object, which saves encoding the call again. */
   readonly #readyByCall = new WeakMap<ClientCall, number>();
   readonly #moves = new Map<string, readonly Move[]>();
+  readonly #starts = new Map<string, readonly Move[]>();
   readonly #successors: Successors;
 
   /** The caller must release the model. Errors: MK_START_FAILED, MK_WORLD_INVALID. */
-  constructor(apps: NodeApps, effects: WorldOptions["effects"]) {
+  constructor(apps: NodeApps, effects: WorldOptions["effects"], deployment?: Deployment) {
     this.#world = new OpenWorld(worldOptions(apps, Object.fromEntries(clientNames.map((name) => [name, []])), effects));
-    this.model = new AppModel(this.#world, { refined });
+    this.model = new AppModel(deployment === undefined ? this.#world : withDeployment(this.#world, deployment), {
+      refined,
+    });
     this.first = this.model.initial()[0]!;
     this.#successors = new Successors(this.model.width);
   }
@@ -152,40 +178,61 @@ export class Workbench {
     return this.model.nodes.map(({ name, number, states }) => ({
       name,
       number: state[number]!,
-      app: states.ports.app,
+      app: states.moment(state[number]!).node.app,
       state: states.view(state[number]!).state,
     }));
   }
 
   /** The turns that can happen next. Errors: MK_NONDETERMINISTIC. */
   moves(state: Int32Array): readonly Move[] {
+    return this.#movesOf(state, this.#moves, "turns");
+  }
+
+  /** The deployments and rollbacks that can happen next. */
+  starts(state: Int32Array): readonly Move[] {
+    return this.#movesOf(state, this.#starts, "starts");
+  }
+
+  #movesOf(state: Int32Array, cache: Map<string, readonly Move[]>, which: "turns" | "starts"): readonly Move[] {
+    const { model } = this;
     const key = state.join();
-    const known = this.#moves.get(key);
+    const known = cache.get(key);
     if (known !== undefined) return known;
 
     const successors = this.#successors;
     successors.begin(state, 0, 0);
-    this.model.expand(state, successors);
-    const moves = describeActions(this.model, state).flatMap((action, at) => {
+    if (which === "turns") model.expand(state, successors, false);
+    else model.deployments!.expand(state, successors);
+    const actions = which === "turns" ? model.actions(state, false) : model.deployments!.actions(state);
+    const moves = describeActions(model, state, actions).flatMap((action, at) => {
       if (action === undefined) return [];
       const to = successors.row(at);
-      return [{ ...action, to, effects: this.#startedEffects(action.node, state, to) }];
+      return [{ ...action, to, effects: this.#startedEffects(action, state, to) }];
     });
-    this.#moves.set(key, moves);
+    cache.set(key, moves);
     return moves;
   }
 
   /** The effects that are pending after a turn and were not before it, as a difference of multisets. */
-  #startedEffects(node: string, from: Int32Array, to: Int32Array): StartedEffect[] {
-    if (Object.keys(this.#world.nodes.get(node)!.app.effects).length === 0) return [];
+  #startedEffects(
+    { node, endedPlace }: Pick<Move, "node" | "endedPlace">,
+    from: Int32Array,
+    to: Int32Array,
+  ): StartedEffect[] {
     const { number, states } = this.model.nodes.find(({ name }) => name === node)!;
-    const pendingIn = (state: Int32Array): (StartedEffect & { readonly key: string })[] =>
+    if (Object.keys(states.moment(to[number]!).node.app.effects).length === 0) return [];
+    const pendingIn = (state: Int32Array): StartedEffect[] =>
       Array.from(states.view(state[number]!).state.effects.values(), ({ name, args }) => ({
         name,
         firstArgument: typeof args[0] === "string" ? args[0] : "",
+        args: valuesOf(bytesOf(args, name)),
         key: `${name} ${bytesKey(bytesOf(args, name))}`,
       }));
     const earlier = pendingIn(from).map(({ key }) => key);
+    // A call that repeats a step after a deployment may start an effect again in the turn that ends it.
+    const ended = [...states.view(from[number]!).state.effects.values()][endedPlace];
+    if (this.model.deployments !== undefined && ended !== undefined && ended.yielded === undefined)
+      earlier.splice(endedPlace, 1);
     const started: StartedEffect[] = [];
     for (const effect of pendingIn(to)) {
       const at = earlier.indexOf(effect.key);

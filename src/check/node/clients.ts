@@ -11,6 +11,8 @@ import { PayloadTable } from "./messages.ts";
 interface ClientState {
   readonly made: number;
   readonly answers: readonly number[];
+  /** Whether the client follows the world of an earlier release (deploy/deployed-clients.ts). */
+  readonly isOld?: boolean;
 }
 
 export class ClientStates {
@@ -20,11 +22,23 @@ export class ClientStates {
   readonly #payloads = new PayloadTable();
   readonly #called = new PairTable();
   readonly #answered = new PairTable();
+  readonly #twins: number[] = [];
   /** The state of a client that has made no call. */
   readonly first = this.#numberOf({ made: 0, answers: [] });
 
   madeBy(state: number): number {
     return this.#states[state]!.made;
+  }
+
+  followsOld(state: number): boolean {
+    return this.#states[state]!.isOld === true;
+  }
+
+  /** Returns the same state of a client that follows the old world, or the present one. */
+  following(state: number, isOld: boolean): number {
+    if (this.followsOld(state) === isOld) return state;
+    this.#twins[state] ??= this.#numberOf({ ...this.#states[state]!, isOld });
+    return this.#twins[state];
   }
 
   isWaiting(state: number): boolean {
@@ -35,8 +49,8 @@ export class ClientStates {
   call(state: number): number {
     let next = this.#called.get(state, 0);
     if (next >= 0) return next;
-    const { made, answers } = this.#states[state]!;
-    next = this.#numberOf({ made: made + 1, answers });
+    const before = this.#states[state]!;
+    next = this.#numberOf({ ...before, made: before.made + 1 });
     this.#called.set(state, 0, next);
     return next;
   }
@@ -44,8 +58,8 @@ export class ClientStates {
   answer(state: number, outcome: number): number {
     let next = this.#answered.get(state, outcome);
     if (next >= 0) return next;
-    const { made, answers } = this.#states[state]!;
-    next = this.#numberOf({ made, answers: [...answers, outcome] });
+    const before = this.#states[state]!;
+    next = this.#numberOf({ ...before, answers: [...before.answers, outcome] });
     this.#answered.set(state, outcome, next);
     return next;
   }
@@ -84,6 +98,6 @@ export class ClientStates {
   }
 }
 
-function keyOf({ made, answers }: ClientState): string {
-  return `${made} ${answers.join(" ")}`;
+function keyOf({ made, answers, isOld }: ClientState): string {
+  return `${made} ${answers.join(" ")}${isOld === true ? " old" : ""}`;
 }

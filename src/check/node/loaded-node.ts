@@ -23,7 +23,7 @@ import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
 import { Heap } from "../../heap/heap.ts";
 import { unmark } from "../../heap/objects/mark.ts";
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
-import { parkingOf } from "../../executor/parked-inputs.ts";
+import { parkingOf, parkingOfMismatch } from "../../executor/parked-inputs.ts";
 import { withoutFinalMark } from "../../turn/state/final-calls.ts";
 import {
   declareTables,
@@ -40,23 +40,26 @@ import { methodOf } from "../../service/service-class.ts";
 import { setRunningTurn } from "../../service/turn-context.ts";
 import { listedHandler } from "../../sim/world/handlers.ts";
 import { TurnExecutor } from "../../executor/executor.ts";
-import { callOfInput, type TurnInput } from "../../turn/contract/turn-input.ts";
+import { callOfInput, requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
 import { programLocation, locationInFile } from "../verdict/source-location.ts";
-import type { SearchNotes } from "../verdict/search-notes.ts";
 import { canonicalForm } from "./canonical-form.ts";
-import type { Chance } from "./chance.ts";
-import type { CheckedTurn } from "./checked-turn.ts";
-import { type Image, ObjectImages } from "./object-images.ts";
+import { type ExtraState, keyOf, type NodeMoment, type NodePorts, phases, type RanTurn } from "./node-moment.ts";
+import { ObjectImages } from "./object-images.ts";
 import { ProgramObjects } from "./program-objects.ts";
-import type { Refinements } from "../tables/refinements.ts";
-import { timerChanges, type TimerOrder, type TimerOrders } from "./timer-order.ts";
+import { timerChanges } from "./timer-order.ts";
 import { setAside } from "../../turn/work/set-aside.ts";
 import { findDrift } from "../../sim/judges/list-rules.ts";
+import type { TurnClock } from "../../turn/contract/turn-ports.ts";
 import type { TurnResult } from "../../turn/contract/turn-result.ts";
 import { isBehindSetAside } from "./postponed-inputs.ts";
 import { formatTarget } from "../../sim/world/format-values.ts";
+import { useRelease } from "../../heap/classes/module-instances.ts";
+import { retryDeadLetter } from "../../executor/operator-turns.ts";
+import { activeTurn } from "../../turn/running/active-turn.ts";
+import { isMismatch } from "../../turn/state/mismatches.ts";
+import { encodeState, hasSent, moveState, prepareStart } from "../deploy/start-release.ts";
 
 /** The node time at birth, in milliseconds. */
 const standingTimeMs = 1_700_000_000_000;
@@ -64,63 +67,8 @@ const standingTimeMs = 1_700_000_000_000;
 const writer = new Writer(64 * 1024);
 const none: readonly never[] = [];
 
-export interface NodePorts {
-  readonly name: string;
-  /** All nodes of the world, in order. */
-  readonly nodes: readonly string[];
-  /** Whether the search swaps nodes or clients. */
-  readonly isSymmetric: boolean;
-  readonly app: AppDefinition;
-  /** The part of a sharded node, or undefined for a node in one piece. */
-  readonly part: NodePart | undefined;
-  readonly chance: Chance;
-  readonly turn: CheckedTurn;
-  readonly notes: SearchNotes;
-  readonly refined: Refinements;
-  /**
-   * The number of each canonical text of an object (canonical-form.ts). A node that draws by chance can be born in
-   * several ways. All of these share this table and `orders`, so that their states can be compared.
-   */
-  readonly forms: Map<string, number>;
-  readonly orders: TimerOrders;
-}
-
-/** What a search keeps of a node beside its heap. */
-interface ExtraState {
-  /**
-   * New calls get numbers above this floor, because outcomes of abandoned calls with lower numbers may still be on
-   * their way.
-   */
-  readonly floor: number;
-  readonly timers: TimerOrder;
-  /** How many restarts have changed the state. */
-  readonly restarts: number;
-  /** The keyed services whose `restarted()` has not run since the last restart. It runs when they are next used. */
-  readonly asleep: readonly string[];
-}
-
-/** One state of a node. */
-export interface NodeMoment extends ExtraState {
-  readonly node: LoadedNode;
-  readonly images: readonly Image[];
-  /** States that count as equal have the same key. */
-  readonly key: string;
-}
-
-/** The result of a turn. */
-export interface RanTurn {
-  readonly outputs: TurnOutputs;
-  /** The error that code of the turn threw, if any. */
-  readonly error: unknown;
-  readonly to: NodeMoment;
-  /** Whether the timer that was set first has fired or was cancelled. */
-  readonly endsOldestTimer: boolean;
-  /** The input has to wait for an erasure or a rebuild, so the turn has not happened. */
-  readonly isPostponed?: true;
-}
-
 export class LoadedNode {
-  readonly #heap = new Heap(labelsOfRoot);
+  readonly #heap: Heap;
   readonly #executor: TurnExecutor;
   readonly #ports: NodePorts;
   readonly #ofProgram: ProgramObjects;
@@ -149,12 +97,18 @@ export class LoadedNode {
   #asleep: readonly string[] = none;
   /** The collections that suspended loops iterate over, as found by the last `#makeVolatiles`. */
   readonly #looped = new Set<object>();
+  /** The error with which the declarations of the receiver have refused the running input. */
+  #mismatch: MaceKenError | undefined;
+  /** Whether a turn has called a key directly or has used a list. */
+  #hasReachedOut = false;
   /** Undefined unless the app is `fair`. */
   readonly #ownerOfTimer: ((timer: TimerState) => string) | undefined;
 
   private constructor(ports: NodePorts) {
-    const { name, app, part, chance, turn, orders } = ports;
+    const { name, app, part, chance, turn, orders, release } = ports;
     this.#ports = ports;
+    useRelease(release?.code);
+    this.#heap = new Heap(labelsOfRoot);
     if (app.fair)
       this.#ownerOfTimer = ({ id }) => topOfName(this.#executor.facts.receiverOf({ kind: "timer", id }) ?? "");
     const commit = this.#heap.commit.bind(this.#heap);
@@ -163,7 +117,7 @@ export class LoadedNode {
       commit(writer);
     };
     this.#ofProgram = new ProgramObjects(this.#heap, name, turn);
-    this.#extra = { floor: 0, timers: orders.none, restarts: 0, asleep: none };
+    this.#extra = { floor: 0, timers: orders.none, restarts: 0, phase: release?.phase ?? phases.old, asleep: none };
     const { maxDeferred, maxSuspended, maxDeadLetters, maxDeadLetterBytes, maxMessageBytes } = defaultLimits;
     const nameOf = (service: object): string => nameOfService(this.state, service) ?? "";
     this.#executor = new TurnExecutor(this.#heap, app, {
@@ -173,8 +127,17 @@ export class LoadedNode {
       choose: (options) => chance.choose(options),
       watchMember: (facade, key) => turn.readMember(facade, key),
       callWatch: {
-        calledDirectly: (handler) => ports.notes.ran.add(listedHandler(handler, app)),
-        callEnded: (handler, error) => ports.notes.failedCalls.note(handler, error, app),
+        calledDirectly: (handler) => {
+          this.#hasReachedOut = true;
+          ports.notes.ran.add(listedHandler(handler, app));
+        },
+        usedList: () => {
+          this.#hasReachedOut = true;
+        },
+        callEnded: (handler, error) => {
+          this.#mismatch = isMismatch(error) ? (error as MaceKenError) : undefined;
+          ports.notes.failedCalls.note(handler, error, app);
+        },
         threwBeforeHandler: (error) => turn.refused(error),
       },
       awake: {
@@ -194,7 +157,9 @@ export class LoadedNode {
       outboxRoomBytes: () => Infinity,
       watch: undefined,
       nextCall: (node) => this.#freeCall(node),
-      keepsSpares: false,
+      keepsSpares: release?.isReplaced === true,
+      programHash: release?.programHash,
+      helpersHash: release?.helpersHash,
     });
   }
 
@@ -228,6 +193,41 @@ export class LoadedNode {
     return node.#begin();
   }
 
+  /** Starts this node's app on a state of the node under another release, whose node must be open in that state. */
+  takeOver(moment: NodeMoment): RanTurn {
+    const from = moment.node;
+    const { name, app, part, notes, turn } = this.#ports;
+    const bytes = encodeState(from.state, moment.images);
+    const started = new LoadedNode(this.#ports);
+    started.#extra = moment;
+    for (const call of from.#calls) started.#calls.add(call);
+    const clock = { now: from.#now, turnNumber: from.#freeTurnNumber(), lastId: from.#lastId };
+    const takesBack = moment.phase === phases.new ? from.app.version : undefined;
+    let result: Pick<RanTurn, "outputs" | "fates">;
+    try {
+      result = started.#runTrapped("upgraded", clock.now, () => {
+        const { work, fates } = prepareStart(bytes, started.#heap, started.#executor, { name, app, part, takesBack });
+        started.#asleep = keysWithRestartHook(started.state);
+        return { outputs: started.#executor.restart(writer, clock, work).outputs, fates };
+      });
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      const refusal = `${error.code}: ${error.message}`;
+      return { outputs: new TurnOutputs(), error: turn.mistake, to: moment, endsOldestTimer: false, refusal };
+    }
+    const maySleep = [...(started.state.keyed?.keys() ?? [])].some((key) => app.maySleep(key));
+    if (maySleep && (started.#hasReachedOut || hasSent(result.outputs, started.state)))
+      notes.gap("sleeping", part?.node ?? name, undefined);
+    this.open(this.#first!);
+    this.#images!.leave();
+    moveState(started.#heap, this.#heap);
+    this.#extra = { ...moment, phase: moment.phase + 1 };
+    this.#timerIds = from.#timerIds;
+    this.#elsewhere = from.#elsewhere;
+    this.#asleep = started.#asleep;
+    return { ...result, ...this.#resultOf(result.outputs, undefined, -1, 0) };
+  }
+
   #begin(): NodeMoment {
     declareTables(this.#heap, this.state);
     this.#images = new ObjectImages(this.state, this.#ports.forms, this.#ports.refined.order === true, this.#ofProgram);
@@ -237,6 +237,14 @@ export class LoadedNode {
 
   get state(): NodeState {
     return this.#heap.root as NodeState;
+  }
+
+  get app(): AppDefinition {
+    return this.#ports.app;
+  }
+
+  get runsEarlierRelease(): boolean {
+    return this.#ports.release?.code !== undefined;
   }
 
   get part(): NodePart | undefined {
@@ -253,6 +261,7 @@ export class LoadedNode {
   }
 
   show(moment: NodeMoment): void {
+    useRelease(this.#ports.release?.code);
     this.#images!.show(moment.images);
   }
 
@@ -273,6 +282,7 @@ export class LoadedNode {
     this.#ports.turn.releaseTimers();
     if (isTurnOpen() && this.#heap.isOpen) this.#heap.undo();
     setRunningTurn(undefined);
+    useRelease(undefined);
     this.#images!.leave();
   }
 
@@ -285,6 +295,7 @@ export class LoadedNode {
 
   /** Puts the node into a state for a turn. */
   open(moment: NodeMoment): void {
+    useRelease(this.#ports.release?.code);
     // Properties and guards may have filled volatile caches, so the objects may differ from their images.
     this.#images!.show(moment.images, this.#hasVolatiles);
     this.#ofProgram.beforeTurn(moment.images);
@@ -301,6 +312,7 @@ export class LoadedNode {
     this.#elsewhere = [];
     this.#heldTimers = [];
     this.#unanswered = undefined;
+    this.#mismatch = undefined;
     this.#lastId = 0;
     this.#yielding = none;
     let hasOpaque = false;
@@ -311,6 +323,8 @@ export class LoadedNode {
       if (object instanceof ReplyState) {
         if (!object.isOpen) continue;
         replies.loaded(object);
+        // A call whose message is sent again keeps the number of its letter.
+        if (object.held !== undefined) this.#lastId = Math.max(this.#lastId, object.held.letter);
         calls.add(withoutFinalMark(object.call));
         this.#waiting.push(object);
         if (object.node !== "") this.#elsewhere.push(object.call);
@@ -418,6 +432,11 @@ export class LoadedNode {
     this.#executor.losePeer(peer);
   }
 
+  /** Sends the message of a held call again. It may only be called inside a system turn. */
+  resend(letter: number): void {
+    retryDeadLetter(activeTurn("sending a message again"), this.#executor.sleepers, letter, "operator");
+  }
+
   /**
    * Runs a turn, after `open`. In production, a turn whose handler throws may be tried again later. Here its input is
    * parked at once (it becomes a dead letter, or only its caller gets the error), because a later try is the same as
@@ -432,6 +451,8 @@ export class LoadedNode {
     const settled = callOfInput(input, state);
     if (!this.#yielding.some(({ call }) => call === settled)) this.#calls.delete(settled);
     this.#freeUnanswered(input);
+    const isDeployed = this.#ports.release !== undefined;
+    const isOneWay = isDeployed && this.#isOneWay(input);
     const clock = { now: this.#now, turnNumber: this.#freeTurnNumber(), lastId: this.#lastId };
     let result: TurnResult = this.#runTrapped(handler, clock.now, () =>
       this.#executor.run(input, writer, clock, { mustRecord: false }),
@@ -446,14 +467,35 @@ export class LoadedNode {
         isPostponed: true,
       };
     }
-    const error = result.kind === "failed" ? result.error : result.kind === "committed" ? result.threw : undefined;
+    let error = result.kind === "failed" ? result.error : result.kind === "committed" ? result.threw : undefined;
+    if (isOneWay && this.#mismatch !== undefined) error = `a one-way message is refused: ${this.#mismatch}`;
     if (result.kind === "failed") {
+      if (isDeployed && this.#executor.facts.isHeldMismatch(input, error))
+        return this.#resultOf(this.#hold(input, error, clock), undefined, fired, settled);
       const rule = { retries: isRetried, attempts: defaultLimits.retryAttempts };
       const { outcome, options } = parkingOf(rule, error, this.#executor.facts.holdsFailure(input), true);
       writer.reset();
       result = this.#executor.park(input, outcome, writer, clock, options);
     }
     return this.#resultOf(result.outputs, error, fired, settled);
+  }
+
+  #isOneWay(input: TurnInput): boolean {
+    const origin = requestOf(input, this.state)?.origin;
+    if (origin?.kind === "local") return !this.#waiting.some(({ call }) => call === origin.call);
+    return origin?.kind === "node" && origin.call === 0;
+  }
+
+  /** Holds a call whose message was refused. Its clients go on waiting, as those do that repeat a request with its idempotency key. */
+  #hold(input: TurnInput, error: unknown, clock: TurnClock): TurnOutputs {
+    const origins = Array.from(this.state.suspended ?? [], (call) => [call, call.origin] as const);
+    const { outcome, options } = parkingOfMismatch(error);
+    writer.reset();
+    const { outputs } = this.#executor.park(input, outcome, writer, clock, options);
+    // As in `#setAgain`, the heap does not notice these writes.
+    for (const [call, origin] of origins) if (call.origin !== origin) call.origin = origin;
+    outputs.answers = none;
+    return outputs;
   }
 
   /** Moves a peer's message that has to wait out of its channel, so that the messages for other services go on. */
@@ -480,10 +522,7 @@ export class LoadedNode {
       this.endTurn();
       error = thrown;
     }
-    this.#asleep = [...(state.keyed ?? [])]
-      .filter(([, service]) => hasRestartHook(service))
-      .map(([name]) => name)
-      .sort();
+    this.#asleep = keysWithRestartHook(state);
     const key: number[] = [];
     if (before === undefined) this.#images!.take(key);
     const isSame = before === undefined ? moment.key.startsWith(keyOf(key)) : canonicalForm(state).text === before;
@@ -508,7 +547,13 @@ export class LoadedNode {
     const [oldest] = this.#timerIds;
     const endsOldestTimer = oldest !== undefined && (fired === 0 || !this.state.timers.has(oldest));
     const to = this.#capture(fired, settled, restarts);
-    return { outputs, error: this.#ports.turn.mistake ?? error, to, endsOldestTimer };
+    return {
+      outputs,
+      error: this.#ports.turn.mistake ?? error,
+      to,
+      endsOldestTimer,
+      isMismatch: this.#mismatch !== undefined,
+    };
   }
 
   /**
@@ -536,9 +581,10 @@ export class LoadedNode {
       timers = this.#ports.orders.after(timers, fired, changes);
     }
     restarts += moreRestarts;
-    key.push(floor, timers.number, restarts);
+    const { phase } = this.#extra;
+    key.push(floor, timers.number, restarts, phase);
     const asleep = this.#asleep;
-    return { node: this, images, floor, timers, restarts, asleep, key: keyOf(key) + asleep.join("/") };
+    return { node: this, images, floor, timers, restarts, phase, asleep, key: keyOf(key) + asleep.join("/") };
   }
 
   /** Calls `see` before a turn first writes to an object, until the returned function is called. */
@@ -609,6 +655,10 @@ function turnOfEffect(key: string): number {
   return Number(key.split(".").at(-2));
 }
 
+function keysWithRestartHook({ keyed }: NodeState): string[] {
+  return [...(keyed ?? [])].flatMap(([name, service]) => (hasRestartHook(service) ? [name] : [])).sort();
+}
+
 export function hasRestartHook(service: object): boolean {
   return methodOf(service, "restarted") !== undefined;
 }
@@ -637,17 +687,4 @@ function newClock(): NonNullable<NodeState["clock"]> {
 function isLocalOrigin(object: object): object is { readonly call: number } {
   const { kind, call } = object as { kind?: unknown; call?: unknown };
   return kind === "local" && typeof call === "number";
-}
-
-let keyBytes = Buffer.allocUnsafe(1024);
-
-/** Encodes numbers as a short string, with seven bits in each character (a varint). */
-function keyOf(numbers: readonly number[]): string {
-  if (keyBytes.length < numbers.length * 5) keyBytes = Buffer.allocUnsafe(numbers.length * 10);
-  let length = 0;
-  for (let number of numbers) {
-    for (; number > 0x7f; number >>>= 7) keyBytes[length++] = (number & 0x7f) | 0x80;
-    keyBytes[length++] = number;
-  }
-  return keyBytes.toString("latin1", 0, length);
 }

@@ -3,7 +3,7 @@
  * the oldest of its sending owner and the oldest for its service, as in kernel/waiting/message-queue.ts. A postponed message leaves the queue,
  * and then holds up only the later messages of its lane (postponed-inputs.ts).
  */
-import type { NodeMoment } from "./loaded-node.ts";
+import type { NodeMoment } from "./node-moment.ts";
 import { lanesOfLocal } from "./postponed-inputs.ts";
 
 /** Returns the indexes of those messages, in order. `hasTurn` is undefined if no message can be postponed in this state. */

@@ -10,6 +10,7 @@ import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { DeferredRequests } from "../../turn/running/deferred-requests.ts";
 import { handlerOf, messageInput, requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import type { EffectState } from "../../turn/state/node-state.ts";
+import { mismatchOf } from "../../turn/state/letter-inputs.ts";
 import type { Batch } from "../../turn/state/yielded-values.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import type { LoadedNode } from "./loaded-node.ts";
@@ -17,13 +18,24 @@ import { valuesOf, bytesOf, copyOfOutcome } from "../../sim/world/message-copies
 
 export type NodeEvent =
   | { readonly kind: "message"; readonly from: string; readonly payload: Uint8Array }
-  | { readonly kind: "call"; readonly client: string; readonly request: number; readonly call: ClientCall }
+  /** `isOld`: the call is from the world of an earlier release. */
+  | {
+      readonly kind: "call";
+      readonly client: string;
+      readonly request: number;
+      readonly call: ClientCall;
+      readonly isOld: boolean;
+    }
   /** A message of the node to itself. `place` is its index, which is 0 unless it overtakes older ones (local-order.ts). */
   | { readonly kind: "local"; readonly place: number }
   | { readonly kind: "deferred" }
   /** A timer fires. `place` is its index among all timers, and `isLate` means that it fires long after it was due. */
   | { readonly kind: "timer"; readonly place: number; readonly isLate?: true }
   | { readonly kind: "restart" }
+  /** The node is deployed, or rolled back if it has been. */
+  | { readonly kind: "start" }
+  /** The message of a held call is sent again. `place` is the index of its dead letter. */
+  | { readonly kind: "resend"; readonly place: number }
   | { readonly kind: "effect"; readonly place: number; readonly outcome: Outcome<unknown> }
   /** A peer has restarted with other data, so calls that wait for its answer fail. */
   | { readonly kind: "lost"; readonly peer: string };
@@ -44,8 +56,8 @@ export class EventTable {
   }
 }
 
-/** What may come next from an effect: its outcome, or a batch of its values. */
-export type EffectOutcomes = (effect: EffectState) => readonly Outcome<unknown>[];
+/** What may come next from an effect: its outcome, or a batch of its values. `isOld`: the code of an earlier release runs it. */
+export type EffectOutcomes = (effect: EffectState, isOld: boolean) => readonly Outcome<unknown>[];
 
 export function readyDeferred(node: LoadedNode): TurnInput | undefined {
   const { state } = node;
@@ -92,6 +104,10 @@ export function inputOf(event: NodeEvent, node: LoadedNode): TurnInput {
       return { kind: "timer", id: [...state.timers.keys()][event.place]! };
     case "restart":
       return { kind: "system", what: "a restart", run() {} };
+    case "start":
+      return { kind: "system", what: "a start", run() {} };
+    case "resend":
+      return { kind: "system", what: "a retry", run: () => node.resend([...state.dead.keys()][event.place]!) };
     case "effect":
       return {
         kind: "effect",
@@ -169,6 +185,10 @@ export function formatNodeEvent(event: NodeEvent, node: LoadedNode): string {
       return `${event.peer} has lost its data`;
     case "restart":
       return node.part === undefined ? "restarts" : "restarts or moves";
+    case "start":
+      return "starts with the other release";
+    case "resend":
+      return `retries the call that is held for ${formatTarget(mismatchOf([...node.state.dead.values()][event.place]!)!.to)}`;
     case "local":
       return `${handler} by itself`;
   }

@@ -5,7 +5,8 @@
  */
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { LoadedNode, NodeMoment, NodePorts } from "./loaded-node.ts";
+import type { LoadedNode } from "./loaded-node.ts";
+import type { NodeMoment, NodePorts } from "./node-moment.ts";
 
 export class NodeStates {
   readonly ports: NodePorts;
@@ -14,6 +15,8 @@ export class NodeStates {
    * known, or to -1.
    */
   reordered = -1;
+  /** For a node that is deployed: the live objects of the old release, and those of the new one. */
+  releases: readonly LoadedNode[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #moments: NodeMoment[] = [];
 

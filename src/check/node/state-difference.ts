@@ -12,6 +12,8 @@ import {
   type ObjectPair,
   type PairingRules,
 } from "../../observe/log/compare-graphs.ts";
+import { shortName } from "../../heap/classes/class-record.ts";
+import { classOfInstance } from "../../heap/classes/class-registry.ts";
 import { printView } from "../../observe/format/print-view.ts";
 import { rhythmOf } from "../../observe/state/timers.ts";
 import { defaultBounds, viewOf } from "../../observe/format/view.ts";
@@ -33,7 +35,13 @@ const rules: PairingRules = {
   textOf: (value) => printView(viewOf(value, { ...defaultBounds, total: 200, formatObject: ownText })),
 };
 
-export function stateDifference(before: NodeState, after: NodeState): string[] {
+/** Two releases have different classes of the same name. */
+const acrossReleases: PairingRules = {
+  ...rules,
+  classOf: (object) => shortName(classOfInstance(object)?.name ?? "") || Object.getPrototypeOf(object),
+};
+
+export function stateDifference(before: NodeState, after: NodeState, isStart = false): string[] {
   const lines: string[] = [];
   const printed = new Set<ObjectPair>();
 
@@ -65,9 +73,9 @@ export function stateDifference(before: NodeState, after: NodeState): string[] {
   }
 
   const servicesOf = ({ services, keyed }: NodeState): object => new Map([...services, ...(keyed ?? [])]);
-  const [root] = compareGraphs("", servicesOf(before), servicesOf(after), rules);
+  const [root] = compareGraphs("", servicesOf(before), servicesOf(after), isStart ? acrossReleases : rules);
   for (const child of root!.children) print(formatName((child.after ?? child.before)!.step.key as string), child);
-  compareLists(pendingOf(before), pendingOf(after), lines);
+  compareLists(pendingWorkOf(before), pendingWorkOf(after), lines);
   return lines.length <= maxLines ? lines : [...lines.slice(0, maxLines), `and ${lines.length - maxLines} more`];
 }
 
@@ -97,7 +105,7 @@ function leafText(value: unknown): string {
 }
 
 /** Describes the pending work in the node's tables. */
-function pendingOf(state: NodeState): string[] {
+export function pendingWorkOf(state: NodeState): string[] {
   const lines: string[] = [];
   for (const { service, method, periodMs, timetable } of state.timers.values())
     if (!(service instanceof DurablePromise)) {

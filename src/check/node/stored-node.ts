@@ -5,7 +5,8 @@
  */
 import type { Kernel } from "../../kernel/kernel.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
-import { LoadedNode, type NodePorts, type NodeMoment } from "./loaded-node.ts";
+import { LoadedNode } from "./loaded-node.ts";
+import type { NodeMoment, NodePorts } from "./node-moment.ts";
 
 export interface StoredNode {
   /** The kernel that was loaded from the node's data directory. It is only read and never run. */

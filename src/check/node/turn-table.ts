@@ -20,7 +20,7 @@ import {
   type EventTable,
   type EffectOutcomes,
 } from "./node-events.ts";
-import type { RanTurn } from "./loaded-node.ts";
+import { phases, type RanTurn } from "./node-moment.ts";
 import type { Image } from "./object-images.ts";
 import type { NodeStates } from "./node-states.ts";
 import { PairTable } from "../tables/pair-table.ts";
@@ -49,6 +49,9 @@ export interface TurnEffect {
   readonly readsClock: boolean;
   /** Whether the node's oldest timer has fired or was cancelled. */
   readonly endsOldestTimer: boolean;
+  /** These fields mean the same as in `RanTurn`. */
+  readonly isMismatch?: boolean | undefined;
+  readonly fates?: readonly string[] | undefined;
 }
 
 /** What all nodes of a model share. */
@@ -73,8 +76,8 @@ const hourMs = 3_600_000;
  */
 const laterMs = [5 * hourMs, (400 * 24 + 14) * hourMs];
 
-/** To detect nondeterminism, the `first` turns of each handler run twice, and later one in `oneIn`. */
-const repeated = { first: 200, oneIn: 16 } as const;
+/** To detect nondeterminism, the `first` turns of each handler run twice, and later one in `oneIn`. A start takes much longer than a turn. */
+const repeated = { first: 200, firstStarts: 16, oneIn: 16 } as const;
 /** The responsible line is searched for in only this many turns that change the order of keys. */
 const maxOrderTraces = 20;
 
@@ -90,6 +93,8 @@ export class TurnTable {
   /** The handler of the turn that is running or ran last. */
   #handler = "";
   #isRunning = false;
+  /** For each state in which a start is refused, the reason. */
+  readonly refusals = new Map<number, string>();
   executed = 0;
   lookedUp = 0;
   /** Whether the node is a part of a sharded node, and has run a turn for one of its own keys. */
@@ -126,6 +131,7 @@ export class TurnTable {
     const effects: TurnEffect[] = [];
     this.#runEach(state, event, event.kind === "timer" && event.isLate ? laterMs.at(-1)! : 0, effects);
     if (event.kind === "restart") return this.#restarts(state, effects);
+    if (event.kind === "start") return effects;
     if (this.#states.ports.refined.time !== true || event.kind === "timer" || event.kind === "deferred") return effects;
     if (!effects.some(({ readsClock }) => readsClock)) return effects;
     // The clock advances only so far that no timer becomes overdue.
@@ -151,6 +157,10 @@ export class TurnTable {
     chance.begin();
     do {
       const ran = this.#run(state, event, laterMs);
+      if (ran.refusal !== undefined) {
+        this.refusals.set(state, ran.refusal);
+        continue;
+      }
       if (ran.isPostponed === true) {
         // A client's call that waits is the same as one that comes later. Other inputs may be overtaken in more ways than are explored.
         if (event.kind !== "call") this.#states.ports.notes.gap("postponed", formatTarget(this.#handler), undefined);
@@ -160,7 +170,7 @@ export class TurnTable {
       if (this.#states.reordered >= 0) this.#noteOrder(state, event, laterMs);
       const runs = this.#runs.get(this.#handler) ?? 0;
       this.#runs.set(this.#handler, runs + 1);
-      if (runs < repeated.first || runs % repeated.oneIn === 0)
+      if (runs < (event.kind === "start" ? repeated.firstStarts : repeated.first) || runs % repeated.oneIn === 0)
         this.#requireDeterministic(state, event, laterMs, effect);
       effects.push(effect);
     } while (chance.next());
@@ -220,9 +230,10 @@ export class TurnTable {
 
   #runOnce(state: number, event: NodeEvent, laterMs: number): RanTurn {
     this.executed++;
-    const { notes, turn, app, part } = this.#states.ports;
+    const { notes, turn, part } = this.#states.ports;
     const moment = this.#states.moment(state);
     const { node } = moment;
+    const { app } = node;
     this.#shared.chance.again();
     turn.readsClock = false;
     node.open(moment);
@@ -237,13 +248,15 @@ export class TurnTable {
     }
     this.#isRunning = true;
     const peer = event.kind === "message" ? event.from : undefined;
-    const ran =
-      event.kind === "restart" ? node.restart(moment) : node.run(input, handler, isRetried(event), laterMs, peer);
+    let ran: RanTurn;
+    if (event.kind === "restart") ran = node.restart(moment);
+    else if (event.kind === "start") ran = this.#states.releases[moment.phase === phases.old ? 1 : 0]!.takeOver(moment);
+    else ran = node.run(input, handler, isRetried(event), laterMs, peer);
     this.#isRunning = false;
     return ran;
   }
 
-  #effectOf({ outputs, error, to, endsOldestTimer }: RanTurn, laterMs: number): TurnEffect {
+  #effectOf({ outputs, error, to, endsOldestTimer, isMismatch, fates }: RanTurn, laterMs: number): TurnEffect {
     const { words } = this.#shared.chance;
     const { sent, answered } = this.outputs(outputs);
     return {
@@ -254,6 +267,8 @@ export class TurnTable {
       drawn: laterMs === 0 ? words : `${formatModelTime(laterMs)} later${words === "" ? "" : `, ${words}`}`,
       readsClock: this.#states.ports.turn.readsClock,
       endsOldestTimer,
+      isMismatch,
+      fates,
     };
   }
 

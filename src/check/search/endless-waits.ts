@@ -4,6 +4,7 @@
  * afterwards from the memoized turns, and only if runs can have cycles at all.
  */
 import { everythingEnds } from "../../sim/world/world-definition.ts";
+import { type NodeStart, startIsAccepted } from "../deploy/model-deployments.ts";
 import { StateGraph } from "../tables/state-graph.ts";
 import { strongComponents } from "../tables/strong-components.ts";
 import type { AppModel } from "../world/app-model.ts";
@@ -73,15 +74,23 @@ export class EndlessWaits {
    * the wait.
    */
   readonly #waits: readonly Set<number>[];
+  /** The same for each start that is refused, by its node and direction. */
+  readonly #refused = new Map<string, { readonly start: NodeStart; readonly states: Set<number> }>();
 
   constructor(model: AppModel, isExpanded: (state: Int32Array) => boolean) {
     this.#model = model;
-    const { clients, layout } = model;
+    const { clients, layout, deployments } = model;
     const waits = clients.names.map(() => new Set<number>());
     this.#waits = waits;
     const violation = (state: Int32Array, number = 0): undefined => {
       if (model.stopsTimerIn(state) || (model.notes.has("clock") && isExpanded(state) && model.readsClockIn(state)))
         return;
+      for (const start of deployments?.wanted(state) ?? []) {
+        const key = `${start.name} ${start.isRollback}`;
+        if (!this.#refused.has(key)) this.#refused.set(key, { start, states: new Set() });
+        if (deployments!.refusalOf(start, state) !== undefined) this.#refused.get(key)!.states.add(number);
+      }
+      if (model.definition.mayWaitForever) return;
       for (const [client, states] of waits.entries())
         if (clients.states.isWaiting(state[layout.client(client)]!)) states.add(number);
     };
@@ -94,20 +103,31 @@ export class EndlessWaits {
     return end;
   }
 
-  /** Finds the nearest state after which a client cannot get its answer, whatever happens. */
-  found(): Found | undefined {
+  /** The path to the nearest of these states from which no run leaves them. */
+  #pathToTrap(states: ReadonlySet<number>): Found["steps"] | undefined {
+    if (states.size === 0) return undefined;
     const graph = this.#graph;
-    const { clients, layout } = this.#model;
+    const canEnd = backwards(
+      graph,
+      this.#search.visited.count,
+      (state) => !states.has(state) || !graph.isExpanded(state),
+    );
+    const stuck = [...states].find((state) => !canEnd.has(state));
+    return stuck === undefined ? undefined : this.#search.trace(stuck);
+  }
+
+  /** Finds the nearest state after which no start is accepted, or a client cannot get its answer, whatever happens. */
+  found(): Found | undefined {
+    const { clients, layout, deployments } = this.#model;
+    for (const { start, states } of this.#refused.values()) {
+      const steps = this.#pathToTrap(states);
+      if (steps === undefined) continue;
+      const what = `turns go on, but whatever happens next, ${deployments!.refusalOf(start, steps.at(-1)!.state)}`;
+      return { property: startIsAccepted, what, steps, criticalAt: steps.length - 1 };
+    }
     for (const [client, waits] of this.#waits.entries()) {
-      if (waits.size === 0) continue;
-      const canEnd = backwards(
-        graph,
-        this.#search.visited.count,
-        (state) => !waits.has(state) || !graph.isExpanded(state),
-      );
-      const stuck = [...waits].find((state) => !canEnd.has(state));
-      if (stuck === undefined) continue;
-      const steps = this.#search.trace(stuck);
+      const steps = this.#pathToTrap(waits);
+      if (steps === undefined) continue;
       const { node, service, method } = clients.awaited(client, steps.at(-1)!.state[layout.client(client)]!)!.call;
       const what = `turns go on, but whatever happens next, client ${clients.names[client]} waits for ${formatTarget(`${node}/${service}.${method}`)}`;
       return { property: everythingEnds, what, steps, criticalAt: steps.length - 1 };

@@ -5,7 +5,8 @@
 import { seededChance } from "../../sim/time/choices.ts";
 import { canonicalForm } from "../node/canonical-form.ts";
 import { stateDifference } from "../node/state-difference.ts";
-import type { AppModel, FreeStep, StepFilter } from "../world/app-model.ts";
+import type { FreeStep, StepFilter } from "../world/actions.ts";
+import type { AppModel } from "../world/app-model.ts";
 
 const walkSteps = 400;
 /** A timer is fired this many times in a row, to see whether the work that it starts piles up. */

@@ -106,7 +106,8 @@ async function searchModel(
   const reportProgress = (): void => onProgress(model, search.figures());
   let end = await watch.run(step, reportProgress);
   if (typeof end === "object") return end;
-  if (end === "complete" && model.hasWaited && !model.definition.mayWaitForever && mayGoInCircles(model)) {
+  const mayWait = (model.hasWaited && !model.definition.mayWaitForever) || model.deployments?.hasRefused === true;
+  if (end === "complete" && mayWait && mayGoInCircles(model)) {
     const waits = new EndlessWaits(model, isExpanded);
     const check = (): true | undefined => {
       if (waits.run(16) === undefined) return undefined;

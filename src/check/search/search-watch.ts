@@ -1,6 +1,7 @@
 /** Runs a search in slices: reports its progress, and stops it when time is up or it is asked to, even inside a handler. */
 import { createContext, Script } from "node:vm";
 import { type DurationLike, isTemporalDuration, maxTimerMs, optionMs } from "../../base/duration.ts";
+import { useRelease } from "../../heap/classes/module-instances.ts";
 import { leaveTrapped } from "../../sim/time/turn-traps.ts";
 
 const sliceMs = 200;
@@ -34,6 +35,10 @@ export class SearchWatch {
     return (performance.now() - this.#begun) / 1000;
   }
 
+  get secondsLeft(): number {
+    return Math.max(0, this.#maxSeconds - this.seconds);
+  }
+
   get isOver(): boolean {
     return this.#isEnded || this.#options.signal?.aborted === true || this.seconds >= this.#maxSeconds;
   }
@@ -54,6 +59,8 @@ export class SearchWatch {
     };
     for (;;) {
       this.#guard(slice, leftMs());
+      // Other code of the process may run between two slices.
+      useRelease(undefined);
       if (end !== undefined) return end;
       await new Promise((resolve) => setImmediate(resolve));
       if (this.isOver) return "stopped";

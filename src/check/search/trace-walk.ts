@@ -4,7 +4,8 @@
  */
 import { Successors, type Model, type StepTaken } from "../tables/model.ts";
 import { assert } from "../../base/assert.ts";
-import type { Action, AppModel } from "../world/app-model.ts";
+import type { Action } from "../world/actions.ts";
+import type { AppModel } from "../world/app-model.ts";
 
 /** A violation, with the path that leads to it. */
 export interface Found {

@@ -3,6 +3,7 @@
  * replay. Everything that is read from such a file is checked, because the file may come from anybody. No I/O.
  */
 import { MaceKenError } from "../../base/error.ts";
+import type { DeploymentPlan } from "../deploy/deployed-world.ts";
 import type { Refinements } from "../tables/refinements.ts";
 
 /**
@@ -10,7 +11,7 @@ import type { Refinements } from "../tables/refinements.ts";
  * @group Supporting types
  */
 export interface SentMessage {
-  /** The sender. Only given in the first step, in which every node may send. */
+  /** The sender. Only given in the first step, in which every node may send, and in a deployment of several parts. */
   readonly from?: string;
   /** The node that gets it. */
   readonly to: string;
@@ -42,6 +43,8 @@ export interface TraceStep {
   readonly client?: string;
   /** The node crashed without durability: its state was lost, with the messages from it and to it that were not consumed. */
   readonly isCrash?: true;
+  /** The node is deployed, or rolled back. */
+  readonly isStart?: true;
   /** The first line of the error, if the handler threw one that is not a Rejection. */
   readonly threw?: string;
   /** What the turn got by chance, such as `random 0.25`. */
@@ -85,6 +88,8 @@ export interface PropertyViolation {
   readonly closely?: true;
   /** The refinements with which that search ran. */
   readonly refined?: Refinements;
+  /** For the check of a deployment: sentences that say what is to blame, and what to do. */
+  readonly advice?: readonly string[];
 }
 
 /** A violation with all that is needed to show it. */
@@ -98,6 +103,7 @@ export interface Counterexample {
   readonly circleFrom?: number;
   readonly criticalAt?: number;
   readonly closely?: true;
+  readonly advice?: readonly string[];
   /** Traces of version 0.2 and earlier do not have this field. */
   readonly refined?: Refinements;
 }
@@ -171,6 +177,8 @@ export interface TraceFile extends Counterexample {
   readonly crashes?: number;
   /** Data directories by node, relative to the folder of the trace. */
   readonly from?: Readonly<Record<string, string>>;
+  /** Its release is the hash of a commit, or a folder relative to that of the trace, which begins with a dot. */
+  readonly deployed?: DeploymentPlan;
 }
 
 /** The text of the file. Each step has a line, so that two traces can be compared line by line. */
@@ -248,6 +256,8 @@ const fields: Readonly<Record<string, Test>> = {
   from: maybe((value) => isRecord(value) && Object.values(value).every(isText)),
   apps: maybe((value) => isRecord(value) && Object.values(value).every(isText)),
   scenario: maybe(isText),
+  deployed: maybe(record({ release: isText, order: maybe(list(isText)) })),
+  advice: maybe(list(isText)),
   steps: list(isRecord),
 };
 
@@ -260,6 +270,7 @@ const stepFields: Readonly<Record<keyof TraceStep, Test>> = {
   sentBy: maybe(isCount),
   client: maybe(isText),
   isCrash: maybe((value) => value === true),
+  isStart: maybe((value) => value === true),
   threw: maybe(isText),
   drawn: maybe(isText),
   sent: list(record({ from: maybe(isText), to: isText, what: isText })),

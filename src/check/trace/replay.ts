@@ -7,7 +7,8 @@ import { membersOf } from "../../sim/world/members.ts";
 import { isDeepStrictEqual } from "node:util";
 import { MaceKenError } from "../../base/error.ts";
 import { isLiveness, type WorldDefinition } from "../../sim/world/world-definition.ts";
-import { AppModel, type ModelOptions, type Action } from "../world/app-model.ts";
+import type { Action } from "../world/actions.ts";
+import { AppModel, type ModelOptions } from "../world/app-model.ts";
 import { traceOf, digestOfAction } from "./trace.ts";
 import type { StepTaken } from "../tables/model.ts";
 import type { TraceStep, PropertyViolation, TraceFile } from "./counterexample.ts";
@@ -135,7 +136,9 @@ function replayTrapped(definition: WorldDefinition, trace: TraceFile, from: Mode
   // A search now knows more about timers than an old trace can show.
   if (circleFrom !== undefined && !isOld && !isDeepStrictEqual(last, taken[circleFrom]!.state))
     throw different(`the state after step ${steps.length - 1} is no longer the same as after step ${circleFrom}`);
-  if (circleFrom === undefined && trace.criticalAt === undefined && isOfTheEnd(definition, property)) {
+  // The violations of a generated deployment show only beside other runs, and the digests prove that this one ends alike.
+  const isCompared = trace.deployed !== undefined && trace.scenario !== undefined;
+  if (circleFrom === undefined && trace.criticalAt === undefined && !isCompared && isOfTheEnd(definition, property)) {
     const rules = new WorldRules(model);
     const what = (taken.length > 1 ? rules.stepsFrom?.(taken.at(-2)!.state)(last) : undefined) ?? rules.violation(last);
     if (what === undefined || rules.broken !== property)
@@ -162,6 +165,7 @@ function differenceOf(was: TraceStep, is: TraceStep): string | undefined {
     "from",
     "sentBy",
     "isCrash",
+    "isStart",
     "threw",
     "sent",
     "answered",

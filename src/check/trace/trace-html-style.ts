@@ -41,7 +41,7 @@ header{padding:12px 18px 10px;border-bottom:1px solid var(--line);background:var
 h1{margin:2px 0 0;font-size:19px;font-weight:600;line-height:1.35}
 .badge{display:inline-block;padding:1px 8px;margin-right:4px;border-radius:4px;background:var(--bad);color:var(--panel);font-size:12px;font-weight:600;vertical-align:3px;letter-spacing:.02em}
 .wrong{margin:2px 0 0;color:var(--bad);overflow-wrap:anywhere}
-details pre{max-height:10em;overflow:auto;margin:4px 0}
+details pre{max-height:14em;overflow:auto;white-space:pre-wrap;margin:4px 0}
 .tools{display:flex;flex-wrap:wrap;gap:8px 10px;align-items:center;margin-top:10px}
 .nodes{display:flex;flex-wrap:wrap;gap:4px}
 button,input{font:inherit;font-size:13px;color:inherit;background:var(--panel);border:1px solid var(--line);border-radius:6px;padding:3px 9px}

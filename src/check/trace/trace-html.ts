@@ -15,8 +15,8 @@ import { stepOutcome } from "./trace-table.ts";
 const colours = 10;
 
 export function traceAsHtml(counterexample: Counterexample, title: string): string {
-  const { nodes, clients, property, what, steps, circleFrom, criticalAt } = counterexample;
-  const [firstLine, ...rest] = what.split("\n");
+  const { nodes, clients, property, what, steps, circleFrom, criticalAt, advice } = counterexample;
+  const [firstLine, ...rest] = [...what.split("\n"), ...(advice ?? [])];
   // The build puts the script beside this file.
   const pageScript = readFileSync(new URL("./trace-page.js", import.meta.url), "utf8");
   const data: PageTrace = {
@@ -57,7 +57,7 @@ export function traceAsHtml(counterexample: Counterexample, title: string): stri
 <header>
 <p class="file">${htmlText(title)} · ${steps.length - 1} turns on ${nodes.length} ${nodes.length === 1 ? "node" : "nodes"}</p>
 <h1><span class="badge">violated</span> ${htmlText(property)}</h1>
-<p class="wrong">${htmlText(firstLine!)}</p>${rest.length === 0 ? "" : `\n<details><summary>Stack</summary><pre>${htmlText(rest.join("\n"))}</pre></details>`}
+<p class="wrong">${htmlText(firstLine!)}</p>${rest.length === 0 ? "" : `\n<details${advice === undefined ? "" : " open"}><summary>${advice === undefined ? "Stack" : "What happened, and what to do"}</summary><pre>${htmlText(rest.join("\n"))}</pre></details>`}
 <div class="tools">
 <div class="nodes" role="group" aria-label="Nodes that are shown">${nodes.map((name, number) => `<button type="button" class="node c${number % colours}" data-node="${number}" aria-pressed="true">${htmlText(name)}</button>`).join("")}<button type="button" id="all" hidden>all</button></div>
 <label class="find"><span>Find</span> <input type="search" id="find" autocomplete="off" spellcheck="false"></label>
@@ -92,6 +92,7 @@ function row({ nodes, steps, circleFrom, criticalAt, what }: Counterexample, at:
   const classes = [`c${nodes.indexOf(step.node) % colours}`];
   if (step.node === "") classes[0] = "everywhere";
   const notes: string[] = [];
+  if (step.isStart === true) notes.push("other code");
   if (at === criticalAt) {
     classes.push("critical");
     notes.push("critical");

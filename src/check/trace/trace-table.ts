@@ -5,7 +5,7 @@
 import { visibleLine } from "../../base/visible-text.ts";
 import type { PropertyViolation, SentMessage, TraceStep } from "./counterexample.ts";
 
-export type ShownTrace = Pick<PropertyViolation, "circleFrom" | "criticalAt"> & {
+export type ShownTrace = Pick<PropertyViolation, "circleFrom" | "criticalAt" | "advice"> & {
   readonly steps: readonly TraceStep[];
 };
 
@@ -38,7 +38,8 @@ export function traceTable(trace: ShownTrace): string {
     const margin = isInCircle(at + 1, trace) && at + 1 < steps.length && at !== trace.circleFrom ? "│ " : "  ";
     for (const change of changes) lines.push(margin + indent + change);
   });
-  return [...lines.map(visibleLine), ...legend(trace), ""].join("\n");
+  const advice = trace.advice === undefined ? [] : ["", ...trace.advice.map(visibleLine)];
+  return [...lines.map(visibleLine), ...legend(trace), ...advice, ""].join("\n");
 }
 
 export function whatOf({ what, from, sentBy, isCrash, threw, drawn }: TraceStep): string {

@@ -4,14 +4,18 @@
  * (caller, outcome) in `answered`.
  */
 import { createHash } from "node:crypto";
-import type { AppModel, Action } from "../world/app-model.ts";
+import type { Action } from "../world/actions.ts";
+import type { AppModel } from "../world/app-model.ts";
 import { formatOutcome, formatInvocation, formatTarget, formatValues } from "../../sim/world/format-values.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { outcomePayload, readPayload } from "../../turn/state/payload.ts";
 import { canonicalForm } from "../node/canonical-form.ts";
-import { stateDifference } from "../node/state-difference.ts";
+import { pendingWorkOf, stateDifference } from "../node/state-difference.ts";
 import type { SentMessage, TraceStep } from "./counterexample.ts";
 import type { StepTaken } from "../tables/model.ts";
+
+/** The step of a start lists the work that it meets among its changes, each after this text. */
+export const underWayMark = "under way: ";
 
 export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep[] {
   /** For each channel, the steps that sent the messages that wait in it. */
@@ -62,23 +66,28 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
   for (let at = 1; at < steps.length; at++) {
     const before = steps[at - 1]!.state;
     const actions = [...model.actions(before)];
-    const { node, words, effect, from, client, isCrash } = actions[steps[at]!.action]!;
-    const { number, states } = model.nodes.find(({ name }) => name === node)!;
+    const { node, words, effect, event, from, client, isCrash, parts = [] } = actions[steps[at]!.action]!;
     if (isCrash === true)
       for (const channel of senders.keys()) if (channel.split(" ").includes(node)) senders.delete(channel);
     const sent: SentMessage[] = [];
-    for (let i = 0; i < effect.sent.length; i += 2) {
-      const to = model.nodes[effect.sent[i]!]?.name;
-      const payload = model.messages.payloadOf(effect.sent[i + 1]!);
-      if (to !== undefined) sent.push({ to, what: formatTracedMessage(payload) });
-    }
     const answered = [];
-    for (let i = 0; i < effect.answered.length; i += 2) {
-      const outcome = model.clients.states.outcome(effect.answered[i + 1]!);
-      answered.push({
-        client: model.clients.names[model.clients.clientOf(effect.answered[i]!)]!,
-        what: formatOutcome(outcome),
-      });
+    const changes: string[] = [];
+    for (const { node: name, effect: own } of [{ node, effect }, ...parts]) {
+      for (let i = 0; i < own.sent.length; i += 2) {
+        const to = model.nodes[own.sent[i]!]?.name;
+        const what = formatTracedMessage(model.messages.payloadOf(own.sent[i + 1]!));
+        if (to !== undefined) sent.push({ ...(name === node ? {} : { from: name }), to, what });
+      }
+      for (let i = 0; i < own.answered.length; i += 2)
+        answered.push({
+          client: model.clients.names[model.clients.clientOf(own.answered[i]!)]!,
+          what: formatOutcome(model.clients.states.outcome(own.answered[i + 1]!)),
+        });
+      const { number, states } = model.nodes.find((each) => each.name === name)!;
+      const [earlier, later] = [states.copy(before[number]!), states.copy(own.to)];
+      if (event?.kind === "start")
+        changes.push(...pendingWorkOf(earlier).map((work) => underWayMark + work), ...own.fates!);
+      changes.push(...stateDifference(earlier, later, event?.kind === "start"));
     }
     const sentBy = from === undefined ? undefined : senders.get(`${from} ${node}`)!.shift()!;
     trace.push({
@@ -89,14 +98,15 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
       ...(from === undefined || sentBy === undefined ? {} : { from, sentBy }),
       ...(client === undefined ? {} : { client }),
       ...(isCrash === true ? { isCrash } : {}),
+      ...(event?.kind === "start" ? { isStart: true } : {}),
       ...(effect.failure === undefined ? {} : { threw: effect.failure.split("\n", 1)[0]! }),
       ...drawnOf(effect.drawn),
       sent,
       answered,
-      changes: stateDifference(states.copy(before[number]!), states.copy(effect.to)),
+      changes,
       digest: digestOfAction(model, { node, effect }),
     });
-    note(node, at, sent);
+    for (const message of sent) note(message.from ?? node, at, [message]);
   }
   return trace;
 }

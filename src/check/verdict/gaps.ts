@@ -33,7 +33,15 @@ export type GapKind =
   | "backup"
   | "restore"
   | "quiet"
-  | "circles";
+  | "circles"
+  | "unchanged"
+  | "idle"
+  | "mixed"
+  | "runs"
+  | "sleeping"
+  | "added"
+  | "borrowed"
+  | "packages";
 
 /**
  * Something that the program uses and the search has not covered.
@@ -159,6 +167,40 @@ const rules: Readonly<Record<GapKind, GapRule>> = {
     what: () => "runs that go in circles while a client waits were looked for only in the nearest states",
     remedy: "Say with `eventually` that the clients get their answers.",
   },
+  unchanged: {
+    what: (release) => `deployments: no node has other code than in ${release}, so none was deployed`,
+    remedy: "Name the release that is running, and not the one that is to be deployed.",
+  },
+  idle: {
+    what: () => "deployments: none has met a call, job, message, effect or timer that was under way",
+    remedy: "Add calls that start such work, if the program has any.",
+  },
+  mixed: {
+    what: (nodes) => `the world's properties were not judged while only some of these ran the new code: ${nodes}`,
+    remedy: "Damage that lasts is seen afterwards. Check each node's change as a commit of its own to see the rest.",
+  },
+  runs: {
+    what: (names) => `these properties about steps or whole runs were not judged across a deployment: ${names}`,
+    remedy: "Say with `always` what must hold when the world is quiet.",
+  },
+  sleeping: {
+    what: (nodes) =>
+      `sleeping keys are upgraded later, but all were upgraded at once, by a start that reaches beyond one key: ${nodes}`,
+    remedy: "Let `upgraded` and the initialisers of a key use only that key, without calls, messages and lists.",
+  },
+  added: {
+    what: (nodes) =>
+      `the deployed release lacks the files of these nodes, so they ran the new code all the time: ${nodes}`,
+    remedy: "If a file has only moved, check a world that both releases have.",
+  },
+  borrowed: {
+    what: (files) => `the old code ran with the present version of files that its release lacks: ${files}`,
+    remedy: "Give --deployed a folder with the whole release, in which these files are built.",
+  },
+  packages: {
+    what: (files) => `the old code ran with the installed packages, although its lock file differs: ${files}`,
+    remedy: "Deploy an update of packages by itself, after `maceken upgrade --dry-run`.",
+  },
 };
 
 export const gapKinds = Object.keys(rules) as readonly GapKind[];
@@ -237,7 +279,7 @@ export const otherCoverage: {
   readonly world: Record<keyof WorldOptions, Coverage>;
 } = {
   timer: { cancel: "explored", dueAt: "clock" },
-  hook: { born: "explored", restarted: "sometimes restart", upgraded: "unseen" },
+  hook: { born: "explored", restarted: "sometimes restart", upgraded: "sometimes sleeping" },
   service: { messages: "explored", aspects: "explored", exclusive: "explored" },
   message: {
     args: "explored",

@@ -12,7 +12,7 @@
  * that ignores these bounds.
  */
 import { splitHandler } from "../../base/service-key.ts";
-import { isOfStates, type WorldDefinition } from "../../sim/world/world-definition.ts";
+import { isOfStates } from "../../sim/world/world-definition.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
 import { assertOneMoment } from "../../sim/world/stored-parts.ts";
 import { type Member, membersOf, namesOfParts } from "../../sim/world/members.ts";
@@ -37,7 +37,11 @@ import { TimerOrders } from "../node/timer-order.ts";
 import { ModelLosses } from "./model-losses.ts";
 import { ModelLists } from "./model-lists.ts";
 import { formatTarget } from "../../sim/world/format-values.ts";
+import type { Action, FreeStep, StepFilter } from "./actions.ts";
 import type { LossKind } from "./loss-kind.ts";
+import { possibleCalls } from "../deploy/deployed-clients.ts";
+import { type DeployedWorld, releasesOf, worldOfEffect } from "../deploy/deployed-world.ts";
+import { ModelDeployments } from "../deploy/model-deployments.ts";
 
 /** A world with more initial states than this is refused. */
 const maxInitialStates = 100_000;
@@ -58,43 +62,9 @@ export interface ModelOptions {
   readonly refined?: Refinements | undefined;
 }
 
-/** One of the turns that can happen next in a state. */
-export interface Action {
-  readonly node: string;
-  readonly words: string;
-  readonly effect: TurnEffect;
-  /** The same turn has the same identity in a model with other refinements. */
-  readonly identity: string;
-  /** The event that starts the turn, or undefined for a fault. */
-  readonly event?: NodeEvent;
-  /** The sender, if the turn consumes a message. */
-  readonly from?: string;
-  /** The client, if the turn is its call. */
-  readonly client?: string;
-  /** Whether the node loses its state, with the unconsumed messages from it and to it. */
-  readonly isCrash?: true;
-}
-
-/** Which actions a free step may take. It takes no faults, and no timer is stopped. */
-export interface StepFilter {
-  /** Which periodic timers fire. Others do only when a timer waits for them. Default: all. */
-  timers?(name: string): boolean;
-  readonly onlyTimers?: boolean;
-  /** Where time passes, a timer may fire long after it is due. */
-  readonly mayBeLate?: boolean;
-}
-
-export interface FreeStep {
-  readonly state: Int32Array;
-  readonly node: number;
-  readonly event: number;
-  readonly effect: TurnEffect;
-  /** The name of the periodic timer whose turn it was. */
-  readonly periodic: string | undefined;
-}
-
 export class AppModel implements Model {
-  readonly definition: WorldDefinition;
+  readonly definition: DeployedWorld;
+  readonly deployments: ModelDeployments | undefined;
   readonly members: ReadonlyMap<string, Member>;
   readonly layout: StateLayout;
   readonly width: number;
@@ -140,9 +110,9 @@ export class AppModel implements Model {
   /** The events that may happen next in the state that is being expanded. */
   readonly #open: number[] = [];
 
-  constructor(definition: WorldDefinition, options: ModelOptions = {}) {
+  constructor(definition: DeployedWorld, options: ModelOptions = {}) {
     const { persistence, faults = [], crashes = 1, from = new Map<string, StoredNode>(), refined = {} } = options;
-    const { properties, symmetric } = definition;
+    const { properties, symmetric, deployment } = definition;
     this.members = membersOf(definition.nodes);
     const names = [...this.members.keys()];
     const { bounded = [] } = refined;
@@ -198,17 +168,18 @@ export class AppModel implements Model {
       events: this.events,
       chance,
       nodeNumber: (name) => names.indexOf(name),
-      outcomesOf: (effect) => nextOutcomes(definition, effect),
-      isDeclared: (name) => Object.hasOwn(definition.effects, name),
+      outcomesOf: (effect, isOld) => nextOutcomes(worldOfEffect(definition, effect.name, isOld), effect),
+      isDeclared: (name) => Object.hasOwn(worldOfEffect(definition, name, false).effects, name),
       maxRestarts: crashes,
     };
-    this.nodes = Array.from(this.members.values(), ({ name, app, part }) => {
+    this.nodes = Array.from(this.members.values(), ({ name, node, app, part }) => {
       const orders = new TimerOrders(refined.exactTimers === true);
-      return new ModelNode(
-        { name, nodes: names, isSymmetric, app, part, chance, turn, notes, refined, forms: new Map(), orders },
-        shared,
-      );
+      const ports = { name, nodes: names, isSymmetric, part, chance, turn, notes, refined, forms: new Map(), orders };
+      const [first, next] = releasesOf(deployment, node, app);
+      return new ModelNode({ ...ports, ...first }, shared, next && { ...ports, ...next });
     });
+    this.deployments =
+      deployment && new ModelDeployments(this, deployment, this.events.numberOf({ kind: "start" }, "start"));
     this.clients = new ModelClients(definition, this.layout, shared, notes);
     this.lists = new ModelLists(this.nodes, this.layout);
     this.#messageEvents = names.map(() => []);
@@ -218,8 +189,8 @@ export class AppModel implements Model {
     this.#initial = this.#initialStates();
     this.handlers = [
       ...new Set(
-        this.nodes.flatMap(({ number, states }) =>
-          handlersOf(states.view(this.#initial[0]![number]!).state, states.ports.app),
+        this.nodes.flatMap(({ number, states, presentApp, presentBirth }) =>
+          handlersOf(states.view(presentBirth?.state ?? this.#initial[0]![number]!).state, presentApp),
         ),
       ),
     ];
@@ -239,12 +210,13 @@ export class AppModel implements Model {
       throw invalidWorld(`its nodes draw by chance when they are born, which makes ${count} initial states`, {
         remedy: `Let fewer of them draw: at most ${maxInitialStates} initial states can be explored.`,
       });
-    return Array.from({ length: count }, (_, index) => this.#initialState(index));
+    return Array.from({ length: count }, (_, index) => this.stateAfter(this.#birthsAt(index)));
   }
 
-  #initialState(index: number): Int32Array {
+  /** The state in which each node has had one of these births. */
+  stateAfter(births: readonly Birth[]): Int32Array {
     const state = new Int32Array(this.width);
-    for (const [from, { state: born, sent }] of this.#birthsAt(index).entries()) {
+    for (const [from, { state: born, sent }] of births.entries()) {
       state[from] = born;
       for (let i = 0; i < sent.length; i += 2) {
         if (sent[i]! < 0) continue;
@@ -269,7 +241,8 @@ export class AppModel implements Model {
 
   // ---- turns
 
-  expand(state: Int32Array, successors: Successors): void {
+  /** Without `withStarts`, no node is deployed or rolled back. */
+  expand(state: Int32Array, successors: Successors, withStarts = true): void {
     const open = this.#open;
     const count = this.#whatMayHappen(state, open, successors.fairness);
     for (let at = 0; at < count; at += openWidth) {
@@ -279,21 +252,25 @@ export class AppModel implements Model {
     }
     if (this.#losses.mayHappen(state))
       for (const loss of this.#losses.in(state)) this.#losses.apply(loss, state, successors);
+    if (withStarts) this.deployments?.expand(state, successors);
   }
 
   expandOne(state: Int32Array, successors: Successors, choose: Choose): void {
     const open = this.#open;
     const count = this.#whatMayHappen(state, open);
-    const losses = [...this.#losses.in(state)];
+    const others = [
+      ...Array.from(this.#losses.in(state), (loss) => () => this.#losses.apply(loss, state, successors)),
+      ...(this.deployments?.accepted(state) ?? []).map((way) => () => this.deployments!.apply(way, successors)),
+    ];
     // A restart that nobody would notice has no effects.
     const positions = positionsWhere(
       count,
       (at) => (open[at + 2]! & sourceFlag.optional) === 0 || this.#effectsOf(state, open, at).length > 0,
     );
-    if (positions.length + losses.length === 0) return;
-    const chosen = choose(positions.length + losses.length);
+    if (positions.length + others.length === 0) return;
+    const chosen = choose(positions.length + others.length);
     const at = positions[chosen];
-    if (at === undefined) return this.#losses.apply(losses[chosen - positions.length]!, state, successors);
+    if (at === undefined) return others[chosen - positions.length]!();
     const effects = this.#effectsOf(state, open, at);
     this.#apply(state, open, at, effects.length === 1 ? effects[0]! : effects[choose(effects.length)]!, successors);
   }
@@ -345,7 +322,7 @@ export class AppModel implements Model {
    * `Successors.fairness`.
    */
   #whatMayHappen(state: Int32Array, open: number[], blocked?: number[]): number {
-    const { nodes, messages, clients, layout } = this;
+    const { nodes, messages, clients, layout, deployments } = this;
     let count = 0;
     const add = (node: number, event: number, source: number, position: number, counter: number): void => {
       if (nodes[node]!.hasPostponements && nodes[node]!.isPostponed(state[node]!, event)) return;
@@ -369,6 +346,9 @@ export class AppModel implements Model {
         else this.#stop(periodic!);
       }
       if (agenda.isUrgent) for (const source of agenda.blocked) block(this.#sourceOf(number, source));
+      else if (agenda.held.length > 0)
+        for (const { event } of deployments!.retries(agenda, state))
+          add(number, event, this.#sourceOf(number, ownSource.resend), -1, -1);
       for (const from of node.senders) {
         const position = layout.queue(from, number);
         if (state[position] === 0) continue;
@@ -382,6 +362,12 @@ export class AppModel implements Model {
       const call = clients.next(client, state[position]!);
       const source = this.#sourceOf(nodes.length, client);
       if (call === null) this.hasWaited ||= clients.states.isWaiting(state[position]!);
+      if (deployments !== undefined)
+        for (const { node, event, isOptional } of possibleCalls(this, deployments, state, client)) {
+          if (nodes[node]!.agenda(state[node]!).isUrgent) block(source);
+          else add(node, event, isOptional ? source | sourceFlag.optional : source, position, -1);
+        }
+      else if (call === null) continue;
       else if (nodes[call.node]!.agenda(state[call.node]!).isUrgent) block(source);
       else add(call.node, call.event, source, position, -1);
     }
@@ -447,7 +433,10 @@ export class AppModel implements Model {
     successors.set(node, effect.to);
     const { sent, answered } = effect;
     this.send(node, sent, successors);
-    if (position >= layout.client(0)) successors.set(position, clients.states.call(successors.at(position)));
+    if (position >= layout.client(0)) {
+      const { isOld } = this.events.all[open[at + 1]!] as NodeEvent & { kind: "call" };
+      successors.set(position, clients.states.call(clients.states.following(successors.at(position), isOld)));
+    }
     // Messages of a node to itself are in the node's state, so the turn has not added to the queue that it consumes
     // from.
     else if (position >= 0) successors.set(position, messages.tail(state[position]!));
@@ -468,6 +457,11 @@ export class AppModel implements Model {
   #failureNumber(failure: string): number {
     if (!this.#failures.includes(failure)) this.#failures.push(failure);
     return this.#failures.indexOf(failure);
+  }
+
+  /** The source of the starts of the deployed node with this index. It comes after the clients. */
+  sourceOfStart(index: number): number {
+    return this.#sourceOf(this.nodes.length, this.clients.names.length + index);
   }
 
   /** Numbers the sources. Each node has first its own tables and then the channels into it, and the clients come last. */
@@ -506,16 +500,24 @@ export class AppModel implements Model {
 
   /** Whether nothing is left but periodic timers. */
   isQuiet(state: Int32Array): boolean {
-    const { nodes, clients, layout } = this;
-    for (const node of nodes) if (!node.agenda(state[node.number]!).isIdle) return false;
+    const { nodes, clients, layout, deployments } = this;
+    for (const node of nodes) {
+      const agenda = node.agenda(state[node.number]!);
+      if (!agenda.isIdle || (agenda.held.length > 0 && deployments!.retries(agenda, state).length > 0)) return false;
+    }
     for (let position = nodes.length; position < layout.client(0); position++) if (state[position] !== 0) return false;
-    const isQuiet = clients.names.every((_, client) => clients.next(client, state[layout.client(client)]!) === null);
+    const isQuiet = clients.names.every((_, client) =>
+      deployments === undefined
+        ? clients.next(client, state[layout.client(client)]!) === null
+        : possibleCalls(this, deployments, state, client).every(({ isOptional }) => isOptional),
+    );
     this.wasQuiet ||= isQuiet;
     return isQuiet;
   }
 
   /** Records the gaps that only a complete search can know. */
   noteRest(): void {
+    this.deployments?.noteRest();
     if (!this.wasQuiet) for (const [name, position] of this.askingForQuiet) this.notes.gap("quiet", name, position);
     for (const [node, { parts: shared }] of this.definition.nodes) {
       const used = this.nodes.filter(({ name, turns }) => turns.hasKeys && this.members.get(name)!.node === node);
@@ -525,7 +527,8 @@ export class AppModel implements Model {
 
   /** Describes who still waits for an answer, if the world is quiet and somebody does. */
   waiting(state: Int32Array): string | undefined {
-    if (this.definition.mayWaitForever || !this.isQuiet(state)) return undefined;
+    if (this.definition.mayWaitForever || this.deployments?.isDue(state) === true || !this.isQuiet(state))
+      return undefined;
     const waiting = this.clients.names.flatMap((name, client) => {
       const call = this.clients.awaited(client, state[this.layout.client(client)]!)?.call;
       return call === undefined
@@ -537,6 +540,7 @@ export class AppModel implements Model {
       for (const { what } of suspended ?? [])
         waiting.push(`the handler ${formatTarget(`${this.members.get(name)!.node}/${what}`)}`);
     }
+    waiting.push(...(this.deployments?.heldIn(state) ?? []));
     if (waiting.length === 0) return undefined;
     const absent = this.absentPeers(state).map(
       ({ node, peer }) => `; ${node} waits for ${peer}, which is not in this world`,
@@ -597,7 +601,7 @@ export class AppModel implements Model {
   }
 
   /** The actions of a state, in the order in which `expand` adds them. */
-  *actions(state: Int32Array): Iterable<Action> {
+  *actions(state: Int32Array, withStarts = true): Iterable<Action> {
     const open: number[] = [];
     const count = this.#whatMayHappen(state, open);
     for (let at = 0; at < count; at += openWidth) {
@@ -628,6 +632,7 @@ export class AppModel implements Model {
           endsOldestTimer: false,
         },
       };
+    if (withStarts) yield* this.deployments?.actions(state) ?? [];
   }
 }
 

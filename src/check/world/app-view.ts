@@ -5,8 +5,9 @@
 import { upkeepService } from "../../base/service-key.ts";
 import { nodeOfAddress, type Address } from "../../base/address.ts";
 import type { Outcome } from "../../base/rejection.ts";
-import { WorldNames, type MessageView, type WorldView, messageView } from "../../sim/world/world-definition.ts";
+import { WorldNames, type MessageView, messageView } from "../../sim/world/world-definition.ts";
 import { memberWith } from "../../sim/world/members.ts";
+import type { Stage, StagedView } from "../deploy/deployed-world.ts";
 import type { AppModel } from "./app-model.ts";
 import { inOrderOfNames, type FoundService, servicesCalled, visibleService } from "../../sim/world/keys-of-kinds.ts";
 import { programLocation } from "../verdict/source-location.ts";
@@ -15,7 +16,7 @@ import { programLocation } from "../verdict/source-location.ts";
 export const readScopes = { services: 0, answers: 1, all: 2 } as const;
 export type ReadScope = (typeof readScopes)[keyof typeof readScopes];
 
-export class AppView implements WorldView {
+export class AppView implements StagedView {
   /** The highest level that was read since this field was last set to `services`. */
   readScope: ReadScope = readScopes.services;
   /** The name of the property that is reading, for a verdict that has to name it. */
@@ -32,14 +33,17 @@ export class AppView implements WorldView {
   /** The names of the model's nodes, which include parts. */
   readonly #members: readonly string[];
   readonly #model: AppModel;
-  readonly #names: WorldNames;
+  readonly #presentNames: WorldNames;
+  /** The names in the world of an earlier release. */
+  readonly #oldNames: WorldNames | undefined;
   /** The views of messages, by channel and message. Each view is made once, frozen, and reused. */
   readonly #messages: MessageView[][] = [];
   #state: Int32Array;
 
   constructor(model: AppModel, state: Int32Array) {
     this.#model = model;
-    this.#names = new WorldNames(model.definition);
+    this.#presentNames = new WorldNames(model.definition);
+    this.#oldNames = model.deployments && new WorldNames(model.deployments.deployment.before);
     this.#state = state;
     this.nodes = [...model.definition.nodes.keys()];
     this.#members = [...model.members.keys()];
@@ -51,6 +55,14 @@ export class AppView implements WorldView {
       nodes: this.#members.map((_, node) => node),
       clients: this.#model.clients.names.map((_, client) => this.#model.layout.client(client)),
     };
+  }
+
+  get stage(): Stage {
+    return this.#model.deployments?.stage(this.#state) ?? "new";
+  }
+
+  get #names(): WorldNames {
+    return this.#oldNames === undefined || this.stage === "new" ? this.#presentNames : this.#oldNames;
   }
 
   /** Makes this a view of another state, so that a search needs only one. */
@@ -65,14 +77,15 @@ export class AppView implements WorldView {
     const number = this.#members.indexOf(memberWith(this.#model.definition.nodes, nodeOfAddress(address), name));
     const { states } = this.#model.nodes[number]!;
     this.#reads(number);
-    return visibleService(states.view(this.#state[number]!).state, states.ports.app, name) as T | undefined;
+    const { state, app } = states.view(this.#state[number]!);
+    return visibleService(state, app, name) as T | undefined;
   }
 
   services<T>(name: string): readonly T[] {
     this.#names.requireService(name);
     const found: FoundService[] = [];
     for (const { number, states } of this.#model.nodes) {
-      const { app } = states.ports;
+      const { app } = states.moment(this.#state[number]!).node;
       if (!app.has(name) && !app.kinds.all.has(name)) continue;
       this.#reads(number);
       for (const each of servicesCalled(states.view(this.#state[number]!).state, app, name)) found.push(each);
@@ -117,8 +130,12 @@ export class AppView implements WorldView {
 
   answers(client: string): readonly Outcome<unknown>[] {
     if (this.readScope < readScopes.answers) this.readScope = readScopes.answers;
-    this.#names.requireClient(client);
     const number = this.#model.clients.names.indexOf(client);
+    if (number < 0) {
+      // A client that only the world of an earlier release has makes no calls.
+      this.#names.requireClient(client);
+      return [];
+    }
     this.#reads(this.#model.layout.client(number));
     return this.#model.clients.states.answersOf(this.#state[this.#model.layout.client(number)]!);
   }

@@ -3,7 +3,7 @@
  * `linearizable` properties are judged here, because they depend on answers only.
  */
 import { MaceKenError } from "../../base/error.ts";
-import type { ClientCall, WorldDefinition } from "../../sim/world/world-definition.ts";
+import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { kindOfCall, memberWith } from "../../sim/world/members.ts";
 import { bytesOf } from "../../sim/world/message-copies.ts";
 import { bytesKey } from "../node/messages.ts";
@@ -13,10 +13,13 @@ import type { SearchNotes } from "../verdict/search-notes.ts";
 import type { Successors } from "../tables/model.ts";
 import type { StateLayout } from "./state-layout.ts";
 import type { SharedTables } from "../node/turn-table.ts";
+import type { DeployedWorld } from "../deploy/deployed-world.ts";
 import type { ModelCall } from "../../sim/world/linearizability.ts";
 
-interface NumberedCall {
+export interface NumberedCall {
   readonly call: ClientCall;
+  /** Equal calls of a client have the same key. */
+  readonly key: string;
   readonly node: number;
   readonly event: number;
   /** The number by which a turn says which call it answers. */
@@ -28,14 +31,14 @@ export class ModelClients {
   readonly states: ClientStates;
   /** The `linearizable` properties, each with a position in every state. */
   readonly linear: readonly LinearStates[];
-  readonly #definition: WorldDefinition;
+  readonly #definition: DeployedWorld;
   readonly #layout: StateLayout;
   readonly #shared: SharedTables;
   readonly #notes: SearchNotes;
   /** For each client and each of its states, the call that it makes next or waits for, or null. */
   readonly #calls: (NumberedCall | null)[][];
 
-  constructor(definition: WorldDefinition, layout: StateLayout, shared: SharedTables, notes: SearchNotes) {
+  constructor(definition: DeployedWorld, layout: StateLayout, shared: SharedTables, notes: SearchNotes) {
     this.names = [...definition.clients.keys()];
     this.states = shared.clients;
     this.linear = definition.properties.flatMap((each) =>
@@ -74,7 +77,8 @@ export class ModelClients {
     if (known !== undefined) return known;
     const name = this.names[client]!;
     const answers = this.states.answersOf(at);
-    const call = this.#definition.nextCall(name, answers);
+    const isOld = this.states.followsOld(at);
+    const call = (isOld ? this.#definition.deployment!.before : this.#definition).nextCall(name, answers);
     if (call === undefined) {
       this.#calls[client]![at] = null;
       return null;
@@ -83,11 +87,14 @@ export class ModelClients {
     // A backup may hold a request that its client has given up. So the number says which of the client's calls it is.
     const request = 1 + client + (this.#layout.hasBackup ? answers.length * this.names.length : 0);
     const key = `c ${request} ${what} ${bytesKey(bytesOf([call.user, ...call.args], what))}`;
-    const event = this.#shared.events.numberOf({ kind: "call", client: name, request, call }, key);
+    const event = this.#shared.events.numberOf(
+      { kind: "call", client: name, request, call, isOld },
+      isOld ? `old ${key}` : key,
+    );
     // The call goes straight to the part that owns the service. Another part would only forward it, and the client does
     // nothing until it has the answer.
     const node = this.#shared.nodeNumber(memberWith(this.#definition.nodes, call.node, call.service));
-    const numbered = { call, node, event, request };
+    const numbered = { call, key, node, event, request };
     this.#calls[client]![at] = numbered;
     return numbered;
   }

@@ -27,7 +27,7 @@ export class ModelLists {
   constructor(nodes: readonly ModelNode[], layout: StateLayout) {
     this.#layout = layout;
     this.#listed = nodes
-      .filter(({ states }) => states.ports.app.kinds.lists.size > 0)
+      .filter(({ states, presentApp }) => states.ports.app.kinds.lists.size + presentApp.kinds.lists.size > 0)
       .map((node) => {
         const index = node.states.ports.part?.index ?? 0;
         const collector = index === 0 ? undefined : nodes[node.number - index];

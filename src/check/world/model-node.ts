@@ -1,11 +1,14 @@
 /** One node of a model: the states and turns that are known of it, how it can begin, and what can happen in it. */
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
+import type { AppDefinition } from "../../service/app.ts";
 import { policyOf } from "../../service/effect.ts";
 import { handlerOf } from "../../turn/contract/turn-input.ts";
 import { ReplyState, type NodeState, type EffectState } from "../../turn/state/node-state.ts";
 import { allServices } from "../../turn/state/service-table.ts";
-import { hasRestartHook, LoadedNode, type NodePorts, type RanTurn } from "../node/loaded-node.ts";
+import { hasRestartHook, LoadedNode } from "../node/loaded-node.ts";
+import type { NodePorts, RanTurn } from "../node/node-moment.ts";
+import { mismatchOf } from "../../turn/state/letter-inputs.ts";
 import { stateDifference } from "../node/state-difference.ts";
 import { NodeStates } from "../node/node-states.ts";
 import { noteRestartHooks, TurnTable, type SharedTables } from "../node/turn-table.ts";
@@ -25,7 +28,7 @@ export interface Birth {
 }
 
 /** The sources (`Source` in model.ts) of the events that a node has by itself. Those of its channels follow. */
-export const ownSource = { local: 0, deferred: 1, timer: 2, effect: 3, restart: 4 } as const;
+export const ownSource = { local: 0, deferred: 1, timer: 2, effect: 3, restart: 4, resend: 5 } as const;
 export const ownSourceCount = Object.keys(ownSource).length;
 
 /** Something in a node's own tables that may happen next. */
@@ -53,6 +56,8 @@ export interface Agenda {
   readonly waitsForPeriodic: boolean;
   /** Whether an erasure or a rebuild is under way, so that some inputs may have no turn. */
   readonly postpones: boolean;
+  /** The calls that are held because of a mismatch: the event that retries each, and how often it was refused. */
+  readonly held: readonly { readonly event: number; readonly attempts: number }[];
 }
 
 export class ModelNode {
@@ -69,7 +74,13 @@ export class ModelNode {
   readonly #shared: SharedTables;
   readonly #agendas: (Agenda | undefined)[] = [];
 
-  constructor(ports: NodePorts, shared: SharedTables) {
+  /** For a node that is deployed, the ports of the new release. The next field is a birth with that release. */
+  readonly #present: NodePorts | undefined;
+  presentBirth: Birth | undefined;
+
+  /** The node begins with `ports`. */
+  constructor(ports: NodePorts, shared: SharedTables, present?: NodePorts) {
+    this.#present = present;
     this.name = ports.name;
     this.number = shared.nodeNumber(ports.name);
     this.states = new NodeStates(ports);
@@ -77,10 +88,19 @@ export class ModelNode {
     this.#shared = shared;
   }
 
+  get isDeployed(): boolean {
+    return this.#present !== undefined;
+  }
+
+  /** The app that the node has in the end, unless it is rolled back. */
+  get presentApp(): AppDefinition {
+    return (this.#present ?? this.states.ports).app;
+  }
+
   /** `from` has the nodes that start with stored data. */
   births(from: ReadonlyMap<string, StoredNode>): Birth[] {
-    const { states, turns } = this;
-    const { chance, messages } = this.#shared;
+    const { states } = this;
+    const { messages } = this.#shared;
     const stored = from.get(this.name);
     if (stored !== undefined) {
       const sent = states.ports.nodes.flatMap((name, number) => {
@@ -92,10 +112,20 @@ export class ModelNode {
       this.loaded.push(moment.node);
       return [{ state: states.add(moment), sent, drawn: "" }];
     }
+    const births = this.#birthsWith(states.ports);
+    if (this.#present === undefined) return births;
+    this.presentBirth = this.#birthsWith(this.#present)[0]!;
+    states.releases = [this.loaded[0]!, this.loaded[births.length]!];
+    return births;
+  }
+
+  #birthsWith(ports: NodePorts): Birth[] {
+    const { states, turns } = this;
+    const { chance } = this.#shared;
     const births: Birth[] = [];
     chance.begin();
     do {
-      const { to, outputs } = this.#born();
+      const { to, outputs } = this.#born(ports);
       this.loaded.push(to.node);
       births.push({ state: states.add(to), sent: turns.outputs(outputs).sent, drawn: chance.words });
     } while (chance.next());
@@ -103,8 +133,7 @@ export class ModelNode {
   }
 
   /** Like any turn, a birth runs twice, and has to do the same both times. Errors: MK_NONDETERMINISTIC, MK_START_FAILED. */
-  #born(): RanTurn {
-    const { ports } = this.states;
+  #born(ports: NodePorts): RanTurn {
     const trial = LoadedNode.born(ports);
     const trialState = ownCopy(trial.to.node.state);
     trial.to.node.release();
@@ -134,13 +163,13 @@ export class ModelNode {
     const hasTurn = (place: number): boolean => this.#hasTurn(number, { kind: "local", place }, `local ${place}`);
     const local = runnableLocal(
       this.states.moment(number),
-      this.states.ports.app.fair,
+      this.states.moment(number).node.app.fair,
       postpones ? hasTurn : undefined,
     );
     const isUrgent =
       readyDeferred(this.states.view(number)) !== undefined &&
       (!postpones || this.#hasTurn(number, { kind: "deferred" }, "deferred"));
-    const { state } = this.states.view(number);
+    const { state, runsEarlierRelease } = this.states.view(number);
     const events: OwnEvent[] = [];
     const add = (event: NodeEvent, key: string, source: number, periodic?: string): void => {
       events.push({ event: this.#shared.events.numberOf(event, key), source, periodic });
@@ -158,7 +187,7 @@ export class ModelNode {
     let position = 0;
     for (const effect of state.effects.values()) {
       const { name, args, call, yielded = 0 } = effect;
-      const outcomes = this.#shared.outcomesOf(effect);
+      const outcomes = this.#shared.outcomesOf(effect, runsEarlierRelease);
       if (yielded === 0 && outcomes.every(({ ok }) => ok)) this.#noteSuccess(number, { name, args, call });
       for (const outcome of outcomes) {
         const key = `e ${position} ${this.#shared.clients.outcomeNumber(outcome)}`;
@@ -174,6 +203,12 @@ export class ModelNode {
     if (isUrgent) add({ kind: "deferred" }, "deferred", ownSource.deferred);
     const hasOneShot = timers.some(({ periodMs }) => periodMs === 0);
     const isIdle = !hasOneShot && events.every(({ periodic }) => periodic !== undefined);
+    const held = [...state.dead.values()].flatMap((letter, place) => {
+      if (mismatchOf(letter) === undefined) return [];
+      return [
+        { event: this.#shared.events.numberOf({ kind: "resend", place }, `r ${place}`), attempts: letter.attempts },
+      ];
+    });
     if (this.#restarts(number)) add({ kind: "restart" }, "restart", ownSource.restart | sourceFlag.optional);
     return {
       events,
@@ -183,6 +218,7 @@ export class ModelNode {
       hasPeriodic: timers.some(({ periodMs }) => periodMs !== 0),
       waitsForPeriodic: hasOneShot && due.every((at) => timers[at]!.periodMs !== 0),
       postpones,
+      held,
     };
   }
 
@@ -212,7 +248,8 @@ export class ModelNode {
    * notice.
    */
   #noteSuccess(state: number, { name, args, call }: Pick<EffectState, "name" | "args" | "call">): void {
-    const { app, notes, turn } = this.states.ports;
+    const { notes, turn } = this.states.ports;
+    const { app } = this.states.moment(state).node;
     const isAwaited = this.states
       .moment(state)
       .images.some(({ cell: { object } }) => object instanceof ReplyState && object.call === call);

@@ -17,7 +17,8 @@ import {
   type StepProperty,
   noHandlerThrows,
 } from "../../sim/world/world-definition.ts";
-import { lookAhead, stepsAhead } from "./look-ahead.ts";
+import { lookAhead, refusedForEver, stepsAhead } from "./look-ahead.ts";
+import { startIsAccepted } from "../deploy/model-deployments.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { locationOfUse } from "../verdict/source-location.ts";
 import { listsAreRight } from "../../sim/judges/list-rules.ts";
@@ -98,6 +99,8 @@ export class WorldRules implements SearchRules {
       const unexplained = linear[property]!.violation(state[this.#model.layout.linear(property)]!);
       if (unexplained !== undefined) return this.#broke(linear[property]!.name, unexplained);
     }
+    const refusal = refusedForEver(this.#model, state);
+    if (refusal !== undefined) return this.#broke(startIsAccepted, refusal);
     const what = this.#waitsForEver(state);
     if (what === undefined) return undefined;
     if (this.#hasLiveness) {

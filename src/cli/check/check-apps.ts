@@ -4,11 +4,12 @@
  */
 import { basename } from "node:path";
 import type { CheckOptions } from "../../check/check.ts";
+import type { DeploymentPlan } from "../../check/deploy/deployed-world.ts";
 import { findRaces } from "../../check/generate/find-races.ts";
 import { counterexampleOf, scenarioAsText } from "../../check/generate/scenario.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
-import type { LoadedApp } from "../command/load-world.ts";
+import { type LoadedApp, loadDeployment } from "../command/load-world.ts";
 import { print, printJson, printStyled } from "../command/output.ts";
 import { usage } from "../command/parse.ts";
 import { jsonOfSearch, reportOfSearch } from "./generated-report.ts";
@@ -21,6 +22,9 @@ const supportedOptions = new Set([
   "max-seconds",
   "cores",
   "strict",
+  "deployed",
+  "rollback",
+  "deploy-order",
   "print-world",
   "trace",
   "no-trace",
@@ -34,6 +38,7 @@ export async function checkApps(
   input: CommandInput,
   apps: readonly LoadedApp[],
   { maxStates, maxSeconds = defaultSeconds, signal }: CheckOptions,
+  plan: DeploymentPlan | undefined,
 ): Promise<number> {
   const { flags, values, lists } = input;
   const isGiven = (name: string): boolean =>
@@ -43,15 +48,17 @@ export async function checkApps(
   const json = flags["json"] === true;
   if (json && flags["print-world"] === true) throw usage(command, "--print-world cannot be combined with --json");
 
+  const [{ name, path }] = apps as [LoadedApp];
+  const deployment = await loadDeployment(plan, path, apps);
   const begun = performance.now();
   const seconds = (): number => (performance.now() - begun) / 1000;
-  const search = await findRaces(apps, { maxStates, maxSeconds, signal, heedsInterrupt: true });
+  const search = await findRaces(apps, { maxStates, maxSeconds, signal, heedsInterrupt: true }, deployment);
   if (flags["print-world"] === true) {
     await print(worldAsModule(apps, search));
     return exitCode.ok;
   }
   const { finding, operations, isWhole, leftOut, gaps } = search;
-  const counterexample = finding && counterexampleOf(apps, operations, finding);
+  const counterexample = finding && counterexampleOf(apps, operations, finding, deployment);
   if (json) await printJson(jsonOfSearch(apps, search, counterexample, seconds()));
   else await printStyled(reportOfSearch(apps, search, counterexample, seconds()));
   // `--strict` asks whether every message was checked. No search tries every value, so `missingValues` do not count.
@@ -60,12 +67,12 @@ export async function checkApps(
       ? exitCode.ok
       : exitCode.incomplete;
 
-  const [{ name, path }] = apps as [LoadedApp];
   const written: string[] = [];
   const out = values["trace"] ?? (json || flags["no-trace"] === true ? undefined : `${name}.trace.json`);
   if (out !== undefined) {
     writeTraceFile(out, counterexample, {
       world: path,
+      deployment,
       directories: new Map(),
       apps: new Map(apps.map((each) => [each.name, each.path])),
       scenario: scenarioAsText(finding.scenario),

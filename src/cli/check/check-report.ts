@@ -37,7 +37,7 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
   const { violation } = result;
   const paint = (style: "red" | "green" | "bold", text: string): string =>
     facts.coloured ? styleText(style, text) : text;
-  const pieces = [figures(result, facts)];
+  const pieces = [figures(result, facts) + formatDeployment(result.deployment)];
   if (violation === undefined) {
     const heading = isOnlyConstrained(result) ? headings.holds : headings[result.verdict];
     pieces.push(
@@ -53,13 +53,27 @@ export function reportOf(result: CheckResult, facts: ReportFacts): string {
     ].join("\n");
     pieces.push(`${told}\n`);
     if (trace.length === 0)
-      return [...pieces, formatGaps(result) + formatUnreached(result.unreached.slice(1), result)].join("\n");
+      return [
+        ...pieces,
+        formatGaps(result) + formatUnreached(result.unreached.slice(1), result),
+        ...(marks.advice ?? []),
+      ].join("\n");
     pieces.push(traceTable({ steps: trace, ...marks }));
     if (result.states > 0 && violation.circleFrom === undefined && violation.criticalAt === undefined)
       pieces.push(`${turns(trace.length - 1)}: no shorter trace leads to a violation\n`);
     else pieces.push(`${turns(trace.length - 1)}\n`);
   }
   return pieces.join("\n");
+}
+
+/** Says which nodes were deployed, and why starts were refused. */
+export function formatDeployment(deployment: CheckResult["deployment"]): string {
+  if (deployment === undefined || deployment.nodes.length === 0) return "";
+  const { release, nodes, refusals } = deployment;
+  const lines = [`deployed over ${release}, at any moment: ${nodes.join(", ")}`];
+  if (refusals.length > 0) lines.push("these starts changed nothing, and were tried again later:");
+  for (const refusal of refusals) lines.push(...refusal.split("\n").map((line) => `  ${line}`));
+  return `${visibleText(lines.join("\n"))}\n`;
 }
 
 /** Whether the properties hold, and the search has left out nothing but what the world's constraint excludes. */

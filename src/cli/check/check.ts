@@ -6,13 +6,14 @@
 import { randomInt } from "node:crypto";
 import { basename } from "node:path";
 import type { CheckOptions, CheckResult, PropertyViolation } from "../../check/check.ts";
+import type { DeploymentPlan } from "../../check/deploy/deployed-world.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { membersOf } from "../../sim/world/members.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { chanceHidden, reportOf, inOneLine } from "./check-report.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
-import { loadApps, loadWorld } from "../command/load-world.ts";
+import { loadApps, loadDeployment, loadWorld } from "../command/load-world.ts";
 import { print, printJson, printStyled } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
 import { progressLine } from "../command/progress-line.ts";
@@ -46,6 +47,10 @@ export const command: CommandSpec = {
     "and log entries that refused calls leave behind; intermediate states that a reading call sees; fields named like",
     "statistics (`hits`, `lastSeen`); gaps in a `cache`; and repeated effects named like reads (`fetchPrice`).",
     "",
+    "With --deployed, each node begins with the code of that release, and is deployed at any moment: the new code starts on its",
+    "state, as in production. A world's properties are judged while all nodes run the new code. For apps, the calls must end as",
+    "they can end if no work is under way at the deployment, apart from the order of lists, ids, times, statistics and caches.",
+    "",
     "--print-world prints a world with the calls that caused the violation, or with a typical pair of calls. That world does",
     "not compare overlapping calls with calls made one at a time: write a property for that.",
   ].join("\n"),
@@ -77,6 +82,19 @@ export const command: CommandSpec = {
       value: "DIR",
       multiple: true,
       help: "start with the state of the node in this data directory",
+    },
+    deployed: {
+      type: "string",
+      value: "REV",
+      help: "check the deployment over the release that is running: a git revision, or a folder with that release",
+    },
+    rollback: { type: "boolean", help: "with --deployed: each deployed node may also go back once" },
+    "deploy-order": {
+      type: "string",
+      value: "NODE",
+      multiple: true,
+      isList: true,
+      help: "with --deployed: deploy these nodes in this order, and roll them back in the reverse one; default: all orders",
     },
     closely: {
       type: "boolean",
@@ -132,15 +150,22 @@ async function run(input: CommandInput): Promise<number> {
   const file = files[0]!;
   const json = input.flags["json"] === true;
   const options = optionsOf(input);
+  const plan = planOf(input);
   countOf(input, "cores");
   requireWritable(input.values);
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
   const { explore } = await import("../../check/explore.ts");
   const { checkApps } = await import("./check-apps.ts");
+  const { checkDeployment } = await import("../../check/deploy/check-deployment.ts");
+  const { withDeployment } = await import("../../check/deploy/deployed-world.ts");
   const apps = await loadApps(command, files);
-  if (apps !== undefined) return checkApps(command, input, apps, { ...options, signal: interruptSignal() });
+  if (apps !== undefined) return checkApps(command, input, apps, { ...options, signal: interruptSignal() }, plan);
   if (input.flags["print-world"] === true) throw usage(command, `--print-world is for apps, and ${file} exports none`);
-  const definition = await loadWorld(file);
+  const present = await loadWorld(file);
+  // The copy of the earlier release is only removed if a signal lets the process exit by itself.
+  const signal = input.flags["explore"] === true ? undefined : interruptSignal();
+  const deployment = await loadDeployment(plan, file, present);
+  let definition = deployment === undefined ? present : withDeployment(present, deployment);
   const directories = new Map<string, string>();
   const from = new Map<string, ReturnType<typeof readDirectory>>();
   for (const directory of input.lists["from"]!.flatMap(directoriesOfParts)) {
@@ -157,13 +182,14 @@ async function run(input: CommandInput): Promise<number> {
       refined: { restarts: true, ...(options.closely === true ? { order: true, time: true, chance: true } : {}) },
     });
   const progress = progressLine(process.stderr);
-  const found = await explore(definition, {
-    ...exploring,
-    signal: interruptSignal(),
-    heedsInterrupt: true,
-    onProgress: (figures) => progress.show(figures.seconds, inOneLine(figures, process.memoryUsage.rss())),
-  });
+  const onProgress: CheckOptions["onProgress"] = (figures) =>
+    progress.show(figures.seconds, inOneLine(figures, process.memoryUsage.rss()));
+  const watched = { ...exploring, signal, heedsInterrupt: true, onProgress };
+  const found = await (deployment === undefined
+    ? explore(present, watched)
+    : checkDeployment(present, deployment, watched));
   progress.clear();
+  if (found.deployment?.cause === "new code") definition = present;
   let result = found;
   if (found.violation !== undefined && found.violation.trace.length > 0) {
     const { walkedAgain } = await import("../../check/trace/replay.ts");
@@ -191,6 +217,7 @@ async function run(input: CommandInput): Promise<number> {
     if (out !== undefined) {
       writeTraceFile(out, counterexample, {
         world: file,
+        deployment: definition === present ? undefined : deployment,
         directories,
         ...(options.persistence === undefined ? {} : { persistence: "none" }),
         ...(options.faults === undefined ? {} : { faults: options.faults }),
@@ -239,6 +266,20 @@ function exitOf({ verdict }: CheckResult, isStrict: boolean): number {
 function countOf(input: CommandInput, name: string): number | undefined {
   const text = input.values[name];
   return text === undefined ? undefined : wholeNumber(command, `--${name}`, text, { min: 0 });
+}
+
+function planOf({ values, flags, lists }: CommandInput): DeploymentPlan | undefined {
+  const release = values["deployed"];
+  const plan = { rollback: flags["rollback"] === true, order: lists["deploy-order"]! };
+  if (release === "") throw usage(command, "--deployed needs a git revision or a folder");
+  if (release === undefined && (plan.rollback || plan.order.length > 0))
+    throw usage(command, "--rollback and --deploy-order need --deployed REV");
+  if (release === undefined) return undefined;
+  const other = ["from", "faults", "without-durability", "print-world"].find(
+    (name) => flags[name] || lists[name]?.length,
+  );
+  if (other !== undefined) throw usage(command, `--deployed cannot be combined with --${other}`);
+  return { release, ...plan };
 }
 
 function optionsOf(input: CommandInput): CheckOptions {

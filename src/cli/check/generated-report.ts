@@ -6,22 +6,25 @@
  */
 import { formatName } from "../../base/service-key.ts";
 import { visibleText } from "../../base/visible-text.ts";
+import { startIsAccepted } from "../../check/deploy/model-deployments.ts";
+import { asIfDeployedAtRest } from "../../check/generate/deployed-calls.ts";
 import type { RaceSearch } from "../../check/generate/find-races.ts";
 import { asIfOneAtATime, formatClientCall } from "../../check/generate/serializability.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import { formatValues } from "../../sim/world/format-values.ts";
 import { everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
-import { formatAlwaysFailed } from "./check-report.ts";
+import { formatAlwaysFailed, formatDeployment } from "./check-report.ts";
 import type { LoadedApp } from "../command/load-world.ts";
 import { listsAreRight } from "../../sim/judges/list-rules.ts";
 
 /** How many values of one argument are shown. */
 const maxShown = 6;
 
-function propertiesOf(apps: readonly LoadedApp[]): string[] {
+function propertiesOf(apps: readonly LoadedApp[], { deployment }: RaceSearch): string[] {
   const hasLists = apps.some(({ app }) => app.kinds.lists.size > 0);
-  return [noHandlerThrows, everythingEnds, asIfOneAtATime, ...(hasLists ? [listsAreRight] : [])];
+  const compared = deployment === undefined ? [asIfOneAtATime] : [asIfDeployedAtRest, startIsAccepted];
+  return [noHandlerThrows, everythingEnds, ...compared, ...(hasLists ? [listsAreRight] : [])];
 }
 
 const block = (title: string, lines: readonly string[]): string =>
@@ -68,9 +71,10 @@ export function reportOfSearch(
       allLeftOut(search).map(({ what, why }) => `${what}: ${why}`),
     ),
     `${scenarios.toLocaleString("en")} small searches from ${seedStates} prepared ${seedStates === 1 ? "state" : "states"}, ${states.toLocaleString("en")} states in all, ${seconds.toFixed(1)} s\n`,
+    formatDeployment(search.deployment),
   ].join("");
   if (found === undefined)
-    return `${made}\n${formatVerdict(apps, search)}${block("not fully explored:", gaps)}${formatAlwaysFailed(search.alwaysFailed)}${search.bounds}\n--print-world writes a world to which you can add your own calls and properties\n`;
+    return `${made}\n${formatVerdict(apps, search)}${block("not fully explored:", gaps)}${formatAlwaysFailed(search.alwaysFailed)}${search.bounds}\n${search.deployment === undefined ? "--print-world writes a world to which you can add your own calls and properties\n" : ""}`;
   const { setup } = finding!.scenario;
   const before =
     setup.length > maxShown
@@ -88,8 +92,9 @@ export function reportOfSearch(
 
 /** A search without calls has checked no property, so it must not read like a success. */
 function formatVerdict(apps: readonly LoadedApp[], search: RaceSearch): string {
+  if (search.deployment?.nodes.length === 0) return "no violation found: there is nothing to deploy\n";
   if (search.scenarios === 0 || search.calls.size === 0) return `inconclusive: ${formatEnding(search)}\n`;
-  return block(`no violation found: ${formatEnding(search)}`, propertiesOf(apps));
+  return block(`no violation found: ${formatEnding(search)}`, propertiesOf(apps, search));
 }
 
 function formatEnding({ end, isWhole, scenarios, stoppedIn }: RaceSearch): string {
@@ -117,10 +122,14 @@ export function jsonOfSearch(
     alwaysFailed: search.alwaysFailed,
     states,
     seconds,
-    violation: found === undefined ? null : { property: found.property, what: found.what, trace: found.steps },
+    violation:
+      found === undefined
+        ? null
+        : { property: found.property, what: found.what, trace: found.steps, advice: found.advice },
+    deployment: search.deployment,
     madeWorld: {
       nodes: apps.map(({ name }) => name),
-      properties: propertiesOf(apps),
+      properties: propertiesOf(apps, search),
       calls: [...calls.values()].flat().map(formatClientCall),
       effects: Object.fromEntries(
         Array.from(operations.results, ([name, results]) => [name, results.map((each) => formatValues([each]))]),

@@ -1,8 +1,9 @@
 /** Writes traces, and diagrams and logs made from them, to files. The commands check and replay use it. */
 import { existsSync, statSync, writeFileSync } from "node:fs";
-import { dirname, relative, resolve } from "node:path";
+import { dirname, isAbsolute, relative, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { type Counterexample, traceFormat, writeTrace, type TraceFile } from "../../check/trace/counterexample.ts";
+import type { Deployment } from "../../check/deploy/deployed-world.ts";
 import type { OptionSpec } from "../command/command.ts";
 import { version } from "../command/package-files.ts";
 
@@ -21,13 +22,14 @@ export interface TraceOrigin extends Pick<TraceFile, "persistence" | "faults" | 
   readonly directories: ReadonlyMap<string, string>;
   /** By node, the modules of the apps from which the model was generated. */
   readonly apps?: ReadonlyMap<string, string>;
+  readonly deployment?: Deployment | undefined;
 }
 
 /** Errors: MK_USAGE. */
 export function writeTraceFile(
   out: string,
   counterexample: Counterexample,
-  { world, directories, apps, ...rest }: TraceOrigin,
+  { world, directories, apps, deployment, ...rest }: TraceOrigin,
 ): void {
   const seenFrom = (path: string): string =>
     relative(dirname(resolve(out)), resolve(path))
@@ -45,6 +47,13 @@ export function writeTraceFile(
         ? {}
         : { apps: Object.fromEntries([...apps].map(([node, path]) => [node, seenFrom(path)])) }),
       ...rest,
+      ...(deployment && {
+        deployed: {
+          release: isAbsolute(deployment.id) ? `./${seenFrom(deployment.id)}` : deployment.id,
+          rollback: deployment.rollback,
+          order: deployment.order,
+        },
+      }),
       ...(directories.size === 0 ? {} : { from }),
       ...counterexample,
     }),

@@ -4,6 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
+import type { Deployment, DeploymentPlan } from "../../check/deploy/deployed-world.ts";
 import { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { isOfAnotherCopy } from "../../base/other-copy.ts";
 import { AppDefinition } from "../../service/app.ts";
@@ -22,6 +23,19 @@ export async function loadWorld(file: string): Promise<WorldDefinition> {
     });
   }
   throw new MaceKenError("MK_WORLD_INVALID", `the default export of ${file} is not a world`, { remedy });
+}
+
+/** Loads the earlier release of the world in `file`, or of these apps. Errors: MK_USAGE, MK_FILE_FAILED. */
+export async function loadDeployment(
+  plan: DeploymentPlan | undefined,
+  file: string,
+  present: WorldDefinition | readonly LoadedApp[],
+): Promise<Deployment | undefined> {
+  if (plan === undefined) return undefined;
+  const { deploymentOfApps, deploymentOfWorld } = await import("../../check/deploy/load-release.ts");
+  return present instanceof WorldDefinition
+    ? deploymentOfWorld(plan, file, present, loadDefault)
+    : deploymentOfApps(plan, present, loadDefault);
 }
 
 export interface LoadedApp extends NamedApp {

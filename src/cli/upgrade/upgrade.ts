@@ -7,7 +7,7 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeLogs } from "../command/each-part.ts";
 import { withNode } from "../command/log-option.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
-import { withCodeWarnings } from "./code-warnings.ts";
+import { invalidKindWarnings, withCodeWarnings } from "./code-warnings.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print, printError, printJson, errorAsJson } from "../command/output.ts";
 import { progressLine } from "../command/progress-line.ts";
@@ -94,7 +94,9 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
     heldLists.filter(({ list, isRemoved }) => isRemoved || tried.rebuiltLists.some(({ name }) => name === list));
   const refused = refusedByKind(tried.refused, app);
   const ofPeers = app.defaults.warnsOfBrokenCalls ? refused.map(removedMessageWarning) : [];
-  const trial = { ...tried, warnings: [...tried.warnings, ...resumeWarnings(tried.resume), ...ofPeers, ...ofCode] };
+  const ofKinds = tried.error === null ? invalidKindWarnings(app) : [];
+  const warnings = [...tried.warnings, ...resumeWarnings(tried.resume), ...ofPeers, ...ofCode, ...ofKinds];
+  const trial = { ...tried, warnings };
   const { error } = trial;
   if (input.flags["json"] === true) {
     const asJson = (one: UpgradeTrial): object => ({
@@ -159,6 +161,14 @@ function formatTrial(trial: UpgradeTrial, directory: string, partCount: number):
   section("waiting", waitingRows(trial.waiting));
   section("dead letters", trial.deadLetters);
   section("suspended", trial.suspended.map(formatSuspendedFate));
+  const hasOtherData = fromVersion !== toVersion || trial.classes.length > 0;
+  if (
+    error === null &&
+    trial.suspended.some((each) => each.becomes !== "unchanged" || each.hasOtherHelpers || hasOtherData)
+  )
+    section("next", [
+      "these calls go on in changed code; `maceken check APP --deployed REV` tries whether they end well",
+    ]);
   section(
     "resume",
     trial.resume.flatMap((each) =>

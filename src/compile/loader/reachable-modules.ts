@@ -32,16 +32,17 @@ export function* reachableModules(starts: readonly string[]): Iterable<FoundModu
 
 /**
  * The files that a program consists of, without packages: those that have to be watched for changes. Includes files
- * that are not compiled, such as JSON, and imports that do not exist yet.
+ * that are not compiled, such as JSON, and imports that do not exist yet. Without `withTypes`, `import type` is not followed.
  */
-export function programFiles(start: string): ReadonlySet<string> {
+export function programFiles(start: string, withTypes = true): ReadonlySet<string> {
   const files = new Set<string>();
   const next = [start];
   for (let file = next.pop(); file !== undefined; file = next.pop()) {
     if (files.has(file) || isDependency(file) || isRuntimeFile(file)) continue;
     files.add(file);
     if (!isCompilable(file) || !existsSync(file)) continue;
-    for (const [, specifier = ""] of readFileSync(file, "utf8").matchAll(imported)) {
+    const source = readFileSync(file, "utf8");
+    for (const [, specifier = ""] of (withTypes ? source : source.replaceAll(importedTypes, "")).matchAll(imported)) {
       const found = filesOf(specifier, file).map((each) => realpathSync(each));
       next.push(...found);
       if (found.length === 0 && specifier.startsWith(".")) next.push(resolve(dirname(file), specifier));
@@ -52,6 +53,7 @@ export function programFiles(start: string): ReadonlySet<string> {
 
 /** Also finds imports in comments, which does no harm. */
 const imported = /(?:\bfrom|\bimport|\brequire)\s*\(?\s*["']([^"'\n]+)["']/g;
+const importedTypes = /^(?:import|export)\s+type\s+(?:\{[^}]*\}|\w+|\*\s*as\s+\w+)\s*from\s*["'][^"'\n]+["']/gm;
 
 function modulesIn(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {

@@ -1,11 +1,11 @@
 /**
  * Checks at a start whether the app fits the stored data, awake or asleep, and plans the restart turn. The loader calls the methods in the
- * order in which they stand here. It builds the heap after `lastCode`, and runs the restart turn after `requireFit`.
+ * order in which they stand here. It runs the restart turn after `requireFit`.
  */
 import { refuseChangedSteps } from "../../async/same-awaits.ts";
 import type { NodePart } from "../../base/part.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import type { HeapLoader } from "../../heap/heap-loader.ts";
+import type { FinishOptions, HeapLoader } from "../../heap/heap-loader.ts";
 import type { LastCode } from "../../heap/loading/field-risks.ts";
 import type { ClassChange, OutdatedObjects } from "../../heap/loading/outdated-objects.ts";
 import type { AppDefinition } from "../../service/app.ts";
@@ -21,7 +21,7 @@ import { applyFates } from "../../turn/work/outdated-frames.ts";
 import { renamedKindNotes } from "./check-keys.ts";
 import { ChangesOfStart } from "./key-changes.ts";
 import { missingEffectNotes } from "./missing-effects.ts";
-import { liveRoots } from "./live-roots.ts";
+import { livenessOfKeys, liveRoots } from "./live-roots.ts";
 import type { TurnClock } from "../../turn/contract/turn-ports.ts";
 import { countDueKeys } from "../../turn/sorted/code-tags.ts";
 import { VersionChange } from "./repeated-upgrade.ts";
@@ -43,7 +43,7 @@ import {
 } from "./upgrade-facts.ts";
 import { distinct, judgeHarm } from "./upgrade-harm.ts";
 import { hasSameOutline, LastOutline, noteOutline } from "../../turn/state/code-outline.ts";
-import type { NodeState } from "../../turn/state/node-state.ts";
+import { type NodeState, ReplyState } from "../../turn/state/node-state.ts";
 import type { KeySource } from "../../keys/view/key-source.ts";
 import { KeyView } from "../../keys/view/key-view.ts";
 import { sleepingEffectTallies } from "../../turn/sorted/effect-entries.ts";
@@ -107,23 +107,26 @@ export class StartCheck {
     requireCompatibleVersion(this.#state, this.#options.app, this.#options.takesBack ?? false);
   }
 
-  /** What the state says about the code that has written it. */
-  lastCode(): LastCode {
+  /** Turns what is loaded into live objects. `onReply` gets each stored reply. */
+  finishHeap(onReply: (reply: ReplyState) => void, options: FinishOptions = {}): OutdatedObjects {
     const state = this.#state;
+    const { app } = this.#options;
     const outline = new LastOutline(state);
     this.#outline = outline;
     this.#last = {
       // In a rollback, the older program's constructors say nothing about what the newer one has stored.
-      constructed: state.version > this.#options.app.version ? undefined : state.constructed,
+      constructed: state.version > app.version ? undefined : state.constructed,
       kindOf: (className, field) => outline.kind(className, field),
     };
-    return this.#last;
-  }
-
-  /** The parts of the state that can still run code of the program. */
-  liveRoots(wanted: readonly object[]): Iterable<unknown> {
-    const { app } = this.#options;
-    return liveRoots(this.#state, app.hasKeys ? app.kinds : undefined, wanted);
+    return this.#loader.finish((reply) => onReply(reply as ReplyState), {
+      type: ReplyState,
+      grows: true,
+      liveRoots: (wanted) => liveRoots(this.#state, app.hasKeys ? app.kinds : undefined, wanted),
+      isLive: livenessOfKeys(state, app),
+      skipsDroppedVolatiles: app.hasKeys,
+      lastCode: () => this.#last!,
+      ...options,
+    });
   }
 
   /** Finds out how the classes and constants of the stored objects have changed. */

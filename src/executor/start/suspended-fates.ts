@@ -39,6 +39,8 @@ export interface SuspendedFate {
   readonly why: string | null;
   /** The new text makes the call with other arguments, and the suspended call goes on with what it asked for. */
   readonly keepsArguments?: true;
+  /** The function is unchanged, but its helpers are not. */
+  readonly hasOtherHelpers?: true;
   /** What a person should check, because the place in the new text may be wrong. */
   readonly note?: string;
   /** How many calls are at this await. */
@@ -93,7 +95,7 @@ function becomes(
   frame: CallFrame,
   removed: ReadonlySet<unknown>,
   mayBeLost: boolean,
-): Pick<SuspendedFate, "becomes" | "where" | "why" | "keepsArguments" | "note"> {
+): Pick<SuspendedFate, "becomes" | "where" | "why" | "keepsArguments" | "hasOtherHelpers" | "note"> {
   const lost = (why: string): ReturnType<typeof becomes> => ({
     becomes: mayBeLost ? "dead-letter" : "refused",
     where: null,
@@ -112,6 +114,7 @@ function becomes(
     becomes: move.isInPlace ? "unchanged" : "moved",
     where: `${move.file}:${move.line}`,
     why: null,
+    ...(move.isInPlace && { hasOtherHelpers: true as const }),
   } as const;
   return { ...moved, ...(move.hasOtherArguments && { keepsArguments: true }), ...(move.note && { note: move.note }) };
 }

@@ -46,7 +46,7 @@ interface Instance {
 const modules = new Map<string, ModuleVariables>();
 let newModules: string[] = [];
 let changesSeen = 0;
-/** Static fields that hold objects, by name. */
+/** Static fields that hold objects, by file and name. */
 const statics = new Map<string, StaticField & { readonly value: object }>();
 const instances = new WeakMap<object, Instance>();
 const classesWithInstances = new WeakSet<ClassRecord>();
@@ -77,7 +77,7 @@ export function* noteInstances(classes: readonly ClassRecord[]): Iterable<object
       const value = Object.getOwnPropertyDescriptor(type, key)?.value as unknown;
       if (typeof value !== "object" || value === null) continue;
       frozen = undefined;
-      statics.set(`${record.compiledName}.${key}`, { record, key, value });
+      statics.set(`${record.instance?.file} ${record.compiledName}.${key}`, { record, key, value });
       // Inspecting a proxy would run code of the program.
       if (unusualness(value) === undefined && value instanceof type && noteInstance(value, { record, key }))
         yield value;
@@ -85,7 +85,6 @@ export function* noteInstances(classes: readonly ClassRecord[]): Iterable<object
   }
   const hasOthers = changesSeen !== changesOfUse();
   changesSeen = changesOfUse();
-  if (hasOthers) frozen = undefined;
   const paths = new Set(hasOthers ? modules.keys() : newModules);
   newModules = [];
   for (const path of paths)
@@ -196,6 +195,8 @@ function nameOfStatic({ record, key }: StaticField): string {
 interface FrozenData {
   readonly names: WeakMap<object, string>;
   readonly objects: Map<string, object>;
+  /** The value of `changesOfUse` for which they were found. */
+  readonly changes: number;
 }
 
 /** Made when the first frozen object is stored or loaded. */
@@ -203,7 +204,12 @@ let frozen: FrozenData | undefined;
 
 /** The name of frozen data that the program holds. */
 export function frozenNameOf(object: object): string | undefined {
-  return (frozen ??= findFrozen()).names.get(object);
+  return frozenData().names.get(object);
+}
+
+function frozenData(): FrozenData {
+  if (frozen?.changes !== changesOfUse()) frozen = findFrozen();
+  return frozen;
 }
 
 /**
@@ -211,8 +217,7 @@ export function frozenNameOf(object: object): string | undefined {
  * the name must be unique.
  */
 export function constantNamed(name: string, fingerprint: string): object | undefined {
-  frozen ??= findFrozen();
-  const { objects } = frozen;
+  const { objects } = frozenData();
   const last = name.slice(name.lastIndexOf("#"));
   const found = objects.get(name);
   const candidates =
@@ -247,7 +252,7 @@ function* objectsOfModule(path: string): Iterable<readonly [name: string, object
 }
 
 function findFrozen(): FrozenData {
-  const found: FrozenData = { names: new WeakMap(), objects: new Map() };
+  const found: FrozenData = { names: new WeakMap(), objects: new Map(), changes: changesOfUse() };
   for (const [name, object] of namedObjects())
     if (isSingle(object)) found.objects.set(name, object);
     else addFrozen(name, object, found);

@@ -42,8 +42,16 @@ export interface ModuleInstance {
    */
   readonly layer: object | undefined;
   readonly variables: ModuleVariables;
+  /** Undefined unless the instance was loaded for an earlier release. */
+  readonly release: EarlierCode | undefined;
   /** Whether the instance was dropped, so that no node can start with it any more. */
   isForgotten: boolean;
+}
+
+/** An earlier release of the program, which the model checker has loaded beside the present one. */
+export interface EarlierCode {
+  /** Whether this release runs the same instance of that file as the present one, as it does for packages. */
+  shares(file: string): boolean;
 }
 
 /** Which instances there were when `app()` was called. */
@@ -74,6 +82,7 @@ let hasRepeated = false;
 /** The `CodeMoment` of each running node's app. The last one decides what names mean. */
 const moments: CodeMoment[] = [];
 let changes = 0;
+let usedRelease: EarlierCode | undefined;
 
 /** Registers a new instance of a module. `path` is the path under which its classes are registered. */
 export function beginInstance(
@@ -91,7 +100,8 @@ export function beginInstance(
   const number = count++;
   const before = latestByFile.get(file);
   const changedAt = before !== undefined && before.load?.hash !== load?.hash ? number : (before?.changedAt ?? 0);
-  last = { file, number, load, changedAt, layer, variables, isForgotten: false };
+  const release = usedRelease?.shares(file) === false ? usedRelease : undefined;
+  last = { file, number, load, changedAt, layer, variables, release, isForgotten: false };
   latestByFile.set(file, last);
   if (appsSinceLast > 0) files = new Map();
   appsSinceLast = 0;
@@ -99,12 +109,23 @@ export function beginInstance(
   const known = byPath.get(path);
   if (known === undefined) byPath.set(path, [last]);
   else known.push(last);
-  hasRepeated ||= known !== undefined || layer !== undefined;
+  hasRepeated ||= known !== undefined || layer !== undefined || release !== undefined;
 }
 
 /** Returns the instance to which a class belongs that is now being defined under this path. */
 export function latestInstance(path: string): ModuleInstance | undefined {
-  return byPath.get(path)?.at(-1);
+  return byPath.get(path)?.findLast(isOfUsedRelease);
+}
+
+/** From now on, names mean the modules of this release, and new modules belong to it. Undefined stands for the present release. */
+export function useRelease(release: EarlierCode | undefined): void {
+  if (release === usedRelease) return;
+  usedRelease = release;
+  changes++;
+}
+
+function isOfUsedRelease({ release, file }: ModuleInstance): boolean {
+  return release === usedRelease || (release === undefined && usedRelease!.shares(file));
 }
 
 export function latestInstanceOfFile(file: string): ModuleInstance | undefined {
@@ -169,6 +190,7 @@ export function usedVariables(path: string): ModuleVariables | undefined {
 }
 
 function isInUse(instance: ModuleInstance, all: readonly ModuleInstance[]): boolean {
+  if (!isOfUsedRelease(instance)) return false;
   const moment = moments.at(-1);
   if (instance.isForgotten || moment === undefined) return !instance.isForgotten;
   const layer = moment.last?.layer;

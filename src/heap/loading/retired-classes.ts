@@ -30,8 +30,9 @@ export function isOfRetiredModule({ compiledName }: ClassRecord): boolean {
  */
 export function retireClasses(classPath: string): void {
   retiredPaths.add(classPath);
-  const left: ClassRecord[] = [];
-  for (const record of withdrawClasses((name) => name.startsWith(`${classPath}#`) && !isFrameClass(name))) {
+  const withdrawn = withdrawClasses((name) => name.startsWith(`${classPath}#`));
+  const left = withdrawn.filter(({ compiledName }) => isFrameClass(compiledName));
+  for (const record of withdrawn.filter((each) => !left.includes(each))) {
     const successor = resolveClass(record.compiledName);
     // A class that the program no longer has is not replaced, and stays as long as the module is loaded.
     const found = successor instanceof ClassRecord ? successor : record;
@@ -46,7 +47,8 @@ export function retireClasses(classPath: string): void {
     }
     if (found !== record) followTables(record, found);
   }
-  for (const record of left) restoreClass(record);
+  // A test of the upgrade has also imported the module in the usual way. Only the copy that was loaded last stays.
+  for (const record of new Map(left.map((each) => [each.name, each])).values()) restoreClass(record);
 }
 
 /**

@@ -12,6 +12,8 @@ export interface PairingRules {
    * have none. Otherwise any two objects at the same path are a pair.
    */
   readonly tracksIdentity: boolean;
+  /** Objects are a pair only if this is the same for both. Default: their prototype. */
+  classOf?(object: object): unknown;
   /** Whether the walk stays out of an object. */
   isOpaque(object: object): boolean;
   /** Array items that have moved, and objects that are keys of a Map or Set, are recognised by this text. */
@@ -42,6 +44,7 @@ export interface ObjectPair {
 export function compareGraphs(name: string, root: object, laterRoot: object, rules: PairingRules): ObjectPair[] {
   const pairs: ObjectPair[] = [{ path: name, earlier: root, later: laterRoot, children: [] }];
   const pairsByEarlier = new Map<object, readonly ObjectPair[]>([[root, [...pairs]]]);
+  const { classOf = Object.getPrototypeOf } = rules;
 
   function pairOf(
     path: string,
@@ -51,7 +54,7 @@ export function compareGraphs(name: string, root: object, laterRoot: object, rul
     if (!isPairable(earlier) || !isPairable(later)) return undefined;
     const others = pairsByEarlier.get(earlier) ?? [];
     const known = others.find((pair) => rules.tracksIdentity || pair.later === later);
-    if (known !== undefined || Object.getPrototypeOf(earlier) !== Object.getPrototypeOf(later)) return known;
+    if (known !== undefined || classOf(earlier) !== classOf(later)) return known;
     const pair: ObjectPair = { path: path + stepText(step), earlier, later, children: [] };
     pairsByEarlier.set(earlier, [...others, pair]);
     pairs.push(pair);

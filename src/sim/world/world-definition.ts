@@ -357,6 +357,9 @@ export interface WorldOptions {
   readonly mayWaitForever?: boolean | undefined;
 }
 
+/** While the flag is set, worlds are declared without their clients, because they are loaded with apps that they were not written for. */
+export const worldLoading = { omitsClients: false };
+
 /** By the `symmetric` of a world, an error whose stack says where the world was declared. */
 export const declaredAt = new WeakMap<object, Error>();
 
@@ -577,7 +580,9 @@ export class WorldNames {
 export function world<_Read = never, Use extends unknown = null>(
   options: OptionsParameter<WorldOptions, "mayWaitForever", Use>,
 ): WorldDefinition {
-  const definition = new WorldDefinition(options);
+  const definition = new WorldDefinition(
+    worldLoading.omitsClients ? { ...options, clients: {}, symmetric: [] } : options,
+  );
   if (definition.symmetric.length > 0) {
     const declaration = new Error();
     Error.captureStackTrace(declaration, world);

@@ -1,0 +1,61 @@
+/** Says for people what the check of a deployment has covered, and what to do about a violation. Prints nothing. */
+import { pathToFileURL } from "node:url";
+import type { PropertyViolation } from "../trace/counterexample.ts";
+import { underWayMark } from "../trace/trace.ts";
+import type { Deployment } from "./deployed-world.ts";
+import { startIsAccepted } from "./model-deployments.ts";
+
+/**
+ * What the check of a deployment has covered.
+ * @group Supporting types
+ */
+export interface DeploymentSummary {
+  /** As it was given. */
+  readonly release: string;
+  /** The nodes whose code has changed. Only these were deployed. */
+  readonly nodes: readonly string[];
+  /** Why starts were refused. Such a start changes nothing, and was tried again later. */
+  readonly refusals: readonly string[];
+  /** What is to blame for the violation, if there is one. With "new code", its trace has no deployment. */
+  readonly cause?: "deployment" | "old code" | "new code";
+}
+
+export function summaryOf(deployment: Deployment): DeploymentSummary {
+  const refusals = Array.from(deployment.refusals, (each) => withoutCopy(each, deployment));
+  return { release: deployment.release, nodes: [...deployment.changed.keys()], refusals };
+}
+
+/** Names the files of the earlier release by that release, and not by their temporary folder. */
+export function withoutCopy(text: string, { folder, release }: Deployment): string {
+  return [pathToFileURL(folder).href, folder].reduce(
+    (each, path) => each.replaceAll(`${path}/`, () => `${release}:`),
+    text,
+  );
+}
+
+/** `findings` go between the moments of the starts and the remedies. */
+export function adviceFor(
+  { property, trace }: Pick<PropertyViolation, "property" | "trace">,
+  findings: readonly string[],
+): string[] {
+  const moments = trace.flatMap(({ isStart, node, what, changes }, at) => {
+    const work = changes.filter((line) => line.startsWith(underWayMark)).map((line) => line.slice(underWayMark.length));
+    return isStart
+      ? [`In step ${at}, ${node} ${what}${work.length === 0 ? "" : `, with this under way: ${work.join("; ")}`}.`]
+      : [];
+  });
+  const remedies =
+    property === startIsAccepted
+      ? [
+          "Keep what the stored state and the waiting work still need. `maceken explain CODE` has the remedies for this error.",
+        ]
+      : [
+          "A waiting call goes on in the new code, with the values that the old code has left. To avoid harm:",
+          "  change a copy of the method, and keep the old one until no call waits in it;",
+          "  or raise `version`, and convert the stored values in `upgraded`.",
+        ];
+  const isRolledBack = trace.some(({ isStart, what }) => isStart && what.startsWith("is rolled back"));
+  const ofRollback =
+    "A rollback undoes nothing that the new code has stored. First deploy a version that keeps both forms of the data.";
+  return [...moments, ...findings, ...remedies, ...(isRolledBack ? [ofRollback] : [])];
+}

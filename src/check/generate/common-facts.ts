@@ -1,0 +1,108 @@
+/**
+ * Describes the end of a run by what both releases have: answers, the arguments of effects, and fields, which may be
+ * renamed. Two ends count as equal if they have the same facts (facts.ts). So the facts leave out what may differ without
+ * harm: the order of lists, the digits of IDs, times, statistics and caches.
+ */
+import { formatName } from "../../base/service-key.ts";
+import { shortName } from "../../heap/classes/class-record.ts";
+import { allClasses, classOfInstance } from "../../heap/classes/class-registry.ts";
+import { constructedBy } from "../../heap/classes/constructed-fields.ts";
+import { type EarlierCode, useRelease } from "../../heap/classes/module-instances.ts";
+import { allServices } from "../../turn/state/service-table.ts";
+import { waitingCalls } from "../../turn/state/waiting-calls.ts";
+import { type Facts, factsOf, formatFact, withoutNumbers } from "./facts.ts";
+import type { Reached } from "./runs.ts";
+import { cacheColumn, idColumn, statisticColumn } from "./serializability.ts";
+import { clientNames, setupClient, type Workbench } from "./workbench.ts";
+
+/** A time near that of the model's clock, in seconds, in milliseconds or as a date. */
+const time = /\b1[7-9]\d{8}(?:\d{3})?\b|\b20\d\d-\d\d-\d\d(?:T[\d:.]+Z)?/g;
+
+export class CommonFacts {
+  readonly #bench: Workbench;
+  /** Whether both releases have a field, by names such as `Order.status`. */
+  readonly #fields = new Map<string, boolean>();
+  /** The words in the source of the old release, and those in the new one. */
+  readonly #words: readonly ReadonlySet<string>[];
+  readonly #effects: ReadonlySet<string>;
+
+  constructor(bench: Workbench) {
+    this.#bench = bench;
+    const { code, changed } = bench.model.deployments!.deployment;
+    const [old, present] = [declaredFields(code), declaredFields(undefined)];
+    for (const name of [...old.fields, ...present.fields])
+      this.#fields.set(name, old.fields.has(name) && present.fields.has(name));
+    for (const [from, to] of present.renames)
+      if (old.fields.has(from)) for (const name of [from, to]) this.#fields.set(name, true);
+    this.#words = [0, 1].map(
+      (side) => new Set([...changed.values()].flatMap((sources) => sources[side]!.text.match(/[\w$]+/g) ?? [])),
+    );
+    this.#effects = new Set(
+      bench.model.nodes.flatMap(({ states, presentApp }) =>
+        Object.keys(presentApp.effects).filter((name) => name in states.ports.app.effects),
+      ),
+    );
+  }
+
+  of({ state, effects }: Reached): Facts {
+    const bench = this.#bench;
+    const roots: [string, unknown][] = [];
+    for (const { name: node, state: stored } of bench.nodeStates(state)) {
+      for (const [name, service] of allServices(stored))
+        roots.push([`${node}/${withoutNumbers(formatName(name))}`, service]);
+      roots.push(
+        [`calls that still wait in ${node}`, [...waitingCalls(stored)].length],
+        [`dead letters of ${node}`, stored.dead.size],
+      );
+    }
+    for (const [client, name] of clientNames.slice(0, setupClient).entries()) {
+      const answer = bench.answer(state, client);
+      if (answer !== undefined)
+        roots.push([`the answer to ${name}`, answer.ok ? answer.value : `the error ${answer.error.message}`]);
+    }
+    for (const { name, args } of effects.filter((effect) => this.#effects.has(effect.name))) {
+      const texts = args.map((value) =>
+        Array.from(this.#factsOf([["", value]]), ([column, values]) => `${column} ${values.join(" ")}`.trim()),
+      );
+      roots.push([`runs of the effect ${name}`, Symbol(`(${texts.map((each) => each.sort().join(" ")).join(", ")})`)]);
+    }
+    return this.#factsOf(roots);
+  }
+
+  /** The values are texts. */
+  #factsOf(roots: readonly (readonly [string, unknown])[]): Facts {
+    const facts = factsOf(roots, (parent, label) => this.#isCommon(parent, label));
+    for (const [column, values] of facts) {
+      const texts = values.map((value) => formatFact(value).replaceAll(time, "a time"));
+      facts.set(column, (idColumn.test(column) ? texts.map(withoutNumbers) : texts).sort());
+    }
+    return facts;
+  }
+
+  #isCommon(parent: object, label: string): boolean {
+    const name = /^\.(#?[\w$]+)$/.exec(label)?.[1];
+    if (name === undefined) return true;
+    const record = classOfInstance(parent);
+    if (statisticColumn.test(label) || cacheColumn.test(label) || record?.volatiles.has(name) === true) return false;
+    // Nothing declares the properties of a plain object. One that only one source names is taken for that release's.
+    return (
+      this.#fields.get(`${shortName(record?.name ?? "")}.${name}`) ??
+      this.#words[0]!.has(name) === this.#words[1]!.has(name)
+    );
+  }
+}
+
+function declaredFields(release: EarlierCode | undefined): {
+  fields: Set<string>;
+  renames: [from: string, to: string][];
+} {
+  useRelease(release);
+  const found: ReturnType<typeof declaredFields> = { fields: new Set(), renames: [] };
+  for (const record of allClasses()) {
+    const nameOf = (field: string): string => `${shortName(record.name)}.${field}`;
+    const fields = [...record.chain.flatMap(({ info }) => info?.fields ?? []), ...constructedBy(record).keys()];
+    for (const field of fields) found.fields.add(nameOf(field));
+    for (const { from, to } of record.renamedFields) if (to !== null) found.renames.push([nameOf(from), nameOf(to)]);
+  }
+  return found;
+}

@@ -1,0 +1,199 @@
+/**
+ * Stage 3 of a generated model whose nodes are deployed. The deployment is the second client: calls, alone and in pairs,
+ * overlap with it, and must end as they can end if each node is deployed while no work is under way (deployed-runs.ts). A
+ * race between two calls is on both sides, so it is not reported.
+ *
+ * The seed states are those of the old code. The calls are those of both releases.
+ */
+import type { ClientCall } from "../../sim/world/world-definition.ts";
+import { classOfPair, PairSearch } from "./call-pairs.ts";
+import { CommonFacts } from "./common-facts.ts";
+import { type CallScript, deployedRuns, type DeployedRuns } from "./deployed-runs.ts";
+import { differingColumns, type Facts } from "./facts.ts";
+import type { LeftOut, Operations } from "./operations.ts";
+import type { Reached } from "./runs.ts";
+import type { Finding } from "./scenario.ts";
+import { SeedStates } from "./seed-states.ts";
+import { formatClientCall } from "./serializability.ts";
+import { type SeedState, type Trial, Trials } from "./trials.ts";
+import { callKey, clientNames, setupClient, type Workbench } from "./workbench.ts";
+
+export const asIfDeployedAtRest = "calls end as if no work was under way at the deployment";
+
+/** A seed state is used only if at most this many calls of its setup came after the nodes were last at rest. */
+const maxCallsSinceRest = 2;
+/** In how many seed states a single call with the same behaviour is explored. A pair gets one. */
+const maxSeedsPerCall = 4;
+const maxShownColumns = 6;
+
+export class DeploymentSearch extends PairSearch {
+  readonly #present: Operations;
+  /** The trials of the new code's calls, after a deployment in the seed state. */
+  readonly #presentTrials: Trials;
+  readonly #facts: CommonFacts;
+  /** What the old or the new code does wrong by itself, by the names of the calls. */
+  readonly #byItself = new Map<string, string>();
+
+  constructor(bench: Workbench, old: Operations, present: Operations, effectsFail: boolean) {
+    super(bench, old, effectsFail);
+    this.#present = present;
+    this.#presentTrials = new Trials(bench, present);
+    this.#facts = new CommonFacts(bench);
+  }
+
+  override *steps(): Generator<Finding | undefined, undefined> {
+    const { bench } = this;
+    const deployments = bench.model.deployments!;
+    yield this.#explore({ state: bench.first, setup: [], path: [], seen: [] }, []);
+    const seeds: [SeedState, Trial[]][] = [];
+    for (const seed of deployments.deployment.changed.size === 0
+      ? []
+      : new SeedStates(bench, this.operations, this.trials).all()) {
+      this.seedCount++;
+      const trials = this.#trialsIn(seed);
+      for (const trial of trials) this.record(trial);
+      // Work that is under way in a seed state makes it differ from all others.
+      const work = deployments.isAtRest(seed.state) ? "" : seed.setup.map(({ method }) => method).join();
+      for (const trial of trials)
+        if (this.countPair(`${classOfPair([trial])} ${work}`) <= maxSeedsPerCall) yield this.#explore(seed, [trial]);
+      if (work === "") seeds.push([seed, trials]);
+      yield undefined;
+    }
+    for (const [seed, trials] of seeds)
+      for (const [at, one] of trials.entries())
+        for (const other of trials.slice(at))
+          if (
+            (one.isLong || other.isLong) &&
+            this.mayRace(one, other) &&
+            this.countPair(classOfPair([one, other])) === 1
+          )
+            yield this.#explore(seed, [one, other]);
+    deployments.noteRest();
+  }
+
+  /** A call that both releases have counts as long if it is so in one of them. */
+  #trialsIn(seed: SeedState): Trial[] {
+    const trials = new Map(this.trials.all(seed).map((trial) => [callKey(trial.call), trial]));
+    let { state } = seed;
+    for (const _ of this.bench.model.deployments!.deployment.changed)
+      state = this.bench.starts(state).find(({ isRollback }) => !isRollback)?.to ?? state;
+    if (this.bench.model.deployments!.stage(state) !== "new") return [...trials.values()];
+    for (const operation of this.#present.all) {
+      const found = [...this.#presentTrials.of(operation, { ...seed, state })];
+      // A call that always throws may do so only because of what the old code has stored.
+      const [call] = found.length === 0 ? this.#presentTrials.candidates(operation, { ...seed, state }) : [];
+      if (call !== undefined)
+        found.push({
+          operation,
+          call,
+          behaviour: operation.name,
+          isLong: false,
+          isRefused: true,
+          after: undefined,
+          stuck: undefined,
+        });
+      for (const trial of found) {
+        const old = trials.get(callKey(trial.call));
+        trials.set(callKey(trial.call), old === undefined ? trial : { ...old, isLong: old.isLong || trial.isLong });
+      }
+    }
+    return [...trials.values()];
+  }
+
+  #explore(seed: SeedState, trials: readonly Trial[]): Finding | undefined {
+    const { bench } = this;
+    const { model } = bench;
+    const calls = trials.map(({ call }) => call);
+    const name =
+      trials.map(({ operation }) => operation.name).join(" with ") || "the work that the nodes begin by themselves";
+    // The deployment may also have come before the calls whose work is still under way.
+    const rest =
+      seed.path.findLastIndex(({ to }, at) => isBetweenCalls(seed, at) && model.deployments!.isAtRest(to)) + 1;
+    const lead = seed.path.slice(0, rest);
+    const setup = seed.setup.slice(lead.filter(({ kind }) => kind === "call").length);
+    if (setup.length > maxCallsSinceRest) return undefined;
+    const script: CallScript = {
+      from: bench.withCall(lead.at(-1)?.to ?? bench.first, setupClient, undefined),
+      setup,
+      calls,
+    };
+    this.scenarioCount++;
+    const runs = deployedRuns(bench, script, true);
+    const finding = ({ path }: Reached, property: string, what: string): Finding =>
+      this.finding({ ...seed, path: lead }, calls, { path }, property, what);
+
+    if (runs.broken.length > 0) {
+      const born = model.stateAfter(
+        model.nodes.map(({ presentBirth, number }) => presentBirth ?? model.births[number]![0]!),
+      );
+      const alone = {
+        old: deployedRuns(bench, script, false),
+        new: deployedRuns(bench, { from: born, setup: seed.setup, calls }, false),
+      };
+      for (const run of runs.broken) {
+        const [line] = run.what.split("\n", 1);
+        const isAlike = ({ property, state, what }: typeof run): boolean =>
+          property === run.property && (model.failureIn(state) === undefined || what.startsWith(line!));
+        const code = (["old", "new"] as const).find((each) => alone[each].broken.some(isAlike));
+        if (code === undefined) return finding(run, run.property, run.what);
+        this.#byItself.set(name, `the ${code} code violates "${run.property}" by itself: ${line}`);
+      }
+    }
+    // Without all undisturbed ends, a correct end could be taken for a violation.
+    if (runs.isCut || runs.undisturbed.length + runs.broken.length === 0) this.cutPairs.add(name);
+    const [end, what] = runs.isCut ? [] : (this.#unexplainedEnd(runs, calls) ?? []);
+    return end && finding(end, asIfDeployedAtRest, what!);
+  }
+
+  /** Finds a disturbed end that equals no undisturbed one, and describes how it differs from the closest ones. */
+  #unexplainedEnd(
+    { disturbed, undisturbed }: DeployedRuns,
+    calls: readonly ClientCall[],
+  ): [Reached, string] | undefined {
+    if (disturbed.length === 0) return undefined;
+    const stageOf = ({ state }: Reached): string => this.bench.model.deployments!.stage(state);
+    const allowed = undisturbed.map((end) => ({ end, facts: this.#facts.of(end) }));
+    for (const end of disturbed) {
+      const facts = this.#facts.of(end);
+      const others = allowed
+        .filter((other) => stageOf(other.end) === stageOf(end))
+        .map((other) => ({ ...other, columns: differingColumns(facts, other.facts) }))
+        .sort((a, b) => a.columns.length - b.columns.length);
+      if (others.length === 0 || others[0]!.columns.length === 0) continue;
+      const closest = new Map(others.toReversed().map((other) => [formatMoment(other.end), other]));
+      const columns = [...new Set([...closest.values()].flatMap((other) => other.columns))].slice(0, maxShownColumns);
+      const section = (title: string, values: Facts): string[] => [
+        `${title}:`,
+        ...columns.map((column) => `  ${column}: ${values.get(column)?.join(", ") ?? "none"}`),
+      ];
+      const made = calls.map((call, client) => `${clientNames[client]} calls ${formatClientCall(call)}`);
+      const lines = [...closest].sort().flatMap(([title, other]) => section(title, other.facts));
+      return [
+        end,
+        [made.join(" while ") || "nobody calls", ...section("deployed meanwhile", facts), ...lines].join("\n"),
+      ];
+    }
+    return undefined;
+  }
+
+  override failureOfSingleCall(): undefined {}
+
+  override leftOut(isComplete: boolean): LeftOut[] {
+    const isDeployed = this.bench.model.deployments!.deployment.changed.size > 0;
+    const byItself = Array.from(this.#byItself, ([what, why]) => ({ what, why }));
+    const all = [...super.leftOut(isComplete && isDeployed), ...this.#present.leftOut, ...byItself];
+    return [...new Map(all.map((each) => [each.what, each])).values()];
+  }
+}
+
+/** Whether the move with this index is the last one before a call of the setup, or the last of all. */
+function isBetweenCalls({ path }: SeedState, at: number): boolean {
+  return (path[at + 1]?.kind ?? "call") === "call";
+}
+
+function formatMoment({ path }: Reached): string {
+  const isEarly =
+    path.findLastIndex(({ kind, isRollback }) => kind === "start" && !isRollback) <
+    path.findIndex(({ kind }) => kind === "call");
+  return isEarly ? "deployed earlier" : "deployed later";
+}
