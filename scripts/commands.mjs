@@ -53,6 +53,11 @@ export const commands = {
         "generated deployments that edit lists, their helpers and `upgraded`",
       ],
       [
+        "check:deployed",
+        "test/check/deployed/campaign.ts",
+        "the checker's verdicts on drawn deployments, judged by real kernels",
+      ],
+      [
         "programs:teams",
         "test/programs/teams/campaign.ts",
         "generated pairs of apps that are deployed and rolled back in any order",

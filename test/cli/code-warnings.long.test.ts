@@ -38,6 +38,7 @@ test("warnings about code, entries of resume and changed arguments", async () =>
   const harmless = await dryRun('static resume = { "gone#1": "bill" };', "--strict");
   assert.equal(harmless.code, 0, harmless.stdout + harmless.stderr);
   assert.match(harmless.stdout, /Shop.bill, waiting at its await 2: goes on in the new text, .*with what it asked for/);
+  assert.match(harmless.stdout, /go on in changed code; `maceken check APP --deployed REV`/);
   assert.match(harmless.stdout, /"gone#1" of Shop matches no suspended call/);
 
   const missed = await dryRun('static resume = { "bill@2": "bill" };', "--strict");
@@ -56,4 +57,30 @@ test("warnings about code, entries of resume and changed arguments", async () =>
   const compiled = await folder.run("compile", "shop.ts", "--strict");
   assert.equal(compiled.code, 6);
   assert.match(compiled.stdout, /warning: .*shop\.ts:10: .*Await first/);
+});
+
+test("a new kind whose class is invalid fails the strict dry run, and the node still starts", async () => {
+  const folder = new Folder();
+  const withSeats = (exclusive: string): string => `import { app, Service } from "maceken";
+class Hall extends Service { static messages = {}; constructor(_id: string) { super(); } }
+class Seat extends Service { static messages = { take: true }; static exclusive = ${exclusive}; constructor(_id: string) { super(); } take() {} }
+const halls = app({ version: 1, defaults: "${newestDefaults}" }).keyed("halls/:id", Hall);
+export default ${exclusive === "undefined" ? "halls" : 'halls.keyed("seats/:id", Seat)'};`;
+  const startAndStop = async (): Promise<void> => {
+    const node = folder.start(["run", "shop.ts", "--name", "shop", "--data", "data", "--http", "0"]);
+    await node.url();
+    await node.kill("SIGTERM");
+  };
+  folder.write("package.json", JSON.stringify({ name: "shop", type: "module" }));
+  folder.write("shop.ts", withSeats("undefined"));
+  await startAndStop();
+  folder.write("shop.ts", withSeats('["take"]'));
+  const valid = await folder.run("upgrade", "--dry-run", "--strict", "data", "shop.ts");
+  assert.equal(valid.code, 0, valid.stdout + valid.stderr);
+  assert.doesNotMatch(valid.stdout, /--deployed/);
+  folder.write("shop.ts", withSeats('["taek"]'));
+  const invalid = await folder.run("upgrade", "--dry-run", "--strict", "data", "shop.ts");
+  assert.equal(invalid.code, 6);
+  assert.match(invalid.stdout, /! no key of seats\/:id can be made: `exclusive` of Seat names taek/);
+  await startAndStop();
 });

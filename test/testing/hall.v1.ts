@@ -3,10 +3,17 @@ import { app, Service, type Messages } from "maceken";
 import { newestDefaults } from "../lib/defaults.ts";
 
 export class Hall extends Service {
-  static readonly messages: Messages<Hall> = { sell: true };
+  static readonly messages: Messages<Hall> = { sell: true, hold: true };
   seats = 10;
   sell(): number {
     return --this.seats;
+  }
+  hold(): void {
+    void this.sellLater();
+  }
+  async sellLater(): Promise<void> {
+    await this.turn.sleep("1 h");
+    this.sell();
   }
 }
 export default app({ version: 1, defaults: newestDefaults }).service("hall", () => new Hall());

@@ -272,8 +272,12 @@ test("an upgrade from a copy of the old module is refused, until the new app lis
     remedy: /app\({ version: 2, retired: \["\.\/hall\.v1\.ts"\] }\).*startSystem\(apps, { from: { hall: /,
   });
   assert.equal(await system.client("hall/hall").sell(), 8);
+  await system.client("hall/hall").hold();
   const upgraded = await system.upgrade("hall", hallWith(["./hall.v1.ts"]));
   assert.equal(await upgraded.client("hall/hall").income(), 10);
+  // The suspended call finishes in the retired module, with the new `sell`.
+  await upgraded.advance("2 h");
+  assert.equal(await upgraded.client("hall/hall").income(), 15);
 });
 
 describe("a mistake is named", () => {

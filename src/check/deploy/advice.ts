@@ -5,6 +5,8 @@ import { underWayMark } from "../trace/trace.ts";
 import type { Deployment } from "./deployed-world.ts";
 import { startIsAccepted } from "./model-deployments.ts";
 
+const maxOrderedNodes = 5;
+
 /**
  * What the check of a deployment has covered.
  * @group Supporting types
@@ -33,6 +35,19 @@ export function withoutCopy(text: string, { folder, release }: Deployment): stri
   );
 }
 
+/** The orders that are tried for the report. There are none for a single node, and for more than `maxOrderedNodes`. */
+export function ordersOf(changed: Deployment["changed"]): string[][] {
+  const permutations = (names: readonly string[]): string[][] =>
+    names.length === 0
+      ? [[]]
+      : names.flatMap((first) => permutations(names.filter((name) => name !== first)).map((rest) => [first, ...rest]));
+  return changed.size < 2 || changed.size > maxOrderedNodes ? [] : permutations([...changed.keys()]);
+}
+
+export function formatOrder(order: readonly string[], result: string): string {
+  return `Deploying ${order.join(", then ")} ${result}: --deploy-order ${order.join()}`;
+}
+
 /** `findings` go between the moments of the starts and the remedies. */
 export function adviceFor(
   { property, trace }: Pick<PropertyViolation, "property" | "trace">,
@@ -50,7 +65,7 @@ export function adviceFor(
           "Keep what the stored state and the waiting work still need. `maceken explain CODE` has the remedies for this error.",
         ]
       : [
-          "A waiting call goes on in the new code, with the values that the old code has left. To avoid harm:",
+          "The new code goes on with the calls and the values that the old code has left. The usual remedies:",
           "  change a copy of the method, and keep the old one until no call waits in it;",
           "  or raise `version`, and convert the stored values in `upgraded`.",
         ];

@@ -13,13 +13,11 @@ import { SearchWatch, type WatchOptions } from "../search/search-watch.ts";
 import { walkActions, walkChoosing } from "../search/trace-walk.ts";
 import type { PropertyViolation } from "../trace/counterexample.ts";
 import { AppModel } from "../world/app-model.ts";
-import { adviceFor, type DeploymentSummary, summaryOf, withoutCopy } from "./advice.ts";
+import { adviceFor, type DeploymentSummary, formatOrder, ordersOf, summaryOf, withoutCopy } from "./advice.ts";
 import { afterRollback, type Deployment, withDeployment } from "./deployed-world.ts";
 
 /** The limit for each further search. */
 const maxStates = 100_000;
-/** The orders of more nodes than this are not tried. */
-const maxOrderedNodes = 4;
 /** A run with an early deployment takes at most this many steps more than the trace with which it is compared. */
 const maxFurtherSteps = 100;
 const maxShownValues = 6;
@@ -102,22 +100,11 @@ async function searchOld(
 }
 
 async function adviceOnOrder(present: WorldDefinition, deployment: Deployment, search: Search): Promise<string[]> {
-  const names = [...deployment.changed.keys()];
-  if (names.length < 2) return [];
-  if (names.length > maxOrderedNodes)
-    return ["Another order of deployments may avoid this: try one with --deploy-order."];
-  for (const order of permutations(names)) {
-    const { violation, end } = await search(withDeployment(present, { ...deployment, order, refusals: new Set() }));
-    if (violation !== undefined) continue;
-    const avoids = end === "complete" ? "avoids this" : "may avoid this, but its search was not complete";
-    return [`Deploying ${order.join(", then ")} ${avoids}: --deploy-order ${order.join()}`];
+  for (const order of ordersOf(deployment.changed)) {
+    const { violation, end } = await search(withDeployment(present, { ...deployment, order }));
+    if (violation === undefined) return [formatOrder(order, end === "complete" ? "avoids this" : "may avoid this")];
   }
-  return ["No order of deployments avoids a violation."];
-}
-
-function permutations(names: readonly string[]): string[][] {
-  if (names.length === 0) return [[]];
-  return names.flatMap((first) => permutations(names.filter((name) => name !== first)).map((rest) => [first, ...rest]));
+  return [];
 }
 
 /** Takes the turns of the trace again, as far as they are possible after deploying first, and compares the two ends. */

@@ -101,12 +101,15 @@ export function releasesOf(
   if (deployment === undefined) return [{ app }];
   const { before, changed, code, rollback = false } = deployment;
   const earlier = before.nodes.get(node)?.app;
+  const mustCatch = deployment.earlierApps !== undefined;
   const [old, present] = changed.get(node) ?? [];
   if (old === undefined)
-    return [{ app, release: { code: app === earlier ? code : undefined, phase: phases.old, isReplaced: false } }];
+    return [
+      { app, release: { code: app === earlier ? code : undefined, mustCatch, phase: phases.old, isReplaced: false } },
+    ];
   return [
-    { app: earlier!, release: { ...old, code, phase: phases.old, isReplaced: true } },
-    { app, release: { ...present, code: undefined, phase: phases.new, isReplaced: rollback } },
+    { app: earlier!, release: { ...old, code, mustCatch, phase: phases.old, isReplaced: true } },
+    { app, release: { ...present, code: undefined, mustCatch, phase: phases.new, isReplaced: rollback } },
   ];
 }
 

@@ -19,6 +19,12 @@ const gitSettings = ["core.splitIndex", "core.fsmonitor", "core.sparseCheckout",
   `${name}=false`,
 ]);
 
+const temporaries: string[] = [];
+
+function removeTemporaries(): void {
+  for (const folder of temporaries) fs.rmSync(folder, { recursive: true, force: true });
+}
+
 export class ReleaseCopy {
   /** The hash of the commit, or the real path of the folder. */
   readonly id: string;
@@ -32,7 +38,8 @@ export class ReleaseCopy {
   /** `entries`: the real paths of the present world or apps. The copy is removed when the process ends. Errors: MK_USAGE. */
   constructor(release: string, entries: readonly string[]) {
     const temporary = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "maceken-release-")));
-    process.once("exit", () => fs.rmSync(temporary, { recursive: true, force: true }));
+    if (temporaries.length === 0) process.once("exit", removeTemporaries);
+    temporaries.push(temporary);
     this.folder = join(temporary, "release");
     fs.mkdirSync(this.folder);
     const files = entries.flatMap((entry) => [...programFiles(entry)]).filter((file) => fs.existsSync(file));

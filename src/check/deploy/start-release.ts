@@ -17,7 +17,7 @@ import { HeapLoader } from "../../heap/heap-loader.ts";
 import { Heap } from "../../heap/heap.ts";
 import { mark, shapeIn, unmark } from "../../heap/objects/mark.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
-import { declareTables, labelsOfRoot, type NodeState } from "../../turn/state/node-state.ts";
+import { declareTables, labelsOfRoot, type NodeState, type ReplyState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
 import type { Image } from "../node/object-images.ts";
 
@@ -57,13 +57,15 @@ export function prepareStart(
   const loader = new HeapLoader(heap);
   loader.patch(new Reader(bytes), 1);
   const check = new StartCheck(loader, executor, options, () => {});
-  const outdated = check.finishHeap((reply) => executor.replies.loaded(reply));
+  const replies: ReplyState[] = [];
+  const outdated = check.finishHeap((reply) => replies.push(reply));
   check.compare(outdated);
   const fates = suspendedFates(executor.state, options.app, check.findings.sleeperPlan!).map((fate) =>
     // The copy of an earlier release is in another folder each time.
     formatSuspendedFate({ ...fate, where: fate.where && basename(fate.where) }),
   );
   const work = check.requireFit(outdated);
+  for (const reply of replies) executor.replies.loaded(reply);
   declareTables(heap, executor.state);
   executor.watchFromHere();
   return { work: { ...work, adoptIncarnation() {} }, fates };

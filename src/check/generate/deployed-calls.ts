@@ -5,10 +5,11 @@
  *
  * The seed states are those of the old code. The calls are those of both releases.
  */
-import type { ClientCall } from "../../sim/world/world-definition.ts";
+import { type ClientCall, noHandlerThrows } from "../../sim/world/world-definition.ts";
+import { formatOrder, ordersOf } from "../deploy/advice.ts";
 import { classOfPair, PairSearch } from "./call-pairs.ts";
 import { CommonFacts } from "./common-facts.ts";
-import { type CallScript, deployedRuns, type DeployedRuns } from "./deployed-runs.ts";
+import { type BrokenRun, type CallScript, deployedRuns, type DeployedRuns } from "./deployed-runs.ts";
 import { differingColumns, type Facts } from "./facts.ts";
 import type { LeftOut, Operations } from "./operations.ts";
 import type { Reached } from "./runs.ts";
@@ -118,38 +119,44 @@ export class DeploymentSearch extends PairSearch {
       calls,
     };
     this.scenarioCount++;
-    const runs = deployedRuns(bench, script, true);
-    const finding = ({ path }: Reached, property: string, what: string): Finding =>
-      this.finding({ ...seed, path: lead }, calls, { path }, property, what);
+    const run = this.#judge(seed, script, name, []);
+    if (run === undefined) return undefined;
+    const { changed, order: given } = model.deployments!.deployment;
+    const order =
+      given.length > 0 ? undefined : ordersOf(changed).find((each) => !this.#judge(seed, script, name, each));
+    const advice = order === undefined ? [] : [formatOrder(order, "avoids this for these calls")];
+    return { ...this.finding({ ...seed, path: lead }, calls, run, run.property, run.what), advice };
+  }
 
+  /** Finds a run that a deployment in this order breaks. Any order is tried if it is empty. */
+  #judge(seed: SeedState, script: CallScript, name: string, order: readonly string[]): BrokenRun | undefined {
+    const { bench } = this;
+    const { model } = bench;
+    const runs = deployedRuns(bench, script, order);
     if (runs.broken.length > 0) {
       const born = model.stateAfter(
         model.nodes.map(({ presentBirth, number }) => presentBirth ?? model.births[number]![0]!),
       );
       const alone = {
-        old: deployedRuns(bench, script, false),
-        new: deployedRuns(bench, { from: born, setup: seed.setup, calls }, false),
+        old: deployedRuns(bench, script, undefined),
+        new: deployedRuns(bench, { ...script, from: born, setup: seed.setup }, undefined),
       };
       for (const run of runs.broken) {
         const [line] = run.what.split("\n", 1);
-        const isAlike = ({ property, state, what }: typeof run): boolean =>
-          property === run.property && (model.failureIn(state) === undefined || what.startsWith(line!));
+        const isAlike = ({ property, what }: BrokenRun): boolean =>
+          property === run.property && (property !== noHandlerThrows || what.startsWith(line!));
         const code = (["old", "new"] as const).find((each) => alone[each].broken.some(isAlike));
-        if (code === undefined) return finding(run, run.property, run.what);
+        if (code === undefined) return run;
         this.#byItself.set(name, `the ${code} code violates "${run.property}" by itself: ${line}`);
       }
     }
-    // Without all undisturbed ends, a correct end could be taken for a violation.
     if (runs.isCut || runs.undisturbed.length + runs.broken.length === 0) this.cutPairs.add(name);
-    const [end, what] = runs.isCut ? [] : (this.#unexplainedEnd(runs, calls) ?? []);
-    return end && finding(end, asIfDeployedAtRest, what!);
+    // Without all undisturbed ends, a correct end could be taken for a violation.
+    return runs.isCut ? undefined : this.#unexplainedEnd(runs, script.calls);
   }
 
   /** Finds a disturbed end that equals no undisturbed one, and describes how it differs from the closest ones. */
-  #unexplainedEnd(
-    { disturbed, undisturbed }: DeployedRuns,
-    calls: readonly ClientCall[],
-  ): [Reached, string] | undefined {
+  #unexplainedEnd({ disturbed, undisturbed }: DeployedRuns, calls: readonly ClientCall[]): BrokenRun | undefined {
     if (disturbed.length === 0) return undefined;
     const stageOf = ({ state }: Reached): string => this.bench.model.deployments!.stage(state);
     const allowed = undisturbed.map((end) => ({ end, facts: this.#facts.of(end) }));
@@ -157,9 +164,13 @@ export class DeploymentSearch extends PairSearch {
       const facts = this.#facts.of(end);
       const others = allowed
         .filter((other) => stageOf(other.end) === stageOf(end))
-        .map((other) => ({ ...other, columns: differingColumns(facts, other.facts) }))
-        .sort((a, b) => a.columns.length - b.columns.length);
-      if (others.length === 0 || others[0]!.columns.length === 0) continue;
+        .map((other) => ({
+          ...other,
+          columns: differingColumns(facts, other.facts),
+          differsInLuck: failuresIn(other.end) !== failuresIn(end),
+        }))
+        .sort((a, b) => Number(a.differsInLuck) - Number(b.differsInLuck) || a.columns.length - b.columns.length);
+      if (others.length === 0 || others.some(({ columns }) => columns.length === 0)) continue;
       const closest = new Map(others.toReversed().map((other) => [formatMoment(other.end), other]));
       const columns = [...new Set([...closest.values()].flatMap((other) => other.columns))].slice(0, maxShownColumns);
       const section = (title: string, values: Facts): string[] => [
@@ -168,10 +179,10 @@ export class DeploymentSearch extends PairSearch {
       ];
       const made = calls.map((call, client) => `${clientNames[client]} calls ${formatClientCall(call)}`);
       const lines = [...closest].sort().flatMap(([title, other]) => section(title, other.facts));
-      return [
-        end,
-        [made.join(" while ") || "nobody calls", ...section("deployed meanwhile", facts), ...lines].join("\n"),
-      ];
+      const what = [made.join(" while ") || "nobody calls", ...section("deployed meanwhile", facts), ...lines].join(
+        "\n",
+      );
+      return { ...end, property: asIfDeployedAtRest, what };
     }
     return undefined;
   }
@@ -189,6 +200,10 @@ export class DeploymentSearch extends PairSearch {
 /** Whether the move with this index is the last one before a call of the setup, or the last of all. */
 function isBetweenCalls({ path }: SeedState, at: number): boolean {
   return (path[at + 1]?.kind ?? "call") === "call";
+}
+
+function failuresIn({ path }: Reached): number {
+  return path.filter(({ hasFailed }) => hasFailed).length;
 }
 
 function formatMoment({ path }: Reached): string {

@@ -41,8 +41,9 @@ interface SearchNode extends Reached {
   readonly periodic: number;
 }
 
-/** Without `deploys`, each node keeps the code that it has in `script.from`. */
-export function deployedRuns(bench: Workbench, script: CallScript, deploys: boolean): DeployedRuns {
+/** `order` has all deployed nodes, or none if any order will do. Without it, each node keeps the code that it has in `script.from`. */
+export function deployedRuns(bench: Workbench, script: CallScript, order: readonly string[] | undefined): DeployedRuns {
+  const deploys = order !== undefined;
   const { model } = bench;
   const deployments = model.deployments!;
   const runs: DeployedRuns = { undisturbed: [], disturbed: [], broken: [], isCut: false };
@@ -84,7 +85,9 @@ export function deployedRuns(bench: Workbench, script: CallScript, deploys: bool
         broke(startIsAccepted, refusedAhead(model, state));
 
       const factor = queue === calm ? 2 : 1;
-      for (const move of deploys ? [...moves, ...bench.starts(state)] : moves) {
+      for (const move of deploys
+        ? [...moves, ...bench.starts(state).filter((start) => isInOrder(start, at.path, order))]
+        : moves) {
         const next = after(at, move);
         if (next.oneShot > factor * maxTimers.oneShot || next.periodic > factor * maxTimers.periodic) continue;
         // Work that nothing ends, and that of the birth, is under way at every moment.
@@ -93,6 +96,15 @@ export function deployedRuns(bench: Workbench, script: CallScript, deploys: bool
       }
     }
   return runs;
+}
+
+function isInOrder({ node, isRollback }: Move, path: readonly Move[], order: readonly string[]): boolean {
+  const starts = path.filter(({ kind }) => kind === "start");
+  const rollbacks = starts.filter((start) => start.isRollback).length;
+  if (order.length === 0) return true;
+  return isRollback
+    ? node === order[starts.length - 2 * rollbacks - 1]
+    : rollbacks === 0 && node === order[starts.length];
 }
 
 /** Whether a start is refused in this state, and the work that is under way seems never to end. */

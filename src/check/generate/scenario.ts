@@ -42,6 +42,8 @@ export interface Finding {
   readonly scenario: Scenario;
   /** The moves from the birth of the nodes to the violation. */
   readonly path: readonly Move[];
+  /** For a deployment, the order that avoids the violation. */
+  readonly advice?: readonly string[];
 }
 
 /** A world whose calls are not validated, because they may be for services that only an earlier release has. */
@@ -92,7 +94,7 @@ function optionsOf(
 export function counterexampleOf(
   apps: NodeApps,
   operations: Operations,
-  { property, what, scenario, path }: Finding,
+  { property, what, scenario, path, advice = [] }: Finding,
   deployment?: Deployment,
 ): Counterexample {
   return withTraps(() => {
@@ -118,7 +120,7 @@ export function counterexampleOf(
       what: deployment === undefined ? what : withoutCopy(what, deployment),
       steps,
       refined,
-      ...(deployment && { advice: adviceFor({ property, trace: steps }, []) }),
+      ...(deployment && { advice: adviceFor({ property, trace: steps }, advice) }),
     };
   });
 }

@@ -39,6 +39,8 @@ export interface Move extends EventSubject {
   readonly isRollback: boolean;
   /** The index of the effect whose outcome the turn consumes, or -1. */
   readonly endedPlace: number;
+  /** Whether that outcome is a failure. */
+  readonly hasFailed: boolean;
   readonly to: Int32Array;
   /** The effects that the turn starts. */
   readonly effects: readonly StartedEffect[];
@@ -93,6 +95,7 @@ export function describeActions(
       isPeriodic: event.kind === "timer" && [...stored.timers.values()][event.place]!.periodMs !== 0,
       isRollback: event.kind === "start" && !runsEarlierRelease,
       endedPlace: event.kind === "effect" ? event.place : -1,
+      hasFailed: event.kind === "effect" && !event.outcome.ok,
     };
   });
 }

@@ -343,6 +343,9 @@ export class LoadedNode {
     this.#timerIds = [...state.timers.keys()];
     for (const table of [state.local, state.deferred, state.dead])
       if (table.size > 0) for (const id of table.keys()) this.#lastId = Math.max(this.#lastId, id);
+    // The retry of a held call takes the next ID as the number of a call.
+    if (state.dead.size > 0 && this.#ports.release !== undefined)
+      this.#lastId = Math.max(this.#lastId, moment.floor, ...calls);
     if (hasOpaque) this.#makeVolatiles(moment, "opaque");
     this.#executor.indexKeys();
     this.#executor.watchFromHere();
@@ -468,6 +471,8 @@ export class LoadedNode {
       };
     }
     let error = result.kind === "failed" ? result.error : result.kind === "committed" ? result.threw : undefined;
+    if (result.kind === "committed" && this.#ports.release?.mustCatch && isMismatch(result.callFailure))
+      error ??= result.callFailure;
     if (isOneWay && this.#mismatch !== undefined) error = `a one-way message is refused: ${this.#mismatch}`;
     if (result.kind === "failed") {
       if (isDeployed && this.#executor.facts.isHeldMismatch(input, error))

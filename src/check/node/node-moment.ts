@@ -22,6 +22,8 @@ export interface NodeRelease {
   readonly phase: number;
   /** Whether another release may take over the node's suspended calls. */
   readonly isReplaced: boolean;
+  /** Whether a call that ends with a mismatch counts as a handler that throws. It does where no properties could notice. */
+  readonly mustCatch: boolean;
   readonly programHash?: string;
   readonly helpersHash?: string;
 }

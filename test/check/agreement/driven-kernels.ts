@@ -9,7 +9,7 @@ import type { InputFilter } from "#maceken/kernel/start/poison-inputs.js";
 import type { NextTurn } from "#maceken/kernel/waiting/turn-queue.js";
 import { frameType } from "#maceken/protocol/frame.js";
 import { findService } from "#maceken/turn/state/service-table.js";
-import type { SimulatedNode } from "../../lib/kernel-world/simulated-node.ts";
+import type { SimulatedNode, SimulatedNodeOptions } from "../../lib/kernel-world/simulated-node.ts";
 import { KernelWorld } from "../../lib/kernel-world/world.ts";
 import { orderIn, type Program, worldOf } from "./programs.ts";
 
@@ -58,9 +58,10 @@ class GatedWorld extends KernelWorld {
   }
 }
 
-export class DrivenKernels {
+export class GatedKernels {
   readonly names: readonly string[];
-  readonly #program: Program;
+  /** The messages of the errors that handlers have thrown. */
+  readonly failures: string[] = [];
   readonly #world = new GatedWorld(() => 0);
   /** By receiver, the messages on their way. */
   readonly #held = new Map<string, Uint8Array[]>();
@@ -70,10 +71,8 @@ export class DrivenKernels {
   /** By receiver, the connection on which they travel. */
   readonly #connections = new Map<string, number>();
 
-  constructor(program: Program) {
-    this.#program = program;
+  constructor(nodes: ReadonlyMap<string, SimulatedNodeOptions>) {
     const world = this.#world;
-    const { nodes } = worldOf(program);
     this.names = [...nodes.keys()];
     world.perform = () => undefined;
     world.carry = (_, to, frames) => {
@@ -88,7 +87,12 @@ export class DrivenKernels {
       this.#held.set(name, []);
       this.#arrived.set(name, []);
     }
-    for (const [name, { app }] of nodes) world.add(name, { app, dials: name === "b" ? ["a"] : [] });
+    const watch = {
+      begins() {},
+      ends() {},
+      failed: (_: string, error: unknown) => void this.failures.push(String(error)),
+    };
+    for (const [name, options] of nodes) world.add(name, { ...options, kernelOptions: { watch } });
     this.#settle();
     // Nodes that meet for the first time note that in a turn.
     for (const name of [...this.names, ...this.names]) this.turn(name);
@@ -116,12 +120,6 @@ export class DrivenKernels {
     this.#settle();
   }
 
-  get order(): string {
-    return orderIn(this.#program, (address) =>
-      findService(this.kernel(nodeOfAddress(address)).view.state, serviceOfAddress(address)),
-    );
-  }
-
   hasMessage(name: string): boolean {
     return this.#held.get(name)!.length > 0;
   }
@@ -133,26 +131,18 @@ export class DrivenKernels {
     this.#settle();
   }
 
-  /** The clients whose calls have not arrived at the node. */
-  clients(name: string): string[] {
-    return this.#program.clients
-      .filter(({ to, script }) => nodeOfAddress(to) === name && this.#isToCome(name, script.name))
-      .map(({ script }) => script.name);
-  }
-
-  deliverCall(name: string, client: string): void {
-    const { script } = this.#program.clients.find((each) => each.script.name === client)!;
+  request(name: string, request: Parameters<KernelWorld["request"]>[1], client = ""): void {
     this.#arrived.get(name)!.push(client);
-    this.#world.request(this.#node(name), { service: "it", method: "run", args: [structuredClone(script)] });
+    this.#world.request(this.#node(name), request);
     this.#settle();
   }
 
   /** The keys of the effects whose outcomes have not arrived. */
   effects(name: string): string[] {
-    return [...this.kernel(name).state.effects.keys()].filter((key) => this.#isToCome(name, key));
+    return [...this.kernel(name).state.effects.keys()].filter((key) => this.isToCome(name, key));
   }
 
-  #isToCome(name: string, what: string): boolean {
+  protected isToCome(name: string, what: string): boolean {
     return !this.#called.has(what) && !this.#arrived.get(name)!.includes(what);
   }
 
@@ -178,8 +168,49 @@ export class DrivenKernels {
     this.#tick(name);
     const { taken } = gate;
     if (taken?.lane.name === "external" && taken.input.kind === "request")
-      this.#called.add((taken.input.request.args[0] as { name: string }).name);
+      this.#called.add((taken.input.request.args[0] as { name: string } | undefined)?.name ?? "");
     return taken;
+  }
+
+  /** What had arrived and not run has to arrive again. Throws what the start throws with the `changed` options. */
+  restart(name: string, changed: Partial<SimulatedNodeOptions> = {}): void {
+    Object.assign(this.#node(name).options, changed);
+    this.#world.crash(this.#node(name), "all");
+    this.#arrived.set(name, []);
+    for (const each of this.names) this.#held.set(each, []);
+    this.#settle();
+  }
+}
+
+/** The kernels of a drawn program. */
+export class DrivenKernels extends GatedKernels {
+  readonly #program: Program;
+
+  constructor(program: Program) {
+    super(
+      new Map(
+        Array.from(worldOf(program).nodes, ([name, { app }]) => [name, { app, dials: name === "b" ? ["a"] : [] }]),
+      ),
+    );
+    this.#program = program;
+  }
+
+  get order(): string {
+    return orderIn(this.#program, (address) =>
+      findService(this.kernel(nodeOfAddress(address)).view.state, serviceOfAddress(address)),
+    );
+  }
+
+  /** The clients whose calls have not arrived at the node. */
+  clients(name: string): string[] {
+    return this.#program.clients
+      .filter(({ to, script }) => nodeOfAddress(to) === name && this.isToCome(name, script.name))
+      .map(({ script }) => script.name);
+  }
+
+  deliverCall(name: string, client: string): void {
+    const { script } = this.#program.clients.find((each) => each.script.name === client)!;
+    this.request(name, { service: "it", method: "run", args: [structuredClone(script)] }, client);
   }
 
   /** Empty without `fair`. The services of these programs are their own owners. */
@@ -187,13 +218,5 @@ export class DrivenKernels {
     return this.#program.isFair === true
       ? (this.kernel(name).executor.facts.receiverOf({ kind: "timer", id }) ?? "")
       : "";
-  }
-
-  /** What had arrived and not run has to arrive again. */
-  restart(name: string): void {
-    this.#world.crash(this.#node(name), "all");
-    this.#arrived.set(name, []);
-    for (const each of this.names) this.#held.set(each, []);
-    this.#settle();
   }
 }
