@@ -12,22 +12,22 @@ import type { RestartWork } from "../../executor/start/birth-and-restart.ts";
 import { StartCheck, type StartCheckOptions } from "../../executor/start/start-check.ts";
 import { formatSuspendedFate, suspendedFates } from "../../executor/start/suspended-fates.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import { reachedObjects } from "../../heap/classes/children.ts";
+import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import { HeapLoader } from "../../heap/heap-loader.ts";
 import { Heap } from "../../heap/heap.ts";
-import { mark, shapeIn, unmark } from "../../heap/objects/mark.ts";
+import { idOf, mark, shapeIn, unmark } from "../../heap/objects/mark.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { declareTables, labelsOfRoot, type NodeState, type ReplyState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
-import type { Image } from "../node/object-images.ts";
 
 const writer = new Writer(64 * 1024);
 
-/** Encodes the state that has these images as the patch of a birth. The bytes are valid until the next use of this file. */
-export function encodeState(state: NodeState, images: readonly Image[]): Uint8Array {
+/** Encodes a state as the patch of a birth. The bytes are valid until the next use of this file. */
+export function encodeState(state: NodeState): Uint8Array {
   const heap = new Heap(labelsOfRoot);
+  const marks = Array.from(objectsOf(state), (object) => ({ object, id: idOf(object), shape: shapeIn(object) }));
   // The marks of a search's objects come from many branches, so the objects are written as new ones.
-  for (const { cell, id } of images) if (id > 0) unmark(cell.object);
+  for (const { object, id } of marks) if (id > 0) unmark(object);
   writer.reset();
   heap.begin(true);
   try {
@@ -36,10 +36,23 @@ export function encodeState(state: NodeState, images: readonly Image[]): Uint8Ar
     return writer.view();
   } finally {
     if (heap.isOpen) heap.undo();
-    for (const { cell, id, shape } of images)
-      if (id > 0) mark(cell.object, id, shape!);
-      else if (shapeIn(cell.object)?.heap === heap) unmark(cell.object);
+    for (const { object, id, shape } of marks)
+      if (id > 0) mark(object, id, shape!);
+      else if (shapeIn(object)?.heap === heap) unmark(object);
   }
+}
+
+/** The objects that are stored with the root. */
+function objectsOf(root: object): ReadonlySet<object> {
+  const found = new Set([root]);
+  const add = (value: unknown): void => {
+    if (canHaveChildren(value)) found.add(value);
+  };
+  for (const object of found) {
+    visitChildren(object, add);
+    for (const key of Object.getOwnPropertySymbols(object)) add(Object.getOwnPropertyDescriptor(object, key)!.value);
+  }
+  return found;
 }
 
 /**
@@ -73,7 +86,7 @@ export function prepareStart(
 
 /** Gives the root of `to` the content of the root of `from`, which must not be used afterwards. */
 export function moveState(from: Heap, to: Heap): void {
-  for (const object of reachedObjects([from.root], () => true)) if (shapeIn(object)?.heap === from) unmark(object);
+  for (const object of objectsOf(from.root)) if (shapeIn(object)?.heap === from) unmark(object);
   to.begin(true);
   const root = touch(to.root) as Record<string, unknown>;
   const earlier = { ...root };

@@ -5,13 +5,14 @@
  *
  * The seed states are those of the old code. The calls are those of both releases.
  */
+import { isDeepStrictEqual } from "node:util";
 import { type ClientCall, noHandlerThrows } from "../../sim/world/world-definition.ts";
 import { formatOrder, ordersOf } from "../deploy/advice.ts";
 import { classOfPair, PairSearch } from "./call-pairs.ts";
 import { CommonFacts } from "./common-facts.ts";
 import { type BrokenRun, type CallScript, deployedRuns, type DeployedRuns } from "./deployed-runs.ts";
 import { differingColumns, type Facts } from "./facts.ts";
-import type { LeftOut, Operations } from "./operations.ts";
+import type { LeftOut, ModelOperation, Operations } from "./operations.ts";
 import type { Reached } from "./runs.ts";
 import type { Finding } from "./scenario.ts";
 import { SeedStates } from "./seed-states.ts";
@@ -23,8 +24,8 @@ export const asIfDeployedAtRest = "calls end as if no work was under way at the 
 
 /** A seed state is used only if at most this many calls of its setup came after the nodes were last at rest. */
 const maxCallsSinceRest = 2;
-/** In how many seed states a single call with the same behaviour is explored. A pair gets one. */
-const maxSeedsPerCall = 4;
+/** No further seed state is prepared after this share of the planned work. */
+const shareOfSeeds = 0.4;
 const maxShownColumns = 6;
 
 export class DeploymentSearch extends PairSearch {
@@ -35,51 +36,95 @@ export class DeploymentSearch extends PairSearch {
   /** What the old or the new code does wrong by itself, by the names of the calls. */
   readonly #byItself = new Map<string, string>();
 
-  constructor(bench: Workbench, old: Operations, present: Operations, effectsFail: boolean) {
+  readonly #maxWork: number;
+  /** Whether the search has left out seed states or pairs of calls. */
+  #hasSkipped = false;
+
+  /** The search plans for this much `work` (AppModel), so that it covers the same on every machine. */
+  constructor(bench: Workbench, old: Operations, present: Operations, effectsFail: boolean, maxWork: number) {
     super(bench, old, effectsFail);
     this.#present = present;
     this.#presentTrials = new Trials(bench, present);
     this.#facts = new CommonFacts(bench);
+    this.#maxWork = maxWork;
   }
 
   override *steps(): Generator<Finding | undefined, undefined> {
     const { bench } = this;
     const deployments = bench.model.deployments!;
     yield this.#explore({ state: bench.first, setup: [], path: [], seen: [] }, []);
-    const seeds: [SeedState, Trial[]][] = [];
-    for (const seed of deployments.deployment.changed.size === 0
-      ? []
-      : new SeedStates(bench, this.operations, this.trials).all()) {
-      this.seedCount++;
-      const trials = this.#trialsIn(seed);
-      for (const trial of trials) this.record(trial);
-      // Work that is under way in a seed state makes it differ from all others.
+    const seeds =
+      deployments.deployment.changed.size === 0 ? [] : new SeedStates(bench, this.operations, this.trials).all(false);
+    const planned: { readonly seed: SeedState; readonly trials: readonly Trial[]; readonly rank: number }[] = [];
+    const plan = (seed: SeedState, trials: readonly Trial[]): void => {
+      // Work that is under way in a seed state makes it differ from all others, and counts as the first of a pair.
       const work = deployments.isAtRest(seed.state) ? "" : seed.setup.map(({ method }) => method).join();
-      for (const trial of trials)
-        if (this.countPair(`${classOfPair([trial])} ${work}`) <= maxSeedsPerCall) yield this.#explore(seed, [trial]);
-      if (work === "") seeds.push([seed, trials]);
+      if (work !== "" && trials.length > 1) return;
+      if (this.countPair(`${classOfPair(trials)} ${work}`) === 1)
+        planned.push({ seed, trials, rank: this.#rankOf(trials, work !== "") });
+    };
+    for (const seed of seeds) {
+      this.seedCount++;
+      const all = this.#trialsIn(seed);
+      for (const [at, one] of all.entries()) {
+        this.record(one);
+        plan(seed, [one]);
+        for (const other of all.slice(at))
+          if ((one.isLong || other.isLong) && this.mayRace(one, other)) plan(seed, [one, other]);
+      }
       yield undefined;
+      if (this.#hasDone(shareOfSeeds)) break;
     }
-    for (const [seed, trials] of seeds)
-      for (const [at, one] of trials.entries())
-        for (const other of trials.slice(at))
-          if (
-            (one.isLong || other.isLong) &&
-            this.mayRace(one, other) &&
-            this.countPair(classOfPair([one, other])) === 1
-          )
-            yield this.#explore(seed, [one, other]);
+    // The search for seed states has also made calls in states for which there was no time.
+    for (const { seed, trial } of this.trials.kept) {
+      this.record(trial);
+      plan(seed, [trial]);
+    }
+    for (const { seed, trials, rank } of planned.sort((a, b) => a.rank - b.rank))
+      if (rank === 0 || !this.#hasDone(1)) yield this.#explore(seed, trials);
     deployments.noteRest();
+  }
+
+  /**
+   * Each behaviour of a single call has rank 0, and is never skipped. Of the rest, those for an edited class come first,
+   * then those for one service, and then those with fewer orders.
+   */
+  #rankOf([one, other]: readonly Trial[], isVariant: boolean): number {
+    const isEdited = ({ operation: { name } }: Trial): boolean => {
+      const [old, present] = [this.operations, this.#present].map(({ all }) => all.find((each) => each.name === name));
+      return String(old?.target.type) !== String(present?.target.type);
+    };
+    if (other === undefined && !isVariant) return 0;
+    const demerits = [
+      ![one!, other ?? one!].some(isEdited),
+      other && other.call.service !== one!.call.service,
+      other?.isLong && one!.isLong,
+    ];
+    return demerits.reduce((rank, each) => 2 * rank + (each ? 1 : 0), 1);
+  }
+
+  /** Whether this share of the planned work is done. The caller then skips the rest of its part. */
+  #hasDone(share: number): boolean {
+    const hasDone = this.bench.model.work > share * this.#maxWork;
+    this.#hasSkipped ||= hasDone;
+    return hasDone;
   }
 
   /** A call that both releases have counts as long if it is so in one of them. */
   #trialsIn(seed: SeedState): Trial[] {
     const trials = new Map(this.trials.all(seed).map((trial) => [callKey(trial.call), trial]));
+    const { rollback } = this.bench.model.deployments!.deployment;
+    // Without a rollback, only the old code's work is ever under way at a start, so its trials will do for the same message.
+    const isKnown = ({ name, parameters }: ModelOperation): boolean =>
+      !rollback &&
+      this.operations.all.some(
+        (old) => old.name === name && isDeepStrictEqual(shapesOf(old.parameters), shapesOf(parameters)),
+      );
     let { state } = seed;
     for (const _ of this.bench.model.deployments!.deployment.changed)
       state = this.bench.starts(state).find(({ isRollback }) => !isRollback)?.to ?? state;
     if (this.bench.model.deployments!.stage(state) !== "new") return [...trials.values()];
-    for (const operation of this.#present.all) {
+    for (const operation of this.#present.all.filter((each) => !isKnown(each))) {
       const found = [...this.#presentTrials.of(operation, { ...seed, state })];
       // A call that always throws may do so only because of what the old code has stored.
       const [call] = found.length === 0 ? this.#presentTrials.candidates(operation, { ...seed, state }) : [];
@@ -112,6 +157,7 @@ export class DeploymentSearch extends PairSearch {
       seed.path.findLastIndex(({ to }, at) => isBetweenCalls(seed, at) && model.deployments!.isAtRest(to)) + 1;
     const lead = seed.path.slice(0, rest);
     const setup = seed.setup.slice(lead.filter(({ kind }) => kind === "call").length);
+    this.#hasSkipped ||= setup.length > maxCallsSinceRest;
     if (setup.length > maxCallsSinceRest) return undefined;
     const script: CallScript = {
       from: bench.withCall(lead.at(-1)?.to ?? bench.first, setupClient, undefined),
@@ -192,7 +238,16 @@ export class DeploymentSearch extends PairSearch {
   override leftOut(isComplete: boolean): LeftOut[] {
     const isDeployed = this.bench.model.deployments!.deployment.changed.size > 0;
     const byItself = Array.from(this.#byItself, ([what, why]) => ({ what, why }));
-    const all = [...super.leftOut(isComplete && isDeployed), ...this.#present.leftOut, ...byItself];
+    const skipped = {
+      what: "further states and pairs of calls",
+      why: "there are too many; a larger --max-seconds tries more of them",
+    };
+    const all = [
+      ...super.leftOut(isComplete && isDeployed && !this.#hasSkipped),
+      ...(this.#hasSkipped ? [skipped] : []),
+      ...this.#present.leftOut,
+      ...byItself,
+    ];
     return [...new Map(all.map((each) => [each.what, each])).values()];
   }
 }
@@ -201,6 +256,8 @@ export class DeploymentSearch extends PairSearch {
 function isBetweenCalls({ path }: SeedState, at: number): boolean {
   return (path[at + 1]?.kind ?? "call") === "call";
 }
+
+const shapesOf = (parameters: ModelOperation["parameters"]): unknown[] => parameters.map(({ shape }) => shape);
 
 function failuresIn({ path }: Reached): number {
   return path.filter(({ hasFailed }) => hasFailed).length;

@@ -58,6 +58,9 @@ interface PassResult {
   readonly singleFailure: Finding | undefined;
 }
 
+/** The search of a deployment plans for this much work (AppModel) in each second of its time. A slow machine does about twice as much. */
+const workPerSecond = 7_500;
+
 const boundsOf = (timers: number): string =>
   `not tried: other values and states, three calls at once, and more than ${timers} timers in a run`;
 
@@ -72,6 +75,7 @@ export async function findRaces(
     const watch = new SearchWatch(options);
     const operations = new Operations(apps);
     const old = deployment && new Operations(deployment.earlierApps!, deployment);
+    const maxWork = (workPerSecond * Number(options.maxSeconds ?? Infinity)) / (operations.results.size > 0 ? 2 : 1);
     const passes: PairSearch[] = [];
     const countStates = (): number => passes.reduce((sum, { bench }) => sum + bench.states, 0);
     const search = (effectsFail: boolean): Promise<PassResult> => {
@@ -83,7 +87,7 @@ export async function findRaces(
       const pass =
         old === undefined
           ? new PairSearch(bench, operations, effectsFail)
-          : new DeploymentSearch(bench, old, operations, effectsFail);
+          : new DeploymentSearch(bench, old, operations, effectsFail, maxWork);
       passes.push(pass);
       return runPass(pass, watch, () => countStates() >= maxStates, !effectsFail);
     };

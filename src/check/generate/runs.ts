@@ -39,9 +39,14 @@ interface SearchNode extends Reached {
   readonly olderTimers: readonly string[];
 }
 
-export function runsFrom(bench: Workbench, start: Int32Array, order: "overlapping" | "one at a time"): Runs {
+/** "until answered" is like "one at a time", but timers fire only while a client waits. */
+export function runsFrom(
+  bench: Workbench,
+  start: Int32Array,
+  order: "overlapping" | "one at a time" | "until answered",
+): Runs {
   const runs: Runs = { settled: [], stuck: [], failed: [], isCut: false };
-  const isSerial = order === "one at a time";
+  const isSerial = order !== "overlapping";
   const maxTimers = isSerial ? maxTimersPerSerialRun : maxTimersPerRun;
   const queue: SearchNode[] = [{ state: start, path: [], effects: [], firedTimers: 0, olderTimers: [] }];
   const visited = new Set<string>();
@@ -59,6 +64,7 @@ export function runsFrom(bench: Workbench, start: Int32Array, order: "overlappin
     }
     const { moves, olderTimers } = isSerial ? serialMoves(all, at, isWaiting) : { moves: all, olderTimers: [] };
     for (const move of moves) {
+      if (order === "until answered" && move.kind === "timer" && !isWaiting) continue;
       const firedTimers = at.firedTimers + (move.kind === "timer" ? 1 : 0);
       if (firedTimers > maxTimers) continue;
       const effects = move.effects.length === 0 ? at.effects : [...at.effects, ...move.effects];

@@ -44,7 +44,7 @@ export class SeedStates {
   }
 
   /** Yields the seed states, those with short setups first. Yields none if the nodes never come to rest after their birth. */
-  *all(): Iterable<SeedState> {
+  *all(withBoundaries = true): Iterable<SeedState> {
     const [born] = runsFrom(this.#bench, this.#bench.first, "one at a time").settled;
     if (born === undefined) return;
     const initial: SeedState = { state: born.state, setup: [], path: born.path, seen: [] };
@@ -74,7 +74,7 @@ export class SeedStates {
       if (seed === initial) preferred.push(...this.#populate(initial));
     }
 
-    for (const { seed, trial } of toRepeat.values()) {
+    for (const { seed, trial } of withBoundaries ? toRepeat.values() : []) {
       const boundary = this.#boundaryState(seed, trial);
       if (boundary === undefined || visited.has(boundary.state.join())) continue;
       visited.add(boundary.state.join());

@@ -197,7 +197,7 @@ export class LoadedNode {
   takeOver(moment: NodeMoment): RanTurn {
     const from = moment.node;
     const { name, app, part, notes, turn } = this.#ports;
-    const bytes = encodeState(from.state, moment.images);
+    const bytes = encodeState(from.state);
     const started = new LoadedNode(this.#ports);
     started.#extra = moment;
     for (const call of from.#calls) started.#calls.add(call);
