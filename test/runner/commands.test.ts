@@ -47,8 +47,8 @@ test("`npm run campaign` lists the names for --help, and fails without a name", 
 function unknownCommands(text: string): string[] {
   return [...text.matchAll(/npm run ([a-z][\w:]*\w)(?: -- ([a-z][\w:]*\w))?/g)]
     .filter(([, script, name]) => {
-      // The projects that `maceken new` makes have this script.
-      if (!(script! in scripts)) return script !== "upgrade:check";
+      // The projects that `maceken new` makes have these scripts.
+      if (!(script! in scripts)) return !["upgrade:check", "deploy:check"].includes(script!);
       return name !== undefined && commands[script!]?.programs.some(([known]) => known === name) === false;
     })
     .map(([mention]) => mention);

@@ -58,8 +58,8 @@ interface PassResult {
   readonly singleFailure: Finding | undefined;
 }
 
-/** The search of a deployment plans for this much work (AppModel) in each second of its time. A slow machine does about twice as much. */
-const workPerSecond = 7_500;
+/** The search of a deployment plans for this much work (AppModel) in each second of its time. A slow machine does three times as much. */
+const workPerSecond = 5_000;
 
 const boundsOf = (timers: number): string =>
   `not tried: other values and states, three calls at once, and more than ${timers} timers in a run`;
