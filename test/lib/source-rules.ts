@@ -49,7 +49,7 @@ export const allowed: Readonly<Record<string, readonly string[]>> = {
   node: nodeAndBelow,
   cluster: [...nodeAndBelow, "node"],
   sim: driverAndBelow,
-  check: [...kernelAndBelow, "log", "transport", "compile", "observe", "sim"],
+  check: [...kernelAndBelow, "log", "transport", "compile", "observe", "node", "sim"],
   testing: [...nodeAndBelow, "node", "sim"],
   library: [],
   "better-auth": [],

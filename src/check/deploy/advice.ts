@@ -2,8 +2,8 @@
 import { pathToFileURL } from "node:url";
 import type { PropertyViolation } from "../trace/counterexample.ts";
 import { underWayMark } from "../trace/trace.ts";
-import type { Deployment } from "./deployed-world.ts";
-import { startIsAccepted } from "./model-deployments.ts";
+import type { Deployment } from "../world/deployed-world.ts";
+import { startIsAccepted } from "../world/model-deployments.ts";
 
 const maxOrderedNodes = 5;
 

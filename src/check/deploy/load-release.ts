@@ -12,10 +12,9 @@ import { type EarlierCode, useRelease } from "../../heap/classes/module-instance
 import { loadRetired } from "../../node/running/retired-modules.ts";
 import { AppDefinition } from "../../service/app.ts";
 import { WorldDefinition, worldLoading } from "../../sim/world/world-definition.ts";
-import type { GivenApp } from "../generate/operations.ts";
 import type { GapKind } from "../verdict/gaps.ts";
-import type { AppSource, Deployment, DeploymentPlan } from "./deployed-world.ts";
-import { isInside, ReleaseCopy } from "./release-copy.ts";
+import type { AppSource, Deployment, DeploymentPlan, GivenApp } from "../world/deployed-world.ts";
+import { isWithin, ReleaseCopy } from "./release-copy.ts";
 
 /** Returns the default export of a module. */
 type Load = (file: string) => Promise<unknown>;
@@ -89,13 +88,13 @@ class EarlierRelease {
     for (const file of copy.changedLockFiles) this.gaps.push(["packages", relative(copy.root, file)]);
     const outside = entries
       .flatMap((entry) => [...programFiles(copy.pathOf(entry))])
-      .filter((file) => !isInside(copy.folder, file));
+      .filter((file) => !isWithin(copy.folder, file));
     const shared = new Set(outside.flatMap((file) => [file, pathToFileURL(file).href]));
     this.#code = { shares: (file) => file === "" || shared.has(file) || isDependency(file) };
   }
 
   lacks(file: string): boolean {
-    return this.copy.borrowed.has(this.copy.pathOf(file)) || !isInside(this.copy.root, file);
+    return this.copy.borrowed.has(this.copy.pathOf(file)) || !isWithin(this.copy.root, file);
   }
 
   /** Loads the earlier version of a file, which must export an instance of `type`. */
@@ -150,7 +149,7 @@ class EarlierRelease {
       // The present world has brought the file of a new node with it.
       if (files[0] !== entry && copy.borrowed.has(files[0]!)) continue;
       for (const each of files)
-        if (!isInside(copy.folder, each)) this.gaps.push(["borrowed", relative(".", each)]);
+        if (!isWithin(copy.folder, each)) this.gaps.push(["borrowed", relative(".", each)]);
         else if (each !== entry && copy.borrowed.has(each)) this.gaps.push(["borrowed", relative(copy.folder, each)]);
       const sources = [sourceOf(files), sourceOf(filesOfApp(app, file))] as const;
       // A program that reads files may have changed in these.

@@ -49,12 +49,12 @@ export class ReleaseCopy {
       : checkOut(release, dirname(entries[0]!), this.folder);
 
     // The release lacks new files, and those that are not committed, such as the build of a package.
-    for (const file of files.filter((each) => isInside(this.root, each) && !fs.existsSync(this.pathOf(each)))) {
+    for (const file of files.filter((each) => isWithin(this.root, each) && !fs.existsSync(this.pathOf(each)))) {
       fs.cpSync(file, this.pathOf(file));
       this.borrowed.add(this.pathOf(file));
     }
     const folders = [...new Set(files.flatMap(foldersAbove))];
-    const own = folders.filter((folder) => isInside(this.root, folder));
+    const own = folders.filter((folder) => isWithin(this.root, folder));
     this.changedLockFiles = own
       .flatMap((folder) => lockFiles.map((name) => join(folder, name)))
       .filter((file) => contentOf(file) !== contentOf(this.pathOf(file)));
@@ -91,7 +91,7 @@ export class ReleaseCopy {
   }
 }
 
-export function isInside(folder: string, path: string): boolean {
+export function isWithin(folder: string, path: string): boolean {
   const way = relative(folder, path);
   return !/^\.\.(?:[\\/]|$)/.test(way) && !isAbsolute(way);
 }
@@ -122,7 +122,7 @@ function link(target: string, path: string): void {
 function copyFolder(given: string, entry: string, files: readonly string[], to: string): [id: string, root: string] {
   const folder = fs.realpathSync(given);
   const countIn = (root: string): number =>
-    files.filter((file) => isInside(root, file) && fs.existsSync(join(folder, relative(root, file)))).length;
+    files.filter((file) => isWithin(root, file) && fs.existsSync(join(folder, relative(root, file)))).length;
   const root = foldersAbove(entry).reduce((best, each) => (countIn(each) > countIn(best) ? each : best));
   if (countIn(root) === 0)
     throw new MaceKenError(
@@ -135,7 +135,7 @@ function copyFolder(given: string, entry: string, files: readonly string[], to: 
     );
   const isWanted = (path: string): boolean => {
     if (path === folder) return true;
-    if (["node_modules", ".git"].includes(basename(path)) || isInside(dirname(to), path)) return false;
+    if (["node_modules", ".git"].includes(basename(path)) || isWithin(dirname(to), path)) return false;
     const found = fs.lstatSync(path);
     return found.isFile() || found.isDirectory() || found.isSymbolicLink();
   };

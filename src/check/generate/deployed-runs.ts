@@ -4,7 +4,7 @@
  */
 import { listsAreRight } from "../../sim/judges/list-rules.ts";
 import { type ClientCall, everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
-import { startIsAccepted } from "../deploy/model-deployments.ts";
+import { startIsAccepted } from "../world/model-deployments.ts";
 import { lookAhead, refusedAhead } from "../world/look-ahead.ts";
 import { isWorkInProgress, type Reached } from "./runs.ts";
 import { type Move, setupClient, type Workbench } from "./workbench.ts";

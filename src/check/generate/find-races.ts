@@ -15,11 +15,11 @@ import { SearchWatch, type WatchOptions } from "../search/search-watch.ts";
 import { type CheckGap, isFatal } from "../verdict/gaps.ts";
 import { SearchNotes } from "../verdict/search-notes.ts";
 import { type DeploymentSummary, summaryOf } from "../deploy/advice.ts";
-import type { Deployment } from "../deploy/deployed-world.ts";
+import type { Deployment, GivenApp } from "../world/deployed-world.ts";
 import { PairSearch } from "./call-pairs.ts";
 import { DeploymentSearch } from "./deployed-calls.ts";
 import { maxTimers } from "./deployed-runs.ts";
-import { type GivenApp, type LeftOut, Operations } from "./operations.ts";
+import { type LeftOut, Operations } from "./operations.ts";
 import { maxTimersPerRun } from "./runs.ts";
 import { type Finding, type Scenario, withEffects } from "./scenario.ts";
 import { Workbench } from "./workbench.ts";
@@ -103,9 +103,11 @@ export async function findRaces(
     const notes = new SearchNotes();
     for (const { bench } of passes) notes.add(bench.model.notes, true);
     const isPartial = passes.some(({ hasCutRuns }) => hasCutRuns) || notes.gaps.some(isFatal);
+    const hasCalled =
+      deployment === undefined ? first.scenarioCount > 0 : deployment.changed.size === 0 || first.calls().size > 0;
     return {
       end: verdict,
-      isWhole: verdict === "complete" && first.scenarioCount > 0 && !isPartial,
+      isWhole: verdict === "complete" && hasCalled && !isPartial,
       alwaysFailed: notes.failedCalls.alwaysFailed,
       stoppedIn,
       bounds: boundsOf(deployment === undefined ? maxTimersPerRun : maxTimers.oneShot),

@@ -3,25 +3,17 @@
  * effects can return. Also records each message, argument and result for which values cannot be generated.
  */
 import { type Outcome, Rejection } from "../../base/rejection.ts";
-import type { AppDefinition } from "../../service/app.ts";
 import { entryOf } from "../../service/message-table.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { isYielding } from "../../service/effect.ts";
-import type { Deployment } from "../deploy/deployed-world.ts";
+import type { Deployment, GivenApp } from "../world/deployed-world.ts";
 import { type Parameter, parameterWithSchema, usersOf, valuesOfParameter } from "./parameters.ts";
 import { hasChoice, isKnown, unknownShape, unsupportedIn, type ValueShape } from "./shapes.ts";
 import { Sources } from "./sources.ts";
 import { type CallTarget, keysAsHints, servicesToCall, targetsOf } from "./targets.ts";
 import { combinations, type Hints, noHints, valuesOfShape } from "./values.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-
-export interface GivenApp {
-  readonly name: string;
-  /** The path of the app's module. */
-  readonly file: string;
-  readonly app: AppDefinition;
-}
 
 export interface ModelOperation {
   /** A name such as `bank/bank.transfer`, or `carts/*.add` for a keyed service. */

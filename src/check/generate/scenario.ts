@@ -9,13 +9,13 @@ import { withTraps } from "../../sim/time/turn-traps.ts";
 import { bytesOf, valuesOf } from "../../sim/world/message-copies.ts";
 import { always, type ClientCall, WorldDefinition, type WorldOptions } from "../../sim/world/world-definition.ts";
 import { adviceFor, withoutCopy } from "../deploy/advice.ts";
-import { type Deployment, withDeployment } from "../deploy/deployed-world.ts";
+import { type Deployment, type GivenApp, withDeployment } from "../world/deployed-world.ts";
 import { walkActions } from "../search/trace-walk.ts";
 import { Successors } from "../tables/model.ts";
 import type { Counterexample, TraceFile } from "../trace/counterexample.ts";
 import { traceOf } from "../trace/trace.ts";
 import { AppModel } from "../world/app-model.ts";
-import { type GivenApp, Operations } from "./operations.ts";
+import { Operations } from "./operations.ts";
 import { asIfOneAtATime } from "./serializability.ts";
 import {
   type NodeApps,

@@ -11,7 +11,7 @@ import { classOfService } from "../../service/service-class.ts";
 import { servicesCalled } from "../../sim/world/keys-of-kinds.ts";
 import { type ClientCall, WorldDefinition } from "../../sim/world/world-definition.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { Deployment } from "../deploy/deployed-world.ts";
+import type { Deployment } from "../world/deployed-world.ts";
 import { firstParameterName } from "./sources.ts";
 import { type Hints, noHints, type SeenValue, stringsFor } from "./values.ts";
 import { Workbench, worldOptions } from "./workbench.ts";

@@ -10,7 +10,7 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import { bytesKey } from "../node/messages.ts";
 import { type EventSubject, type NodeEvent, subjectOfEvent } from "../node/node-events.ts";
 import { Successors } from "../tables/model.ts";
-import { type Deployment, withDeployment } from "../deploy/deployed-world.ts";
+import { type Deployment, withDeployment } from "../world/deployed-world.ts";
 import type { Action } from "../world/actions.ts";
 import { AppModel } from "../world/app-model.ts";
 

@@ -45,7 +45,7 @@ import { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
 import { programLocation, locationInFile } from "../verdict/source-location.ts";
 import { canonicalForm } from "./canonical-form.ts";
-import { type ExtraState, keyOf, type NodeMoment, type NodePorts, phases, type RanTurn } from "./node-moment.ts";
+import { type ExtraState, keyOfNumbers, type NodeMoment, type NodePorts, phases, type RanTurn } from "./node-moment.ts";
 import { ObjectImages } from "./object-images.ts";
 import { ProgramObjects } from "./program-objects.ts";
 import { timerChanges } from "./timer-order.ts";
@@ -59,7 +59,7 @@ import { useRelease } from "../../heap/classes/module-instances.ts";
 import { retryDeadLetter } from "../../executor/operator-turns.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
 import { isMismatch } from "../../turn/state/mismatches.ts";
-import { encodeState, hasSent, moveState, prepareStart } from "../deploy/start-release.ts";
+import { encodeState, hasSent, moveState, loadForStart } from "./start-release.ts";
 
 /** The node time at birth, in milliseconds. */
 const standingTimeMs = 1_700_000_000_000;
@@ -206,7 +206,7 @@ export class LoadedNode {
     let result: Pick<RanTurn, "outputs" | "fates">;
     try {
       result = started.#runTrapped("upgraded", clock.now, () => {
-        const { work, fates } = prepareStart(bytes, started.#heap, started.#executor, { name, app, part, takesBack });
+        const { work, fates } = loadForStart(bytes, started.#heap, started.#executor, { name, app, part, takesBack });
         started.#asleep = keysWithRestartHook(started.state);
         return { outputs: started.#executor.restart(writer, clock, work).outputs, fates };
       });
@@ -530,7 +530,8 @@ export class LoadedNode {
     this.#asleep = keysWithRestartHook(state);
     const key: number[] = [];
     if (before === undefined) this.#images!.take(key);
-    const isSame = before === undefined ? moment.key.startsWith(keyOf(key)) : canonicalForm(state).text === before;
+    const isSame =
+      before === undefined ? moment.key.startsWith(keyOfNumbers(key)) : canonicalForm(state).text === before;
     return this.#resultOf(outputs, error, -1, 0, isSame && outputs.messages.length === 0 ? 0 : 1);
   }
 
@@ -589,7 +590,7 @@ export class LoadedNode {
     const { phase } = this.#extra;
     key.push(floor, timers.number, restarts, phase);
     const asleep = this.#asleep;
-    return { node: this, images, floor, timers, restarts, phase, asleep, key: keyOf(key) + asleep.join("/") };
+    return { node: this, images, floor, timers, restarts, phase, asleep, key: keyOfNumbers(key) + asleep.join("/") };
   }
 
   /** Calls `see` before a turn first writes to an object, until the returned function is called. */

@@ -93,7 +93,7 @@ export interface RanTurn {
 let keyBytes = Buffer.allocUnsafe(1024);
 
 /** Encodes numbers as a short string, with seven bits in each character (a varint). */
-export function keyOf(numbers: readonly number[]): string {
+export function keyOfNumbers(numbers: readonly number[]): string {
   if (keyBytes.length < numbers.length * 5) keyBytes = Buffer.allocUnsafe(numbers.length * 10);
   let length = 0;
   for (let number of numbers) {

@@ -3,7 +3,7 @@
  * replay. Everything that is read from such a file is checked, because the file may come from anybody. No I/O.
  */
 import { MaceKenError } from "../../base/error.ts";
-import type { DeploymentPlan } from "../deploy/deployed-world.ts";
+import type { DeploymentPlan } from "../world/deployed-world.ts";
 import type { Refinements } from "../tables/refinements.ts";
 
 /**

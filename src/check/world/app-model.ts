@@ -39,9 +39,9 @@ import { ModelLists } from "./model-lists.ts";
 import { formatTarget } from "../../sim/world/format-values.ts";
 import type { Action, FreeStep, StepFilter } from "./actions.ts";
 import type { LossKind } from "./loss-kind.ts";
-import { possibleCalls } from "../deploy/deployed-clients.ts";
-import { type DeployedWorld, releasesOf, worldOfEffect } from "../deploy/deployed-world.ts";
-import { ModelDeployments } from "../deploy/model-deployments.ts";
+import { possibleCalls } from "./deployed-clients.ts";
+import { type DeployedWorld, releasesOf, worldOfEffect } from "./deployed-world.ts";
+import { ModelDeployments } from "./model-deployments.ts";
 
 /** A world with more initial states than this is refused. */
 const maxInitialStates = 100_000;

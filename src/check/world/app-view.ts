@@ -7,7 +7,7 @@ import { nodeOfAddress, type Address } from "../../base/address.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { WorldNames, type MessageView, messageView } from "../../sim/world/world-definition.ts";
 import { memberWith } from "../../sim/world/members.ts";
-import type { Stage, StagedView } from "../deploy/deployed-world.ts";
+import type { Stage, StagedView } from "./deployed-world.ts";
 import type { AppModel } from "./app-model.ts";
 import { inOrderOfNames, type FoundService, servicesCalled, visibleService } from "../../sim/world/keys-of-kinds.ts";
 import { programLocation } from "../verdict/source-location.ts";

@@ -4,7 +4,7 @@
  * a timer that sweeps every minute may be all that is needed.
  */
 import { seededChance } from "../../sim/time/choices.ts";
-import { startIsAccepted } from "../deploy/model-deployments.ts";
+import { startIsAccepted } from "./model-deployments.ts";
 import type { AppModel } from "./app-model.ts";
 
 const walks = 3;

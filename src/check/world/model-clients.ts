@@ -13,7 +13,7 @@ import type { SearchNotes } from "../verdict/search-notes.ts";
 import type { Successors } from "../tables/model.ts";
 import type { StateLayout } from "./state-layout.ts";
 import type { SharedTables } from "../node/turn-table.ts";
-import type { DeployedWorld } from "../deploy/deployed-world.ts";
+import type { DeployedWorld } from "./deployed-world.ts";
 import type { ModelCall } from "../../sim/world/linearizability.ts";
 
 export interface NumberedCall {

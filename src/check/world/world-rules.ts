@@ -18,7 +18,7 @@ import {
   noHandlerThrows,
 } from "../../sim/world/world-definition.ts";
 import { lookAhead, refusedForEver, stepsAhead } from "./look-ahead.ts";
-import { startIsAccepted } from "../deploy/model-deployments.ts";
+import { startIsAccepted } from "./model-deployments.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { locationOfUse } from "../verdict/source-location.ts";
 import { listsAreRight } from "../../sim/judges/list-rules.ts";

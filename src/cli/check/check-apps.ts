@@ -4,7 +4,7 @@
  */
 import { basename } from "node:path";
 import type { CheckOptions } from "../../check/check.ts";
-import type { DeploymentPlan } from "../../check/deploy/deployed-world.ts";
+import type { DeploymentPlan } from "../../check/world/deployed-world.ts";
 import { findRaces } from "../../check/generate/find-races.ts";
 import { counterexampleOf, scenarioAsText } from "../../check/generate/scenario.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";

@@ -6,7 +6,7 @@
 import { randomInt } from "node:crypto";
 import { basename } from "node:path";
 import type { CheckOptions, CheckResult, PropertyViolation } from "../../check/check.ts";
-import type { DeploymentPlan } from "../../check/deploy/deployed-world.ts";
+import type { DeploymentPlan } from "../../check/world/deployed-world.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { membersOf } from "../../sim/world/members.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
@@ -156,14 +156,14 @@ async function run(input: CommandInput): Promise<number> {
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
   const { explore } = await import("../../check/explore.ts");
   const { checkApps } = await import("./check-apps.ts");
-  const { checkDeployment } = await import("../../check/deploy/check-deployment.ts");
-  const { withDeployment } = await import("../../check/deploy/deployed-world.ts");
+  const { checkDeployment } = await import("../../check/check-deployment.ts");
+  const { withDeployment } = await import("../../check/world/deployed-world.ts");
   const apps = await loadApps(command, files);
   if (apps !== undefined) return checkApps(command, input, apps, { ...options, signal: interruptSignal() }, plan);
   if (input.flags["print-world"] === true) throw usage(command, `--print-world is for apps, and ${file} exports none`);
   const present = await loadWorld(file);
   // The copy of the earlier release is only removed if a signal lets the process exit by itself.
-  const signal = input.flags["explore"] === true ? undefined : interruptSignal();
+  const signal = plan === undefined || input.flags["explore"] === true ? undefined : interruptSignal();
   const deployment = await loadDeployment(plan, file, present);
   let definition = deployment === undefined ? present : withDeployment(present, deployment);
   const directories = new Map<string, string>();
@@ -184,7 +184,7 @@ async function run(input: CommandInput): Promise<number> {
   const progress = progressLine(process.stderr);
   const onProgress: CheckOptions["onProgress"] = (figures) =>
     progress.show(figures.seconds, inOneLine(figures, process.memoryUsage.rss()));
-  const watched = { ...exploring, signal, heedsInterrupt: true, onProgress };
+  const watched = { ...exploring, signal: signal ?? interruptSignal(), heedsInterrupt: true, onProgress };
   const found = await (deployment === undefined
     ? explore(present, watched)
     : checkDeployment(present, deployment, watched));

@@ -37,7 +37,7 @@ async function run(input: CommandInput): Promise<number> {
   const folder = dirname(resolve(file));
   const { replayTrace } = await import("../../check/trace/replay.ts");
   const { worldOfTrace } = await import("../../check/generate/scenario.ts");
-  const { withDeployment } = await import("../../check/deploy/deployed-world.ts");
+  const { withDeployment } = await import("../../check/world/deployed-world.ts");
   const named = Object.entries(trace.apps ?? {}).map(([name, path]) => `${name}=${join(folder, path)}`);
   const apps = named.length === 0 ? undefined : await loadApps(command, named);
   const present = apps ?? (await loadWorld(join(folder, trace.world)));

@@ -4,7 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
-import type { Deployment, DeploymentPlan } from "../../check/deploy/deployed-world.ts";
+import type { Deployment, DeploymentPlan } from "../../check/world/deployed-world.ts";
 import { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { isOfAnotherCopy } from "../../base/other-copy.ts";
 import { AppDefinition } from "../../service/app.ts";

@@ -142,6 +142,58 @@ describe("the start", () => {
   });
 });
 
+describe("other features", () => {
+  test("a node that only one release has is there all the time", async () => {
+    const audit = bank().replaceAll("Bank", "Audit");
+    const withAudit = world()
+      .replace("bank },", "bank, audit },")
+      .replace("const order", 'import audit from "./audit.ts"; const order');
+    const auditing = shop(plain.replace(day, `await ref<any>("audit/bank").reserve(); ${day}`));
+    const [without, added] = [
+      { "shop.ts": shop(plain), "audit.ts": null, "world.ts": world() },
+      { "shop.ts": auditing, "audit.ts": audit, "world.ts": withAudit },
+    ];
+    for (const commit of [new Commit(without, added), new Commit(added, without)]) {
+      const result = await commit.withWorld({ rollback: true });
+      assertHolds(result);
+      assert.deepEqual(result.deployment!.nodes, ["shop"]);
+    }
+  });
+
+  test("direct calls, locks, private and volatile fields, `restarted` and chance go through a start", async () => {
+    const options = (version: number) => ({
+      version,
+      options: "parts: false",
+      top: `class Till extends Service { static messages = { add: true }; #sum = 0; seen = volatile(() => new Map()); starts = 0;
+        constructor(_id: string) { super(); } restarted() { this.starts = 1; } add(cents: number) { this.#sum += cents; return this.#sum; } }`,
+      chain: `.keyed("tills/:id", Till)`,
+    });
+    const place = (cents: string) =>
+      `static exclusive = true; async place() { direct(Till, "a").add(200); ${day} await bank().charge(direct(Till, "a").add(${cents})); this.status = "paid"; }`;
+    const commit = (extras: string) =>
+      edit(
+        shop(place("300"), options(1)),
+        shop(
+          `extra = 0; upgraded() { this.extra = this.turn.choose([${extras}]); } ${place("300 + this.extra")}`,
+          options(2),
+        ),
+      );
+    assert.equal(wordsOf(await commit("0").withWorld({ rollback: true })), "");
+    assert.match(wordsOf(await commit("0, 1").withWorld()), /is deployed, [^]*bank\.charge\(501\)/);
+  });
+
+  test("an effect ends as the world of the code that runs it says", async () => {
+    const files = (field: string) => ({
+      "shop.ts": shop(
+        `async place() { const { ${field}: due } = await this.turn.outside("quote") as any; await bank().charge(due); this.status = "paid"; }`,
+        { chain: ".outside({ quote: effect(async () => ({}), { tries: Infinity }) })" },
+      ),
+      "world.ts": world({ options: `effects: { quote: () => [{ ok: true, value: { ${field}: 500 } }] },` }),
+    });
+    assertHolds(await new Commit(files("cents"), files("amount")).withWorld());
+  });
+});
+
 describe("a refused start", () => {
   test("is tried again later, and is named", async () => {
     const result = await edit(shop(reserving), shop(plain)).withWorld();

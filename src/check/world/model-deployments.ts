@@ -10,10 +10,10 @@ import { phases } from "../node/node-moment.ts";
 import type { TurnEffect } from "../node/turn-table.ts";
 import { type Successors, sourceFlag } from "../tables/model.ts";
 import type { SearchNotes } from "../verdict/search-notes.ts";
-import type { Agenda, ModelNode } from "../world/model-node.ts";
-import type { Action } from "../world/actions.ts";
-import type { ModelClients } from "../world/model-clients.ts";
-import type { StateLayout } from "../world/state-layout.ts";
+import type { Agenda, ModelNode } from "./model-node.ts";
+import type { Action } from "./actions.ts";
+import type { ModelClients } from "./model-clients.ts";
+import type { StateLayout } from "./state-layout.ts";
 import type { Deployment, Stage } from "./deployed-world.ts";
 
 export const startIsAccepted = "a refused start is accepted in the end";
@@ -36,7 +36,7 @@ export interface AcceptedStart {
   readonly effects: readonly TurnEffect[];
 }
 
-/** What deployments need of their model (world/app-model.ts). */
+/** What deployments need of their model (app-model.ts). */
 interface DeployingModel {
   readonly nodes: readonly ModelNode[];
   readonly layout: StateLayout;

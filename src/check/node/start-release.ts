@@ -59,7 +59,7 @@ function objectsOf(root: object): ReadonlySet<object> {
  * Loads a state into an empty heap. Returns what the first turn has to do, and what becomes of the suspended calls.
  * Throws a MaceKenError if the app does not fit the data.
  */
-export function prepareStart(
+export function loadForStart(
   bytes: Uint8Array,
   heap: Heap,
   executor: TurnExecutor,

@@ -2,19 +2,19 @@
  * Searches a world while it is deployed. If that finds a violation, further searches find out what is to blame: the new
  * code by itself, the old code by itself, the order of the deployments, or the deployment as such.
  */
-import type { DurationLike } from "../../base/duration.ts";
-import { MaceKenError } from "../../base/error.ts";
-import { withTraps } from "../../sim/time/turn-traps.ts";
-import type { WorldDefinition } from "../../sim/world/world-definition.ts";
-import type { CheckOptions, CheckResult } from "../check.ts";
-import { explore } from "../explore.ts";
-import { stateDifference } from "../node/state-difference.ts";
-import { SearchWatch, type WatchOptions } from "../search/search-watch.ts";
-import { walkActions, walkChoosing } from "../search/trace-walk.ts";
-import type { PropertyViolation } from "../trace/counterexample.ts";
-import { AppModel } from "../world/app-model.ts";
-import { adviceFor, type DeploymentSummary, formatOrder, ordersOf, summaryOf, withoutCopy } from "./advice.ts";
-import { afterRollback, type Deployment, withDeployment } from "./deployed-world.ts";
+import type { DurationLike } from "../base/duration.ts";
+import { MaceKenError } from "../base/error.ts";
+import { withTraps } from "../sim/time/turn-traps.ts";
+import type { WorldDefinition } from "../sim/world/world-definition.ts";
+import type { CheckOptions, CheckResult } from "./check.ts";
+import { explore } from "./explore.ts";
+import { stateDifference } from "./node/state-difference.ts";
+import { SearchWatch, type WatchOptions } from "./search/search-watch.ts";
+import { walkActions, walkChoosing } from "./search/trace-walk.ts";
+import type { PropertyViolation } from "./trace/counterexample.ts";
+import { AppModel } from "./world/app-model.ts";
+import { adviceFor, type DeploymentSummary, formatOrder, ordersOf, summaryOf, withoutCopy } from "./deploy/advice.ts";
+import { afterRollback, type Deployment, withDeployment } from "./world/deployed-world.ts";
 
 /** The limit for each further search. */
 const maxStates = 100_000;

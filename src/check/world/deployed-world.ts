@@ -10,7 +10,6 @@ import {
 } from "../../sim/world/world-definition.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { type NodePorts, phases } from "../node/node-moment.ts";
-import type { GivenApp } from "../generate/operations.ts";
 import type { GapKind } from "../verdict/gaps.ts";
 
 /**
@@ -24,6 +23,13 @@ export interface DeploymentPlan {
   readonly rollback?: boolean | undefined;
   /** These nodes are deployed in this order, and rolled back in the reverse one. Default: every order is tried. */
   readonly order?: readonly string[] | undefined;
+}
+
+export interface GivenApp {
+  readonly name: string;
+  /** The path of the app's module. */
+  readonly file: string;
+  readonly app: AppDefinition;
 }
 
 export interface AppSource {

@@ -6,9 +6,9 @@
 import { isDeepStrictEqual } from "node:util";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { phases } from "../node/node-moment.ts";
-import type { ModelClients, NumberedCall } from "../world/model-clients.ts";
-import type { ModelNode } from "../world/model-node.ts";
-import type { StateLayout } from "../world/state-layout.ts";
+import type { ModelClients, NumberedCall } from "./model-clients.ts";
+import type { ModelNode } from "./model-node.ts";
+import type { StateLayout } from "./state-layout.ts";
 import type { ModelDeployments } from "./model-deployments.ts";
 
 interface CallingModel {
