@@ -58,6 +58,7 @@ import { formatTarget } from "../../sim/world/format-values.ts";
 import { useRelease } from "../../heap/classes/module-instances.ts";
 import { retryDeadLetter } from "../../executor/operator-turns.ts";
 import { activeTurn } from "../../turn/running/active-turn.ts";
+import { isHeldLetter } from "../../turn/work/letter-view.ts";
 import { isMismatch } from "../../turn/state/mismatches.ts";
 import { encodeState, hasSent, moveState, loadForStart } from "./start-release.ts";
 
@@ -435,9 +436,11 @@ export class LoadedNode {
     this.#executor.losePeer(peer);
   }
 
-  /** Sends the message of a held call again. It may only be called inside a system turn. */
+  /** Sends the message of a held call again, or gives it up if nobody waits any more. It may only be called inside a system turn. */
   resend(letter: number): void {
-    retryDeadLetter(activeTurn("sending a message again"), this.#executor.sleepers, letter, "operator");
+    // The node itself would not retry the call of a client without an idempotency key (`#hold`).
+    const by = isHeldLetter(this.state.dead.get(letter)!) ? "operator" : "node";
+    retryDeadLetter(activeTurn("sending a message again"), this.#executor.sleepers, letter, by);
   }
 
   /**
@@ -472,7 +475,7 @@ export class LoadedNode {
     }
     let error = result.kind === "failed" ? result.error : result.kind === "committed" ? result.threw : undefined;
     if (result.kind === "committed" && this.#ports.release?.mustCatch && isMismatch(result.callFailure))
-      error ??= result.callFailure;
+      error ??= `a call ends with a mismatch that it does not catch: ${result.callFailure}`;
     if (isOneWay && this.#mismatch !== undefined) error = `a one-way message is refused: ${this.#mismatch}`;
     if (result.kind === "failed") {
       if (isDeployed && this.#executor.facts.isHeldMismatch(input, error))

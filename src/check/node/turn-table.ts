@@ -218,7 +218,7 @@ export class TurnTable {
     } finally {
       Error.stackTraceLimit = stackTraceLimit;
     }
-    if (ran.error === undefined) return ran;
+    if (ran.error === undefined || typeof ran.error === "string") return ran;
     const again = this.#runOnce(state, event, laterMs);
     const { error } = again;
     if (error instanceof MaceKenError && error.code === "MK_NONDETERMINISTIC")

@@ -8,6 +8,7 @@ import { ReplyState, type NodeState, type EffectState } from "../../turn/state/n
 import { allServices } from "../../turn/state/service-table.ts";
 import { hasRestartHook, LoadedNode } from "../node/loaded-node.ts";
 import type { NodePorts, RanTurn } from "../node/node-moment.ts";
+import { canRetry, isHeldLetter } from "../../turn/work/letter-view.ts";
 import { mismatchOf } from "../../turn/state/letter-inputs.ts";
 import { stateDifference } from "../node/state-difference.ts";
 import { NodeStates } from "../node/node-states.ts";
@@ -204,9 +205,10 @@ export class ModelNode {
     const hasOneShot = timers.some(({ periodMs }) => periodMs === 0);
     const isIdle = !hasOneShot && events.every(({ periodic }) => periodic !== undefined);
     const held = [...state.dead.values()].flatMap((letter, place) => {
-      if (mismatchOf(letter) === undefined) return [];
+      const isGivenUp = !isHeldLetter(letter);
+      if (mismatchOf(letter) === undefined || !(isGivenUp || canRetry(state, letter))) return [];
       return [
-        { event: this.#shared.events.numberOf({ kind: "resend", place }, `r ${place}`), attempts: letter.attempts },
+        { event: this.#shared.events.numberOf({ kind: "resend", place }, `r ${place}`), attempts: isGivenUp ? 0 : letter.attempts },
       ];
     });
     if (this.#restarts(number)) add({ kind: "restart" }, "restart", ownSource.restart | sourceFlag.optional);

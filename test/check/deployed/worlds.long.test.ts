@@ -115,7 +115,7 @@ describe("the start", () => {
       shop(`static lists = { by: list((order: Order) => ({ group: [${group}], order: 0, row: null })) }; ${members}`);
     const inParts = world({
       node: "{ app: shop, parts: 2 }",
-      clients: `ann: [order("1").place()], ben: [order("4").place()]`,
+      clients: `ann: [order("1").place()], ben: [order("2").place()]`,
     });
     const harmless = new Commit(
       { "shop.ts": listed(plain, "order.status"), "world.ts": inParts },
@@ -164,7 +164,7 @@ describe("other features", () => {
     const options = (version: number) => ({
       version,
       options: "parts: false",
-      top: `class Till extends Service { static messages = { add: true }; #sum = 0; seen = volatile(() => new Map()); starts = 0;
+      top: `class Till extends Service { static messages = { add: { creates: true } }; #sum = 0; seen = volatile(() => new Map()); starts = 0;
         constructor(_id: string) { super(); } restarted() { this.starts = 1; } add(cents: number) { this.#sum += cents; return this.#sum; } }`,
       chain: `.keyed("tills/:id", Till)`,
     });
@@ -269,7 +269,7 @@ describe("a mismatch", () => {
     assert.equal((await commit.withWorld({ order: ["shop", "bank"] })).verdict, "violated");
     await assert.rejects(commit.withWorld({ order: ["bnak"] }), { code: "MK_USAGE", message: /"bnak"/ });
     const { finding } = await commit.withoutWorld();
-    assert.match(`${finding?.what} ${finding?.advice}`, /^MK_METHOD_UNKNOWN[^]*--deploy-order bank,shop$/);
+    assert.match(`${finding?.what} ${finding?.advice}`, /^a call ends with a mismatch.*MK_METHOD_UNKNOWN[^]*--deploy-order bank,shop$/);
     assert.equal((await commit.withoutWorld({ order: ["bank", "shop"] })).end, "complete");
   });
 
@@ -283,6 +283,17 @@ describe("a mismatch", () => {
   test("that is held for ever is a violation", async () => {
     const text = wordsOf(await paying("place() { void this.work(); }", hold).withWorld({ rollback: true }));
     assert.match(text, /a call of shop that is held because of .*MK_METHOD_UNKNOWN|the rollback of shop is refused/);
+  });
+
+  test("that is held is not sent again after its time limit", async () => {
+    const limited = (message: string) =>
+      shop(
+        `place() { void this.${message}(); } async charge() { await bank().reserve(); this.status = "cancelled"; }
+        async pay() { try { await this.turn.within("1 h", bank().pay(0)); } catch (error: any) { if (error.code !== "MK_TIMED_OUT") throw error; } this.status = "cancelled"; }`,
+        { options: hold },
+      );
+    const commit = new Commit({ "shop.ts": limited("charge") }, { "shop.ts": limited("pay"), "bank.ts": withPay });
+    assertHolds(await commit.withWorld({ rollback: true }), ["mixed"]);
   });
 
   test("of a one-way message is a violation", async () => {
