@@ -191,6 +191,8 @@ export class ObjectForms {
       keys.sort((a, b) => (shown(a) < shown(b) ? -1 : 1));
       this.#noteOrder(before.map(quoted), keys.map(shown).map(quoted));
     }
+    // A start adds properties to the root, at any moment. A whole text keeps their order, because traces have its digest.
+    if (object === this.#root && this.#numbers === undefined && "outline" in object) keys.sort();
     const left = leftOut(object);
     const volatiles = record !== undefined && record.volatiles.size > 0 ? record.volatiles : undefined;
     for (const key of keys) {

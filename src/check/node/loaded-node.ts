@@ -170,6 +170,8 @@ export class LoadedNode {
     ports.turn.mistake = undefined;
     const root = new NodeState(ports.app.version, ports.name);
     if (ports.refined.time === true) root.clock = newClock();
+    // As in production, a start compares its app with the outline of the code before.
+    if (ports.release?.isReplaced === true) root.outline = new Map();
     const result = node.#runTrapped("born", standingTimeMs, () =>
       node.#executor.birth(root, writer, { now: standingTimeMs, turnNumber: 1, lastId: 0 }),
     );

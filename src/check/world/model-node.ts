@@ -208,7 +208,10 @@ export class ModelNode {
       const isGivenUp = !isHeldLetter(letter);
       if (mismatchOf(letter) === undefined || !(isGivenUp || canRetry(state, letter))) return [];
       return [
-        { event: this.#shared.events.numberOf({ kind: "resend", place }, `r ${place}`), attempts: isGivenUp ? 0 : letter.attempts },
+        {
+          event: this.#shared.events.numberOf({ kind: "resend", place }, `r ${place}`),
+          attempts: isGivenUp ? 0 : letter.attempts,
+        },
       ];
     });
     if (this.#restarts(number)) add({ kind: "restart" }, "restart", ownSource.restart | sourceFlag.optional);

@@ -269,7 +269,10 @@ describe("a mismatch", () => {
     assert.equal((await commit.withWorld({ order: ["shop", "bank"] })).verdict, "violated");
     await assert.rejects(commit.withWorld({ order: ["bnak"] }), { code: "MK_USAGE", message: /"bnak"/ });
     const { finding } = await commit.withoutWorld();
-    assert.match(`${finding?.what} ${finding?.advice}`, /^a call ends with a mismatch.*MK_METHOD_UNKNOWN[^]*--deploy-order bank,shop$/);
+    assert.match(
+      `${finding?.what} ${finding?.advice}`,
+      /^a call ends with a mismatch.*MK_METHOD_UNKNOWN[^]*--deploy-order bank,shop$/,
+    );
     assert.equal((await commit.withoutWorld({ order: ["bank", "shop"] })).end, "complete");
   });
 
@@ -281,8 +284,10 @@ describe("a mismatch", () => {
     });
 
   test("that is held for ever is a violation", async () => {
-    const text = wordsOf(await paying("place() { void this.work(); }", hold).withWorld({ rollback: true }));
-    assert.match(text, /a call of shop that is held because of .*MK_METHOD_UNKNOWN|the rollback of shop is refused/);
+    const commit = paying("place() { void this.work(); }", hold);
+    assert.match(wordsOf(await commit.withWorld({ rollback: true })), /is rolled back[^]*is left as a dead letter/);
+    const { finding } = await commit.withoutWorld({ rollback: true });
+    assert.match(finding!.what, /a call of shop that is held because of .*MK_METHOD_UNKNOWN/);
   });
 
   test("that is held is not sent again after its time limit", async () => {
