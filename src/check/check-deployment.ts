@@ -2,6 +2,7 @@
  * Searches a world while it is deployed. If that finds a violation, further searches find out what is to blame: the new
  * code by itself, the old code by itself, the order of the deployments, or the deployment as such.
  */
+import type { DeploymentSummary } from "./verdict/deployment-plan.ts";
 import type { DurationLike } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { withTraps } from "../sim/time/turn-traps.ts";
@@ -13,7 +14,7 @@ import { SearchWatch, type WatchOptions } from "./search/search-watch.ts";
 import { walkActions, walkChoosing } from "./search/trace-walk.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
 import { AppModel } from "./world/app-model.ts";
-import { adviceFor, type DeploymentSummary, formatOrder, ordersOf, summaryOf, withoutCopy } from "./deploy/advice.ts";
+import { adviceFor, formatOrder, ordersOf, summaryOf, withoutCopy } from "./deploy/advice.ts";
 import { afterRollback, type Deployment, withDeployment } from "./world/deployed-world.ts";
 
 /** The limit for each further search. */

@@ -2,14 +2,13 @@
  * `maceken/check`, the model checker: explores every state that a declared world can reach and checks the world's
  * properties in each. Its verdict is true, or names what it leaves out.
  */
+import type { DeploymentPlan, DeploymentSummary } from "./verdict/deployment-plan.ts";
 import type { DurationLike } from "../base/duration.ts";
 import type { Widened } from "../service/widened.ts";
 import type { CheckGap, Verdict } from "./verdict/gaps.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
-import type { DeploymentSummary } from "./deploy/advice.ts";
 import { checkDeployment } from "./check-deployment.ts";
-import type { DeploymentPlan } from "./world/deployed-world.ts";
 import { explore } from "./explore.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
 import type { WalkOptions } from "./search/random-walk.ts";
@@ -20,8 +19,7 @@ export type { PropertyViolation, SentMessage, TraceStep } from "./trace/countere
 export type { CheckGap, GapKind, Verdict } from "./verdict/gaps.ts";
 export type { FailedMessage } from "../sim/judges/failed-calls.ts";
 export type { WalkOptions } from "./search/random-walk.ts";
-export type { DeploymentSummary } from "./deploy/advice.ts";
-export type { DeploymentPlan } from "./world/deployed-world.ts";
+export type { DeploymentPlan, DeploymentSummary } from "./verdict/deployment-plan.ts";
 export type { Refinements } from "./tables/refinements.ts";
 export { violationInWords } from "./trace/trace-table.ts";
 export { closure } from "../sim/world/closure.ts";

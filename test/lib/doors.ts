@@ -599,6 +599,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "counterexample",
     "deployed-calls",
     "deployed-world",
+    "deployment-plan",
     "explore",
     "find-races",
     "load-release",

@@ -11,7 +11,7 @@ export class Hall extends Service {
   hold(): void {
     void this.sellLater();
   }
-  async sellLater(): Promise<void> {
+  private async sellLater(): Promise<void> {
     await this.turn.sleep("1 h");
     this.sell();
   }

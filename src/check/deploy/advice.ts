@@ -1,4 +1,5 @@
 /** Says for people what the check of a deployment has covered, and what to do about a violation. Prints nothing. */
+import type { DeploymentSummary } from "../verdict/deployment-plan.ts";
 import { pathToFileURL } from "node:url";
 import type { PropertyViolation } from "../trace/counterexample.ts";
 import { underWayMark } from "../trace/trace.ts";
@@ -6,21 +7,6 @@ import type { Deployment } from "../world/deployed-world.ts";
 import { startIsAccepted } from "../world/model-deployments.ts";
 
 const maxOrderedNodes = 5;
-
-/**
- * What the check of a deployment has covered.
- * @group Supporting types
- */
-export interface DeploymentSummary {
-  /** As it was given. */
-  readonly release: string;
-  /** The nodes whose code has changed. Only these were deployed. */
-  readonly nodes: readonly string[];
-  /** Why starts were refused. Such a start changes nothing, and was tried again later. */
-  readonly refusals: readonly string[];
-  /** What is to blame for the violation, if there is one. With "new code", its trace has no deployment. */
-  readonly cause?: "deployment" | "old code" | "new code";
-}
 
 export function summaryOf(deployment: Deployment): DeploymentSummary {
   const refusals = Array.from(deployment.refusals, (each) => withoutCopy(each, deployment));

@@ -1,4 +1,5 @@
 /** Loads the world or the apps of an earlier release beside the present ones, and finds out which nodes have changed. */
+import type { DeploymentPlan } from "../verdict/deployment-plan.ts";
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -13,7 +14,7 @@ import { loadRetired } from "../../node/running/retired-modules.ts";
 import { AppDefinition } from "../../service/app.ts";
 import { WorldDefinition, worldLoading } from "../../sim/world/world-definition.ts";
 import type { GapKind } from "../verdict/gaps.ts";
-import type { AppSource, Deployment, DeploymentPlan, GivenApp } from "../world/deployed-world.ts";
+import type { AppSource, Deployment, GivenApp } from "../world/deployed-world.ts";
 import { isWithin, ReleaseCopy } from "./release-copy.ts";
 
 /** Returns the default export of a module. */

@@ -197,8 +197,8 @@ export class DeploymentSearch extends PairSearch {
       }
     }
     if (runs.isCut || runs.undisturbed.length + runs.broken.length === 0) this.cutPairs.add(name);
-    // Without all undisturbed ends, a correct end could be taken for a violation.
-    return runs.isCut ? undefined : this.#unexplainedEnd(runs, script.calls);
+    // Without all undisturbed ends, a correct end could be taken for a violation. Two calls of a setup lack their other order.
+    return runs.isCut || script.setup.length > 1 ? undefined : this.#unexplainedEnd(runs, script.calls);
   }
 
   /** Finds a disturbed end that equals no undisturbed one, and describes how it differs from the closest ones. */

@@ -9,7 +9,7 @@ import { lookAhead, refusedAhead } from "../world/look-ahead.ts";
 import { isWorkInProgress, type Reached } from "./runs.ts";
 import { type Move, setupClient, type Workbench } from "./workbench.ts";
 
-/** The calls of `setup` are made one after the other, and then those of `calls` overlap. */
+/** The calls of `setup` are made one after the other. Those of `calls` overlap with each other, and with the last of `setup`. */
 export interface CallScript {
   readonly from: Int32Array;
   readonly setup: readonly ClientCall[];
@@ -35,7 +35,7 @@ const maxStates = 10_000;
 export const maxTimers = { oneShot: 5, periodic: 1 } as const;
 
 interface SearchNode extends Reached {
-  /** How many calls of the setup were given out, and one more once the overlapping calls were. */
+  /** How often the clients were given their next calls. */
   readonly given: number;
   readonly oneShot: number;
   readonly periodic: number;
@@ -128,11 +128,11 @@ function after(at: SearchNode, move: Move): SearchNode {
 /** Gives the clients their next calls, if the last call of the setup is answered and only timers are left of its work. */
 function withNextCalls(bench: Workbench, { setup, calls }: CallScript, at: SearchNode): SearchNode {
   const { state, given } = at;
-  if (given > setup.length) return at;
+  if (given >= Math.max(1, setup.length)) return at;
   if (given > 0 && (bench.answer(state, setupClient) === undefined || bench.moves(state).some(isWorkInProgress)))
     return at;
   const next = bench.withCall(state, setupClient, setup[given]);
-  const overlapping = given < setup.length ? [] : calls;
+  const overlapping = given + 1 < setup.length ? [] : calls;
   return {
     ...at,
     given: given + 1,

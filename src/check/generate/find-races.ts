@@ -8,13 +8,14 @@
  *
  * This file runs the search within its limits, and collects what the report needs.
  */
+import type { DeploymentSummary } from "../verdict/deployment-plan.ts";
 import { installTraps } from "../../sim/time/turn-traps.ts";
 import type { FailedMessage } from "../../sim/judges/failed-calls.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { SearchWatch, type WatchOptions } from "../search/search-watch.ts";
 import { type CheckGap, isFatal } from "../verdict/gaps.ts";
 import { SearchNotes } from "../verdict/search-notes.ts";
-import { type DeploymentSummary, summaryOf } from "../deploy/advice.ts";
+import { summaryOf } from "../deploy/advice.ts";
 import type { Deployment, GivenApp } from "../world/deployed-world.ts";
 import { PairSearch } from "./call-pairs.ts";
 import { DeploymentSearch } from "./deployed-calls.ts";

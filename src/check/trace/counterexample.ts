@@ -2,8 +2,8 @@
  * A violation as plain data, from which tables and diagrams are made, and the JSON file in which it is kept for a
  * replay. Everything that is read from such a file is checked, because the file may come from anybody. No I/O.
  */
+import type { DeploymentPlan } from "../verdict/deployment-plan.ts";
 import { MaceKenError } from "../../base/error.ts";
-import type { DeploymentPlan } from "../world/deployed-world.ts";
 import type { Refinements } from "../tables/refinements.ts";
 
 /**

@@ -1,4 +1,5 @@
 /** Combines the present world with that of an earlier release into the one that a search of their deployment explores. */
+import type { DeploymentPlan } from "../verdict/deployment-plan.ts";
 import type { EarlierCode } from "../../heap/classes/module-instances.ts";
 import { wrongStep } from "../../sim/world/format-values.ts";
 import {
@@ -11,19 +12,6 @@ import {
 import type { AppDefinition } from "../../service/app.ts";
 import { type NodePorts, phases } from "../node/node-moment.ts";
 import type { GapKind } from "../verdict/gaps.ts";
-
-/**
- * Which release is running, and how the present code replaces it.
- * @group Supporting types
- */
-export interface DeploymentPlan {
-  /** A folder with the release that is running, or else a git revision. */
-  readonly release: string;
-  /** Whether each deployed node may also go back once. Default false. */
-  readonly rollback?: boolean | undefined;
-  /** These nodes are deployed in this order, and rolled back in the reverse one. Default: every order is tried. */
-  readonly order?: readonly string[] | undefined;
-}
 
 export interface GivenApp {
   readonly name: string;

@@ -2,9 +2,9 @@
  * `maceken check` for apps that come without a world, the model with clients and properties that a user would write.
  * Generates such a model, searches it, and reports the model and the findings.
  */
+import type { DeploymentPlan } from "../../check/verdict/deployment-plan.ts";
 import { basename } from "node:path";
 import type { CheckOptions } from "../../check/check.ts";
-import type { DeploymentPlan } from "../../check/world/deployed-world.ts";
 import { findRaces } from "../../check/generate/find-races.ts";
 import { counterexampleOf, scenarioAsText } from "../../check/generate/scenario.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";

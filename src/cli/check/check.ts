@@ -3,10 +3,10 @@
  * random walks through them. If a property is violated, writes the trace to a file, and also in any other format that
  * was requested.
  */
+import type { DeploymentPlan } from "../../check/verdict/deployment-plan.ts";
 import { randomInt } from "node:crypto";
 import { basename } from "node:path";
 import type { CheckOptions, CheckResult, PropertyViolation } from "../../check/check.ts";
-import type { DeploymentPlan } from "../../check/world/deployed-world.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";
 import { membersOf } from "../../sim/world/members.ts";
 import type { WorldDefinition } from "../../sim/world/world-definition.ts";

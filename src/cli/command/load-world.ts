@@ -2,9 +2,10 @@
  * Loads the file of a world (a model for the simulator and the checker) in the same way as an app, or the apps from
  * which a model is generated.
  */
+import type { DeploymentPlan } from "../../check/verdict/deployment-plan.ts";
 import { existsSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
-import type { Deployment, DeploymentPlan } from "../../check/world/deployed-world.ts";
+import type { Deployment } from "../../check/world/deployed-world.ts";
 import { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { isOfAnotherCopy } from "../../base/other-copy.ts";
 import { AppDefinition } from "../../service/app.ts";

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { always, check, type WorldView } from "#maceken/check/check.js";
 import { Successors } from "#maceken/check/tables/model.js";
-import { type Action, AppModel } from "#maceken/check/world/app-model.js";
+import type { Action } from "#maceken/check/world/actions.js";
+import { AppModel } from "#maceken/check/world/app-model.js";
 import { AppView } from "#maceken/check/world/app-view.js";
 import { type PlannedFault, simulate } from "#maceken/sim/sim.js";
 import { installTraps } from "#maceken/sim/time/turn-traps.js";

@@ -206,6 +206,11 @@ const harmless: Record<string, () => Commit> = {
       shop(`place() { void this.work(); } async work() { ${day} await bank().charge(${cents}); }`);
     return edit(job(500), job(600));
   },
+  "a job that ends before an earlier one": () => {
+    const job = (text: string) =>
+      shop(`place() { void this.work(); } async work() { ${day} this.status = "${text}"; }`);
+    return edit(job("done"), job("paid"));
+  },
   "a job that waits for an event": () => {
     const job = (more: string) =>
       shop(
@@ -250,6 +255,14 @@ test("new code that throws on what the old one has stored is reported, unlike co
     alone.leftOut.map(({ why }) => why).join("\n"),
     /the new code violates "no handler throws" by itself: Error: bug/,
   );
+});
+
+test("an app that the old release lacks is a gap", async () => {
+  const { finding, gaps, deployment } = await new Commit(
+    { "shop.ts": null },
+    { "shop.ts": shop(plain) },
+  ).withoutWorld();
+  assert.deepEqual([finding, gaps.map(({ kind }) => kind), deployment!.nodes], [undefined, ["unchanged", "added"], []]);
 });
 
 test("a rollback under a waiting call is reported", async () => {
