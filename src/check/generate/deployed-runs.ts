@@ -81,7 +81,8 @@ export function deployedRuns(bench: Workbench, script: CallScript, order: readon
         moves.some(({ kind, isPeriodic }) => kind === "timer" && !isPeriodic) &&
         !moves.some(({ kind }) => kind === "call");
       const isAtRest = deployments.isAtRest(state);
-      if (deploys && runs.broken.length === 0 && ((isOver && isAtRest) || (isEndless && goesOnForEver(bench, state))))
+      const isStuck = isOver && (isAtRest || deployments.heldIn(state).length > 0);
+      if (deploys && runs.broken.length === 0 && (isStuck || (isEndless && goesOnForEver(bench, state))))
         broke(startIsAccepted, refusedAhead(model, state));
 
       const factor = queue === calm ? 2 : 1;

@@ -43,7 +43,7 @@ import { TurnExecutor } from "../../executor/executor.ts";
 import { callOfInput, requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
 import { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
-import { programLocation, locationInFile } from "../verdict/source-location.ts";
+import { locationOfField } from "../verdict/source-location.ts";
 import { canonicalForm } from "./canonical-form.ts";
 import { type ExtraState, keyOfNumbers, type NodeMoment, type NodePorts, phases, type RanTurn } from "./node-moment.ts";
 import { ObjectImages } from "./object-images.ts";
@@ -672,19 +672,6 @@ function keysWithRestartHook({ keyed }: NodeState): string[] {
 
 export function hasRestartHook(service: object): boolean {
   return methodOf(service, "restarted") !== undefined;
-}
-
-/**
- * Finds the line that declares a volatile field. While the field is initialised again, the stack only shows the first
- * line of its class.
- */
-function locationOfField(name: string): string | undefined {
-  const location = programLocation();
-  return (
-    location &&
-    (locationInFile(location, location.line, (text) => text.includes(name) && /\bvolatile\b/.test(text)) ??
-      location.name)
-  );
 }
 
 function newClock(): NonNullable<NodeState["clock"]> {

@@ -16,6 +16,7 @@ import { canHaveChildren, visitChildren } from "../../heap/classes/children.ts";
 import { HeapLoader } from "../../heap/heap-loader.ts";
 import { Heap } from "../../heap/heap.ts";
 import { idOf, mark, shapeIn, unmark } from "../../heap/objects/mark.ts";
+import { KeyView } from "../../keys/view/key-view.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { declareTables, labelsOfRoot, type NodeState, type ReplyState } from "../../turn/state/node-state.ts";
 import { readPayload } from "../../turn/state/payload.ts";
@@ -73,9 +74,10 @@ export function loadForStart(
   const replies: ReplyState[] = [];
   const outdated = check.finishHeap((reply) => replies.push(reply));
   check.compare(outdated);
-  const fates = suspendedFates(executor.state, options.app, check.findings.sleeperPlan!).map((fate) =>
-    // The copy of an earlier release is in another folder each time.
-    formatSuspendedFate({ ...fate, where: fate.where && basename(fate.where) }),
+  const fates = suspendedFates(executor.state, options.app, new KeyView(executor), check.findings.sleeperPlan!).map(
+    (fate) =>
+      // The copy of an earlier release is in another folder each time.
+      formatSuspendedFate({ ...fate, where: fate.where && basename(fate.where) }),
   );
   const work = check.requireFit(outdated);
   for (const reply of replies) executor.replies.loaded(reply);

@@ -136,3 +136,16 @@ export function locationInFile(
   const at = sourceOf(location).findIndex((text, index) => index + 1 >= from && isIt(text));
   return at < 0 ? undefined : location.name.replace(/\d+$/, String(at + 1));
 }
+
+/**
+ * Finds the line that declares a volatile field. While the field is initialised again, the stack only shows the first
+ * line of its class.
+ */
+export function locationOfField(name: string): string | undefined {
+  const location = programLocation();
+  return (
+    location &&
+    (locationInFile(location, location.line, (text) => text.includes(name) && /\bvolatile\b/.test(text)) ??
+      location.name)
+  );
+}

@@ -285,8 +285,15 @@ describe("a mismatch", () => {
 
   test("that is held for ever is a violation", async () => {
     const commit = paying("place() { void this.work(); }", hold);
-    assert.match(wordsOf(await commit.withWorld({ rollback: true })), /is rolled back[^]*is left as a dead letter/);
-    const { finding } = await commit.withoutWorld({ rollback: true });
+    assert.match(
+      wordsOf(await commit.withWorld({ rollback: true })),
+      /the rollback of shop is refused: MK_FRAMES_OUTDATED/,
+    );
+    assert.match((await commit.withoutWorld({ rollback: true })).finding!.what, /the rollback of shop is refused/);
+    // With earlier defaults the rollback is accepted, and leaves a call that cannot go on.
+    const earlier = paying("place() { void this.work(); }", `${hold}, ...{ defaults: "0.8" }`);
+    assert.match(wordsOf(await earlier.withWorld({ rollback: true })), /is rolled back[^]*is left as a dead letter/);
+    const { finding } = await earlier.withoutWorld({ rollback: true });
     assert.match(finding!.what, /a call of shop that is held because of .*MK_METHOD_UNKNOWN/);
   });
 
