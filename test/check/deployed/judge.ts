@@ -62,23 +62,29 @@ class RealShop extends GatedKernels {
       if (this.hasMessage(name))
         all.set(`message for ${name}`, () => {
           this.deliverMessage(name);
-          this.turn(name);
+          this.#turnOfProgram(name);
         });
     const { timers, effects, local } = this.kernel("shop").state;
     for (const { dueAt } of timers.values()) all.set("timer", () => this.#after(() => this.advanceTo("shop", dueAt)));
     for (const each of effects.keys())
       all.set("effect", () => this.#after(() => this.deliverOutcome("shop", each, { ok: true, value: undefined })));
-    if (local.size > 0) all.set("local", () => this.turn("shop"));
+    if (local.size > 0) all.set("local", () => this.#turnOfProgram("shop"));
     return all;
   }
 
   retry(): void {
-    this.#after(() => this.advanceTo("shop", this.kernel("shop").clock.now + retryMs));
+    this.advanceTo("shop", this.kernel("shop").clock.now + retryMs);
+    while (this.turn("shop", "system") !== undefined);
   }
 
   #after(prepare: () => void): void {
     prepare();
-    this.turn("shop");
+    this.#turnOfProgram("shop");
+  }
+
+  /** A kernel also has turns of its own, which the checker lacks, as when idempotency keys expire. */
+  #turnOfProgram(name: NodeName): void {
+    while (this.turn(name)?.input.kind === "system");
   }
 
   get held(): number {
