@@ -9,7 +9,7 @@ import { abortCount, throwIfAbortedSince } from "./aborted-turn.ts";
 import { barrierOf, settleOperand } from "./join-barrier.ts";
 import { type Combination, DurablePromise, Forward, passOn, promiseOf, settle, subscribe } from "./durable-promise.ts";
 import { enqueue, type Waiter } from "./ready-jobs.ts";
-import { rejections, updateRejection } from "./rejections.ts";
+import { noteHandled, rejections } from "./rejections.ts";
 import { childrenOf, isFrame } from "./suspended-calls.ts";
 import { unwindingOf } from "./unwinding.ts";
 import { interestIn } from "./wanted-outcomes.ts";
@@ -67,7 +67,7 @@ export class JoinPart implements Waiter {
     if (join.kind !== "allSettled" && ok !== (join.kind === "all")) return passOn(promise, join.result, ok, value);
     // The call above has failed, so it must not go on waiting for another operand.
     if (join.kind === "any" && isUnwound(promise)) return passOn(promise, join.result, ok, value);
-    if (!ok && interestIn(join.result) !== "gone") updateRejection(promise, { fate: "collected" });
+    if (!ok && !["withheld", "gone"].includes(interestIn(join.result))) noteHandled(promise);
     const entry =
       join.kind !== "allSettled" ? value : ok ? { status: "fulfilled", value } : { status: "rejected", reason: value };
     touchKey(join.values, this.index)[this.index] = entry;

@@ -9,16 +9,15 @@ import type { DurablePromise } from "./durable-promise.ts";
 /**
  * - "unhandled": nothing waits for the promise, so the turn reports it.
  * - "relayed": at most a join or a time limit has got the error.
- * - "collected": `allSettled` or `any` keeps it for code that waits.
- * - "received": code has got it, or the node has reported it.
+ * - "received": code has got it, `allSettled` or `any` keeps it for code that waits, or the node has reported it.
  */
-export type Fate = "unhandled" | "relayed" | "collected" | "received";
+type Fate = "unhandled" | "relayed" | "received";
 
 export interface RejectedPromise {
   /** What has settled the promise, such as the frame of a function. */
   readonly source: object | null;
   readonly fate: Fate;
-  /** The result of a barrier above this function that may not pass on the outcome of its join (join-barrier.ts). */
+  /** The result of the barrier that keeps the error, to reject with it (join-barrier.ts). */
   readonly barrier?: DurablePromise;
 }
 

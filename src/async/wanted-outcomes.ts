@@ -6,16 +6,17 @@ import { none } from "../base/short-list.ts";
 import { DurablePromise, pending, rejected, waitersOf } from "./durable-promise.ts";
 import { waitsInBlock, withholds } from "./join-barrier.ts";
 import type { Waiter } from "./ready-jobs.ts";
-import { type Fate, rejections } from "./rejections.ts";
+import { type RejectedPromise, rejections } from "./rejections.ts";
 import { childrenOf, isFrame } from "./suspended-calls.ts";
 
 /**
  * - "wanted": a handler or a job waits, or a function in a `catch` or `finally` block does.
  * - "unclear": only a join or a time limit waits that the program has not awaited yet, or whose timer is about to fire.
- * - "outlived": a function waits, but it has exceeded its time limit or lost its join, or it is being cancelled.
+ * - "outlived": a function waits, but it has exceeded its time limit or lost its join.
+ * - "withheld": a cancelled join waits, whose outcome counts only if all its functions catch the cancellation.
  * - "gone": no code will get the outcome.
  */
-export type Interest = "wanted" | "unclear" | "outlived" | "gone";
+export type Interest = "wanted" | "unclear" | "outlived" | "withheld" | "gone";
 
 /** A promise on the way outwards, with the number of its waiters that are still to be visited. */
 interface Visit {
@@ -26,7 +27,7 @@ interface Visit {
 
 /** `isDue`: whether the promise is a time limit that is about to expire. */
 export function interestIn(start: DurablePromise, isDue?: (promise: DurablePromise) => boolean): Interest {
-  let interest: Interest = "gone";
+  const found = { dueLimit: false, function: false, barrier: false, storedJoin: false };
   const seen = new Map<DurablePromise, boolean>();
   const stack: Visit[] = [];
   /** Returns true if the promise is the result of a job. */
@@ -34,11 +35,11 @@ export function interestIn(start: DurablePromise, isDue?: (promise: DurablePromi
     if (promise.state !== pending || seen.get(promise) === true || seen.get(promise) === isAboveFunction) return false;
     seen.set(promise, isAboveFunction);
     const left = waitersOf(promise).length;
-    if (isDue?.(promise) === true) interest = "unclear";
+    if (isDue?.(promise) === true) found.dueLimit = true;
     else if (left > 0) stack.push({ promise, isAboveFunction, left });
     else if (promise.isAbandoned !== true) {
       if (isAboveFunction || isResultOfFunction(promise)) return true;
-      if (promise.source !== null && (promise.hasTimeLimit || "parts" in promise.source)) interest = "unclear";
+      found.storedJoin ||= promise.source !== null && (promise.hasTimeLimit || "parts" in promise.source);
     }
     return false;
   };
@@ -51,11 +52,14 @@ export function interestIn(start: DurablePromise, isDue?: (promise: DurablePromi
     const frame = isFrame(waiter) ? waiter : undefined;
     const outer = frame?.$result ?? waiter.passesTo;
     if (outer === undefined || (frame !== undefined && waitsInBlock(frame))) return "wanted";
-    const isWithheld = withholds(outer, visit.promise);
-    if (interest === "gone" && (frame !== undefined || isWithheld)) interest = "outlived";
-    if (!isWithheld && enter(outer, visit.isAboveFunction || frame !== undefined)) return "wanted";
+    found.function ||= frame !== undefined;
+    if (withholds(outer, visit.promise)) found.barrier = true;
+    else if (enter(outer, visit.isAboveFunction || frame !== undefined)) return "wanted";
   }
-  return interest;
+  if (found.dueLimit) return "unclear";
+  if (found.function) return "outlived";
+  if (found.barrier) return "withheld";
+  return found.storedJoin ? "unclear" : "gone";
 }
 
 /** The result of a function that has returned a promise follows that promise. */
@@ -66,7 +70,12 @@ function isResultOfFunction({ source, hasTimeLimit }: DurablePromise): boolean {
 /** Whether code runs, or a caller is answered, when the promise settles. */
 export function isAwaited(promise: DurablePromise): boolean {
   const interest = interestIn(promise);
-  return interest === "wanted" || interest === "outlived";
+  return interest !== "unclear" && interest !== "gone";
+}
+
+/** Whether a failure may hold the calls that wait, and a refused message may be sent again. */
+export function mayBeWanted(interest: Interest): boolean {
+  return interest === "wanted" || interest === "unclear";
 }
 
 /** All waiters that learn of the promise's outcome, directly or through other promises that are still pending. */
@@ -94,33 +103,28 @@ export interface UnwantedError {
 export function unwantedErrors(): readonly UnwantedError[] {
   const records = rejections();
   if (records === undefined) return none;
+  const owned = new Set([...records.keys()].filter((promise) => records.get(promise)!.fate !== "relayed"));
+  // The loop also visits the promises that it adds.
+  for (const promise of owned) for (const origin of originsOf(promise, records)) owned.add(origin);
   const unwanted: UnwantedError[] = [];
-  /** How far the errors have come that other promises have passed on. */
-  const passedOn = new Map<DurablePromise, Fate>();
-  // A promise is rejected after those whose error it passes on.
-  for (const [promise, { source, fate: own, barrier }] of [...records].reverse()) {
-    if (source === null) continue;
-    const hasSameError = (child: DurablePromise | null): child is DurablePromise =>
-      child?.state === rejected && child.value === promise.value && records.has(child);
-    const children = childrenOf(source);
-    // A join may have far more operands than the turn has errors.
-    const few =
-      children.length > records.size ? [...records.keys()].filter((each) => children.includes(each)) : children;
-    const origins = few.filter(hasSameError);
-    const fate = further(own, passedOn.get(promise));
-    const isLost = fate === "relayed" || (fate === "collected" && barrier !== undefined);
-    if (!isLost) for (const origin of origins) passedOn.set(origin, further(fate, passedOn.get(origin)));
-    else if (origins.length === 0 && !promise.hasTimeLimit && !isErrorOfAny(promise, source)) {
-      const failure = barrier?.cancellation?.failure;
-      const isKept = failure !== undefined && failure.error === promise.value;
-      unwanted.push({ promise, source, keptBy: isKept ? barrier : undefined });
-    }
+  for (const [promise, { source, barrier }] of records) {
+    if (source === null || owned.has(promise) || promise.hasTimeLimit || isErrorOfAny(promise, source)) continue;
+    if (originsOf(promise, records).length > 0) continue;
+    unwanted.push({ promise, source, keptBy: barrier?.state === pending ? barrier : undefined });
   }
-  return unwanted.reverse();
+  return unwanted;
 }
 
-function further(fate: Fate, other: Fate = "relayed"): Fate {
-  return fate === "relayed" || (fate === "collected" && other !== "relayed") ? other : fate;
+/** The promises of this turn whose error this one passes on. */
+function originsOf(promise: DurablePromise, records: ReadonlyMap<DurablePromise, RejectedPromise>): DurablePromise[] {
+  const { source } = records.get(promise)!;
+  const children = source === null ? [] : childrenOf(source);
+  // A join may have far more operands than the turn has errors.
+  const few = children.length > records.size ? [...records.keys()].filter((each) => children.includes(each)) : children;
+  return few.filter(
+    (child): child is DurablePromise =>
+      child?.state === rejected && child.value === promise.value && records.has(child),
+  );
 }
 
 /** The errors that `Promise.any` joins count one by one. */

@@ -7,7 +7,7 @@ import type { CallFrame } from "../../async/call-frame.ts";
 import { settle, type DurablePromise } from "../../async/durable-promise.ts";
 import { abandonCall } from "../../async/cancel-call.ts";
 import { isOutdated, outermost } from "../../async/suspended-calls.ts";
-import { interestIn } from "../../async/wanted-outcomes.ts";
+import { interestIn, mayBeWanted } from "../../async/wanted-outcomes.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { splitHandler, upkeepService } from "../../base/service-key.ts";
@@ -55,8 +55,7 @@ export function holdsFailure(
   const holds = (what: string): boolean => isToBeHeld(state, app, what, typeOfKey);
   if (awaited instanceof TimedPromise && awaited.outcome === undefined) return false;
   if (awaited !== undefined) {
-    const interest = interestIn(awaited);
-    if (interest === "outlived" || interest === "gone") return false;
+    if (!mayBeWanted(interestIn(awaited))) return false;
     const calls = callsAbove(awaited);
     if (calls.length === 0) return app.failure === "hold";
     return calls.some(({ what }) => holds(what));

@@ -23,7 +23,7 @@ import { isHoldable, keptRefusal } from "../state/mismatches.ts";
 import { claim, DeadLetter, type NodeState, ReplyState } from "../state/node-state.ts";
 import { findService } from "../state/service-table.ts";
 import { callsAbove, type SuspendedCall } from "../state/suspended-call.ts";
-import { interestIn } from "../../async/wanted-outcomes.ts";
+import { interestIn, mayBeWanted } from "../../async/wanted-outcomes.ts";
 import { Deadline } from "../state/timed-promises.ts";
 import { serviceOfPromise } from "./key-of-work.ts";
 
@@ -73,7 +73,7 @@ export function resend(turn: ActiveTurn, retry: ReplyState, error: unknown): boo
   const isDue = (limit: DurablePromise): boolean =>
     limit instanceof Deadline && limit.timer!.dueAt <= now && state.timers.has(limit.timer!.id);
   const interest = interestIn(promise, isDue);
-  if (interest === "gone" || interest === "outlived") {
+  if (!mayBeWanted(interest)) {
     noteGivenUp(turn, earlier.what, error as MaceKenError);
     return false;
   }

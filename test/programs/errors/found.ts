@@ -118,6 +118,22 @@ export const found: Readonly<Record<string, Program>> = {
       rejection,
     ),
   ),
+  "an effect that fails while its cancelled join cleans up does not vanish": programOf(
+    answering,
+    job(waitFor({ op: "allSettled", of: [{ op: "effect", fault: "fails", ms: 2_500 }, leg(message(sleep(5_000)))] })),
+    { op: "cancel", which: 0 },
+  ),
+  "the bug of a method that has survived a cancellation and its time limit does not vanish": programOf(
+    answering,
+    job(
+      waitFor({
+        op: "within",
+        ms: 2_500,
+        of: [helper({ op: "try", body: [sleep(5_000)], catch: [] }, sleep(5_000), bug)],
+      }),
+    ),
+    { op: "cancel", which: 0 },
+  ),
   "two cancelled joins hide no failed refund": programOf(
     answering,
     job(waitFor({ op: "allSettled", of: [{ op: "all", of: [leg(refused), leg(message(sleep(100)))] }] })),
