@@ -274,13 +274,14 @@ const failing = { failure: undefined };
 const outcomes = [
   ["a client that has got the error leaves the call to an operator", {}, "pay", "plain", 0, 1],
   [
-    "a final call that has failed is sent again by an operator",
-    { billingOptions: failing },
+    'with "0.8", a final call that has failed is sent again by an operator',
+    { shopOptions: { defaults: "0.8" }, billingOptions: failing },
     "place",
     "final bug",
     0,
     1,
   ],
+  ["a final call that was parked is never sent again", { billingOptions: failing }, "place", "final bug", 0, 0],
   ["a call that may have run is never sent again", { billingOptions: failing }, "place", "bug", 0, 0],
   ['"hold" for one message keeps its call', { shopOptions: failing }, "payHeld", "plain", 0, 1],
   ['without "hold", the call ends', { shopOptions: failing }, "place", "plain", 0, 0],
