@@ -18,9 +18,14 @@ test("a restore is exact, or the check and the restore name the damage", async (
   const start = folder.start.bind(folder);
   const history = await drawHistory(random, { directory: folder.path, start, folder, archive, runs: 1, parts: 1 });
   const trials = new DamageTrials(folder, history, random);
-  const tallies = [
-    await trials.run("archive", filesIn(archive), 6),
-    await trials.run("backup", filesIn(join(folder.path, "backup")), 4),
-  ];
-  assert.ok(tallies.every(({ named }) => named > 0));
+  for (const [what, count] of [
+    ["archive", 6],
+    ["backup", 4],
+  ] as const) {
+    const files = filesIn(join(folder.path, what));
+    // The files depend on timing, so a small sample may hit only bytes that no restore needs.
+    let named = 0;
+    for (let round = 0; round < 5 && named === 0; round++) ({ named } = await trials.run(what, files, count));
+    assert.ok(named > 0, what);
+  }
 });

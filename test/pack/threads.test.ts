@@ -23,8 +23,9 @@ const filesWith = (pattern: RegExp): string[] =>
 
 test("threads and processes start in one place each", () => {
   assert.deepEqual(filesWith(/new (?:\w+\.)?Worker\b/g), ["src/system/threads.ts"]);
-  // The second one runs `ps`, which is no program of the package.
+  // The first one runs `git` and the last one `ps`, which are no programs of the package.
   assert.deepEqual(filesWith(/"node:(?:child_process|cluster)"/g), [
+    "src/check/deploy/release-copy.ts",
     "src/cluster/process/child.ts",
     "src/system/processes.ts",
   ]);
