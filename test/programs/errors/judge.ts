@@ -278,8 +278,10 @@ export const rules = {
       const isAbove = ({ call }: Entry) => run.ancestorsOf(id).includes(call!);
       const isPassedOn = run.committed("awaited").some((entry) => entry.at > at && isAbove(entry));
       const isDropped = run.every("ordered").some((entry) => entry.at < at);
-      const hasEnded = run.every("lettered").some((letter) => !letter.isHeld && isSame(error!, letter.error));
-      return hasEnded && !isPassedOn && !isDropped;
+      const letter = run.every("lettered").find((each) => !each.isHeld && isSame(error!, each.error));
+      // With "0.8", a cancelled join keeps its first error for a catch block above it, and each generated method has one.
+      const wasKept = !run.isNewest(failure) && letter?.turn !== turn;
+      return letter !== undefined && !wasKept && !isPassedOn && !isDropped;
     }),
 
   "a second cancellation by the program spares a clean-up": (run) =>
