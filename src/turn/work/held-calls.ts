@@ -182,10 +182,7 @@ export function dropHeld(turn: ActiveTurn, letter: DeadLetter, input: HeldReques
   watchCallsAbove(turn, input.promise);
   for (const call of outermost(input.promise)) {
     if (hasCode) turn.work.cancel(call, reason);
-    else {
-      abandonCall(call);
-      settle(call, false, error);
-    }
+    else abandonCall(call, error);
   }
   // A join may outlast the cancellation, and this operand has no other outcome to come.
   if (input.promise.waiters !== null) settle(input.promise, false, reason);

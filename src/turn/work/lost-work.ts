@@ -3,7 +3,6 @@
  * deferred messages and messages of the node to itself without their service or method, and suspended calls of removed
  * services. It is found before the upgrade, and becomes dead letters in the upgrade's turn if the app says so.
  */
-import { settle } from "../../async/durable-promise.ts";
 import { abandonCall } from "../../async/cancel-call.ts";
 import { describeFrame } from "../../async/suspended-calls.ts";
 import { MaceKenError } from "../../base/error.ts";
@@ -177,10 +176,8 @@ export function lostFrame(frame: object, why: string, owner: object | undefined)
 
 function parkCall(turn: ActiveTurn, { promise, what }: SuspendedCall): void {
   addLetter(turn, { kind: "call", what }, `the service of the suspended call ${what}`);
-  abandonCall(promise);
-  settle(
+  abandonCall(
     promise,
-    false,
     new MaceKenError("MK_PARKED", `the service of ${what} no longer exists since an upgrade of the node`),
   );
 }

@@ -134,6 +134,15 @@ export const found: Readonly<Record<string, Program>> = {
     ),
     { op: "cancel", which: 0 },
   ),
+  "a method that has ended without its blocks is not revived by a cancellation": programOf(
+    answering,
+    job(
+      { op: "keep", of: helper({ op: "try", body: [sleep(10), bug], finally: [{ op: "void", of: helper(bug) }] }) },
+      waitFor({ op: "kept" }),
+    ),
+    { op: "wait", ms: 2_000 },
+    { op: "stop", which: 0 },
+  ),
   "two cancelled joins hide no failed refund": programOf(
     answering,
     job(waitFor({ op: "allSettled", of: [{ op: "all", of: [leg(refused), leg(message(sleep(100)))] }] })),
