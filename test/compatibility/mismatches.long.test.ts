@@ -129,8 +129,14 @@ function untilDone(node: RunningNode, ids: readonly string[]): Promise<void> {
 }
 
 /** The kind of each stored dead letter, which is "asleep" if its key sleeps. */
-function lettersIn(data: string): string[] {
-  return Array.from(readDirectory(data).kernel.view.state.dead.values(), ({ input }) => input.kind);
+function lettersIn(data: string, tries = 5): string[] {
+  try {
+    return Array.from(readDirectory(data).kernel.view.state.dead.values(), ({ input }) => input.kind);
+  } catch (error) {
+    // A running node deletes segments while they are read.
+    if ((error as { code?: string }).code !== "MK_LOG_READ_FAILED" || tries === 1) throw error;
+    return lettersIn(data, tries - 1);
+  }
 }
 
 function untilHeld(data: string, count: number): Promise<void> {

@@ -86,9 +86,12 @@ class Order extends Service {
   refund(cents) { this.cents -= cents; }
   reserve() {}
 }`;
-  const options = `version: ${converts ? 2 : 1}, defaults: "${newestDefaults}", failure: "${holds ? "hold" : "answer"}"`;
+  const options = `version: ${converts ? 2 : 1}, failure: "${holds ? "hold" : "answer"}"`;
   return {
-    shop: [shop, `app({ ${options} }).keyed("orders/:id", Order).outside({ mail: effect(async () => {}) })`],
+    shop: [
+      shop,
+      `app({ defaults: "${newestDefaults}", ${options} }).keyed("orders/:id", Order).outside({ mail: effect(async () => {}) })`,
+    ],
     bank: [bank, `app({ version: 1, defaults: "${newestDefaults}" }).service("bank", () => new Bank())`],
   };
 }
