@@ -103,9 +103,7 @@ export interface UnwantedError {
 export function unwantedErrors(): readonly UnwantedError[] {
   const records = rejections();
   if (records === undefined) return none;
-  const owned = new Set([...records.keys()].filter((promise) => records.get(promise)!.fate !== "relayed"));
-  // The loop also visits the promises that it adds.
-  for (const promise of owned) for (const origin of originsOf(promise, records)) owned.add(origin);
+  const owned = ownedRejections();
   const unwanted: UnwantedError[] = [];
   for (const [promise, { source, barrier }] of records) {
     if (source === null || owned.has(promise) || promise.hasTimeLimit || isErrorOfAny(promise, source)) continue;
@@ -113,6 +111,15 @@ export function unwantedErrors(): readonly UnwantedError[] {
     unwanted.push({ promise, source, keptBy: barrier?.state === pending ? barrier : undefined });
   }
   return unwanted;
+}
+
+/** The promises of this turn whose errors code has got or the turn reports, also by way of other promises. */
+export function ownedRejections(): ReadonlySet<DurablePromise> {
+  const records = rejections() ?? new Map<DurablePromise, RejectedPromise>();
+  const owned = new Set([...records.keys()].filter((promise) => records.get(promise)!.fate !== "relayed"));
+  // The loop also visits the promises that it adds.
+  for (const promise of owned) for (const origin of originsOf(promise, records)) owned.add(origin);
+  return owned;
 }
 
 /** The promises of this turn whose error this one passes on. */

@@ -143,6 +143,22 @@ export const found: Readonly<Record<string, Program>> = {
     { op: "wait", ms: 2_000 },
     { op: "stop", which: 0 },
   ),
+  "an error that the first run has caught leaves no letter in the second": programOf(
+    holding,
+    job({
+      op: "try",
+      body: [
+        waitFor({
+          op: "race",
+          of: [
+            helper(sleep(5_000)),
+            helper({ op: "try", body: [waitFor({ op: "effect", fault: "rejects" })], catch: [waitFor(refused)] }),
+          ],
+        }),
+      ],
+      catch: [rejection],
+    }),
+  ),
   "two cancelled joins hide no failed refund": programOf(
     answering,
     job(waitFor({ op: "allSettled", of: [{ op: "all", of: [leg(refused), leg(message(sleep(100)))] }] })),
