@@ -33,6 +33,11 @@ export function isFrame(source: object): source is CallFrame {
   return Object.hasOwn(source, "$at");
 }
 
+/** Whether the promise is the result of `Promise.all`, `race` or the like, and pending. */
+export function isJoin({ source }: DurablePromise): boolean {
+  return source !== null && !isFrame(source) && "parts" in source;
+}
+
 export function isSuspended(frame: object): boolean {
   const { $awaits, $result } = frame as CallFrame;
   return $awaits?.state === pending && $result.state === pending;

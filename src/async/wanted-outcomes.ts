@@ -7,7 +7,7 @@ import { DurablePromise, pending, rejected, waitersOf } from "./durable-promise.
 import { waitsInBlock, withholds } from "./join-barrier.ts";
 import type { Waiter } from "./ready-jobs.ts";
 import { type RejectedPromise, rejections } from "./rejections.ts";
-import { childrenOf, isFrame } from "./suspended-calls.ts";
+import { childrenOf, isFrame, isJoin } from "./suspended-calls.ts";
 
 /**
  * - "wanted": a handler or a job waits, or a function in a `catch` or `finally` block does.
@@ -39,7 +39,7 @@ export function interestIn(start: DurablePromise, isDue?: (promise: DurablePromi
     else if (left > 0) stack.push({ promise, isAboveFunction, left });
     else if (promise.isAbandoned !== true) {
       if (isAboveFunction || isResultOfFunction(promise)) return true;
-      found.storedJoin ||= promise.source !== null && (promise.hasTimeLimit || "parts" in promise.source);
+      found.storedJoin ||= isJoin(promise) || (promise.source !== null && promise.hasTimeLimit);
     }
     return false;
   };
