@@ -147,6 +147,7 @@ export const tiers = [
       "database/backup-names.",
       "database/postgres.",
       "database/sorted-files.",
+      "kernel-checking/spare.",
       "kernel-checking/without-defaults.",
     ],
   },

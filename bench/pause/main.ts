@@ -10,7 +10,7 @@ import { temporaryFolder } from "../lib/harness.ts";
 import { ownInstallation } from "../lib/installation.ts";
 import { Readings, saveOption, type Limit } from "../lib/readings.ts";
 import { summarise } from "../lib/statistics.ts";
-import { eventTitles, type NodeEvent, type Pause, PausedNode } from "./paused-node.ts";
+import { eventTitles, type NodeEvent, type Pause, PausedNode, type SpareCost } from "./paused-node.ts";
 
 const options = campaignOptions({
   command: "npm run bench -- pause",
@@ -24,8 +24,8 @@ const options = campaignOptions({
       value: "SIZE,…",
     },
     events: {
-      default: "kill,same",
-      help: "some of kill, same, handler, field and upgraded; or only failover, with the log in PostgreSQL",
+      default: "kill,same,spare",
+      help: "some of kill, spare, same, handler, field and upgraded; or only failover, with the log in PostgreSQL",
       value: "NAME,…",
     },
     rounds: { default: 5, help: "how often each event happens" },
@@ -40,6 +40,7 @@ const options = campaignOptions({
 const limits: Readonly<Record<string, Limit>> = {
   "same 100000 1GB": { max: 3 },
   "kill 100000 1GB": { max: 15 },
+  "spare 100000 1GB": { max: 1 },
   "kill 100000 16MB": { max: 4 },
 };
 
@@ -86,6 +87,18 @@ function report(event: NodeEvent, column: string, pauses: readonly Pause[], ofEm
   );
 }
 
+async function reportSpareCost(node: PausedNode, column: string): Promise<void> {
+  const without: SpareCost[] = [];
+  const beside: SpareCost[] = [];
+  for (let round = 0; round < options.rounds; round++) {
+    without.push(await node.measureSpare(false, options.requests));
+    beside.push(await node.measureSpare(true, options.requests));
+  }
+  const ratio = medianOf(beside, "processorUs") / medianOf(without, "processorUs");
+  readings.add("processor time of a request beside a spare, to one without", ratio, "", { column });
+  readings.add("memory of the spare, to the node's", medianOf(beside, "memoryRatio"), "", { column });
+}
+
 const empty = await loadNode("empty", 100, "1GB");
 const full: PausedNode[] = [];
 for (const size of sizes) full.push(await loadNode(`full${full.length}`, options.keys, size));
@@ -97,10 +110,13 @@ for (const [at, [, ...speeds]] of (await alternate(full, 4, (node) => node.work(
   readings.add("processor time of a request", medianOf(speeds, "processorUs"), "µs", { column });
 }
 for (const event of events) {
-  const undergo = (node: PausedNode): Promise<Pause> => node.undergo(event, options.requests);
+  // A spare is compared with the cold start of the empty node.
+  const undergo = (node: PausedNode): Promise<Pause> =>
+    node.undergo(event === "spare" && node === empty ? "kill" : event, options.requests);
   const [ofEmpty, ...ofFull] = await alternate([empty, ...full], options.rounds, undergo);
   for (const [at, pauses] of ofFull.entries()) report(event, sizes[at]!, pauses, ofEmpty!);
 }
+if (events.includes("spare")) for (const [at, node] of full.entries()) await reportSpareCost(node, sizes[at]!);
 await Promise.all([empty, ...full].map((node) => node.kill()));
 await Promise.all([database?.primary.remove(), database?.replica.remove()]);
 process.exitCode = readings.finish(options.save);

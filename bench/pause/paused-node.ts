@@ -4,15 +4,17 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "../../test/lib/free-ports.ts";
+import { descendantsOf } from "../../test/lib/process-space.ts";
 import type { Started } from "../../test/lib/started.ts";
 import { until } from "../../test/lib/until.ts";
 import { ownInstallation } from "../lib/installation.ts";
 import { fetchMetrics } from "../lib/metrics.ts";
-import { mainThreadMsOf, processorMsOf } from "../lib/process-usage.ts";
+import { mainThreadMsOf, processorMsOf, residentBytesOf } from "../lib/process-usage.ts";
 import { Clients } from "./clients.ts";
 
 export const eventTitles = {
   kill: "`kill -9`",
+  spare: "`kill -9` with `--spare`",
   same: "take-over, same code",
   handler: "take-over, edited handler",
   field: "take-over, added field",
@@ -42,6 +44,34 @@ export interface PausedNodeOptions {
 const answersAfter = 200;
 /** A node refuses more take-overs than this in a minute. */
 const takeOversPerMinute = 9;
+
+/** A process that answers the clients. */
+interface Server {
+  readonly pid: number;
+  readonly busyMs: number;
+}
+
+/** What a spare costs. */
+export interface SpareCost {
+  /** The node's processor time for a request, without the spare's. */
+  readonly processorUs: number;
+  /** The spare's memory, to the node's. */
+  readonly memoryRatio: number;
+}
+
+/** A child of `maceken run --spare`. After its end, it keeps its last reading. */
+function childServer(pid: number): Server {
+  let busyMs = 0;
+  return {
+    pid,
+    get busyMs() {
+      try {
+        busyMs = mainThreadMsOf(pid);
+      } catch {}
+      return busyMs;
+    },
+  };
+}
 
 class NodeProcess {
   readonly started: Started;
@@ -79,7 +109,10 @@ class NodeProcess {
 
   async kill(): Promise<void> {
     this.mayEnd = true;
-    await this.started.kill("SIGKILL");
+    const children = descendantsOf(this.pid);
+    const ended = this.started.kill("SIGKILL");
+    for (const pid of children) process.kill(pid, "SIGKILL");
+    await ended;
   }
 
   untilReady(query = ""): Promise<void> {
@@ -135,8 +168,8 @@ export class PausedNode {
   }
 
   /** Sends requests at full speed, and returns what they have cost. */
-  async work(requests: number): Promise<{ perSecond: number; processorUs: number }> {
-    const pids = [this.#process!.pid];
+  async work(requests: number, pid = this.#process!.pid): Promise<{ perSecond: number; processorUs: number }> {
+    const pids = [pid];
     const beforeMs = processorMsOf(pids);
     const beganMs = performance.now();
     await this.#clients.work(requests);
@@ -144,8 +177,43 @@ export class PausedNode {
     return { perSecond, processorUs: (1_000 * (processorMsOf(pids) - beforeMs)) / requests };
   }
 
+  async #restart(...more: string[]): Promise<NodeProcess> {
+    await this.kill();
+    this.#process = new NodeProcess(this.#options, this.#clients.port, more);
+    await this.#process.untilReady();
+    return this.#process;
+  }
+
+  async #restartWithSpare(): Promise<{ node: Server; spare: Server }> {
+    const parent = await this.#restart("--spare");
+    await parent.started.until(/a spare process is ready/, "stderr");
+    const [node, spare] = descendantsOf(parent.pid).map(childServer);
+    return { node: node!, spare: spare! };
+  }
+
+  /** Both cases begin with a new process, and warm it up. */
+  async measureSpare(hasSpare: boolean, requests: number): Promise<SpareCost> {
+    const { node, spare = node } = hasSpare ? await this.#restartWithSpare() : { node: await this.#restart() };
+    await this.#clients.work(4 * requests);
+    const { processorUs } = await this.work(4 * requests, node.pid);
+    return { processorUs, memoryRatio: residentBytesOf([spare.pid]) / residentBytesOf([node.pid]) };
+  }
+
+  async #killBesideSpare(requests: number): Promise<Pause> {
+    const { node, spare } = await this.#restartWithSpare();
+    await this.#clients.work(Math.min(requests, this.#options.keys) * (0.5 + Math.random()));
+    const pause = this.#probe(node, () => spare);
+    await delay(100);
+    process.kill(node.pid, "SIGKILL");
+    await pause;
+    await this.#clients.verify(this.#version);
+    await this.#restart();
+    return pause;
+  }
+
   /** About `requests` come before the event, so that the rounds meet logs of different lengths. */
   async undergo(event: NodeEvent, requests: number): Promise<Pause> {
+    if (event === "spare") return this.#killBesideSpare(requests);
     const old = this.#process!;
     const isTakeOver = event !== "kill" && event !== "failover";
     if (isTakeOver) await delay(Math.max(0, (this.#takeOversAtMs.at(-takeOversPerMinute) ?? 0) + 61_000 - Date.now()));
@@ -169,7 +237,7 @@ export class PausedNode {
   }
 
   /** Four clients send requests, 10 ms apart, until the next process has answered enough of them. */
-  async #probe(old: NodeProcess, next: () => NodeProcess | undefined): Promise<Pause> {
+  async #probe(old: Server, next: () => Server | undefined): Promise<Pause> {
     const pause: Pause = { elapsedMs: 0, busyMs: 0 };
     let answersOfNext = 0;
     await this.#clients.run(4, async (send) => {

@@ -3,10 +3,13 @@ import assert from "node:assert/strict";
 import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { descendantsOf } from "../../test/lib/process-space.ts";
 import type { Started } from "../../test/lib/started.ts";
+import { until } from "../../test/lib/until.ts";
 import { type HttpConnection, onConnections, StatusError } from "../lib/http-connection.ts";
 import type { Installation } from "../lib/installation.ts";
 import { fetchMetrics, type Metrics } from "../lib/metrics.ts";
+import { processorMsOf } from "../lib/process-usage.ts";
 import type { DistrictDump, OrderDump, Payment, WarehouseDump } from "./judge.ts";
 import { type Batch, batchesOf, districtCount, oneTo, type Size, type Table } from "./population.ts";
 import type { System } from "./system.ts";
@@ -18,6 +21,7 @@ export interface NodeOptions {
   readonly installation: Installation;
   readonly awakeMemory?: string | undefined;
   readonly isProfiled?: boolean;
+  readonly hasSpare?: boolean;
 }
 
 /** A turn of 0.5.0 may change this many keys. */
@@ -34,6 +38,7 @@ const maxRefusals = 100;
 export class MaceKenSystem implements System {
   readonly name: string;
   port = 0;
+  promotionMs: number | undefined;
   readonly #options: NodeOptions;
   #node: Started | undefined;
 
@@ -48,17 +53,20 @@ export class MaceKenSystem implements System {
   }
 
   async start(): Promise<void> {
-    const { folder, installation, awakeMemory, isProfiled } = this.#options;
+    if (this.promotionMs !== undefined) return;
+    const { folder, installation, awakeMemory, isProfiled, hasSpare } = this.#options;
     const command = ["--max-old-space-size=4096", installation.command, "run"];
     const program = isProfiled ? "bench/tpcc/profiled-app.ts" : "bench/tpcc/app.ts";
     const flags = ["--name", "tpcc", "--data", join(folder, "data"), "--http", "127.0.0.1:0"];
     if (awakeMemory !== undefined) flags.push("--awake-memory", awakeMemory);
+    if (hasSpare === true) flags.push("--spare");
     const node = installation.startNode([...command, program, ...flags]);
     this.#node = node;
     node.child.once("close", (code, signal) => {
       if (signal !== "SIGKILL") console.error(`${this.name} has ended with ${signal ?? code}:\n${node.stderr}`);
     });
     this.port = Number(new URL(await node.url()).port);
+    if (hasSpare === true) await node.until(/a spare process is ready/, "stderr");
   }
 
   async load(size: Size): Promise<void> {
@@ -82,12 +90,26 @@ export class MaceKenSystem implements System {
     return dump;
   }
 
+  /** With a spare, this kills only the node's process, and waits until the spare is ready in its place. */
   async kill(): Promise<void> {
-    await this.#node?.kill("SIGKILL");
+    if (this.#options.hasSpare !== true) return this.stop();
+    const [node, spare] = descendantsOf(this.pids[0]!);
+    const beforeMs = processorMsOf([spare!]);
+    process.kill(node!, "SIGKILL");
+    await this.#node!.until(/the spare process takes its place/, "stderr");
+    await until(
+      "the spare is ready",
+      async () => (await fetch(`http://127.0.0.1:${this.port}/readyz`).catch(() => {}))?.ok,
+    );
+    this.promotionMs = processorMsOf([spare!]) - beforeMs;
   }
 
-  stop(): Promise<void> {
-    return this.kill();
+  async stop(): Promise<void> {
+    if (this.#node === undefined || this.#node.exit !== undefined) return;
+    const children = descendantsOf(this.pids[0]!);
+    const ended = this.#node.kill("SIGKILL");
+    for (const pid of children) process.kill(pid, "SIGKILL");
+    await ended;
   }
 
   metrics(): Promise<Metrics> {

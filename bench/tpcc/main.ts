@@ -21,7 +21,7 @@ import type { System } from "./system.ts";
 
 const command = "npm run bench -- tpcc";
 const nodeNames = ["awake", "asleep"];
-const allNames = [...nodeNames, "statements", "procedures"];
+const allNames = [...nodeNames, "spare", "statements", "procedures"];
 /** The limits are for this workload. */
 const standard = { scale: "1", warehouses: 1, connections: 32, "awake-memory": "32MB", idempotency: false } as const;
 /** A full warehouse does not fit into the default budget for awake keys. */
@@ -34,7 +34,7 @@ const options = campaignOptions({
   options: {
     systems: {
       default: "",
-      help: `some of ${allNames.join(",")}; by default all, or with --long the first two`,
+      help: `some of ${allNames.join(",")}; by default all but spare, or with --long the first two`,
       value: "NAMES",
     },
     against: { default: "", help: "also runs the chosen nodes with this commit's tarball", value: "COMMIT" },
@@ -62,7 +62,7 @@ const options = campaignOptions({
   again: "Each run has the same data and the same sequence of requests. TMPDIR chooses the disk.",
 });
 
-const defaultNames = options.long > 0 ? nodeNames : allNames;
+const defaultNames = options.long > 0 ? nodeNames : allNames.filter((name) => name !== "spare");
 const names = options.systems === "" ? defaultNames : [...new Set(options.systems.split(","))];
 const scale = Number(options.scale);
 if (!names.every((name) => allNames.includes(name))) wrong(command, `--systems takes some of ${allNames.join(",")}`);
@@ -94,6 +94,7 @@ function systemsNamed(kind: string, parent: string): System[] {
       folder: join(parent, name),
       installation,
       awakeMemory,
+      hasSpare: kind === "spare",
       isProfiled: options.profile !== "",
     });
   return against === undefined ? [node(kind, own)] : [node(kind, own), node(nameInCommit(kind), against.old)];
@@ -144,7 +145,7 @@ async function measureLongRun(client: Client, second: System): Promise<void> {
 }
 
 async function checkAwake(system: System): Promise<void> {
-  if (!(system instanceof MaceKenSystem) || !system.name.startsWith("awake")) return;
+  if (!(system instanceof MaceKenSystem) || system.name.startsWith("asleep")) return;
   const asleep = (await system.metrics()).get("keys_asleep") ?? 0;
   if (asleep > 0) fail(`${asleep} keys of the system ${system.name} are asleep, so choose a smaller workload.`);
 }
@@ -160,7 +161,8 @@ async function profile(client: Client): Promise<void> {
 
 async function restartAndJudge({ system, receipts }: Client): Promise<void> {
   await system.start();
-  readings.add(system.name, processorMsOf(system.pids) / 1000, "s", { column: "processor time of a restart" });
+  const restartMs = system.promotionMs ?? processorMsOf(system.pids);
+  readings.add(system.name, restartMs / 1000, "s", { column: "processor time of a restart" });
   const violations = judge(await system.dump(size), size, receipts);
   const event = `${system.name}, after kill -9 with ${receipts.unanswered} open requests`;
   const writes = receipts.orders.length + receipts.payments.length + receipts.deliveries.length;

@@ -7,6 +7,8 @@ export interface System {
   readonly port: number;
   /** The first process serves HTTP. Each may have children. */
   readonly pids: readonly number[];
+  /** Set if a spare has replaced the killed process: the processor time that it needed for that. */
+  readonly promotionMs?: number | undefined;
   /** Starts on the data that the last run has left, if there was one. */
   start(): Promise<void>;
   load(size: Size): Promise<void>;

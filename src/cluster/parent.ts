@@ -28,6 +28,8 @@ export interface ParentOptions extends Pick<PartsHost, "count" | "blames" | "onN
   readonly stopping: Promise<string | undefined>;
   /** If this promise is given, a deployment pauses no part before it resolves. */
   readonly held: Promise<unknown> | undefined;
+  /** Calls `endWait` if the operator asks again for the stop before `wait` has resolved. */
+  hurriedBySignal(wait: Promise<unknown>, endWait: () => void): Promise<void>;
   onReady(node: ReadyParent): void;
   onDrained(hasJobs: boolean): void;
 }
@@ -267,7 +269,13 @@ class Parent {
     // Other machines take the parts while this one still answers.
     for (const processes of generations) processes.isLeaving = true;
     const placed = await this.#placed?.catch(() => undefined);
-    await placed?.handOver();
+    const settle = async (): Promise<void> => {
+      await placed?.handOver();
+      await Promise.all(generations.map((processes) => processes.settleEffects()));
+    };
+    const graceful = generations.filter((processes) => processes.effectGraceMs > 0);
+    if (graceful.length === 0) await settle();
+    else await this.#options.hurriedBySignal(settle(), () => graceful.forEach((processes) => processes.hurry()));
     this.#ports.close();
     await Promise.all(generations.map((processes) => processes.closeHttp()));
     await Promise.all(generations.map((processes) => processes.stopAll()));

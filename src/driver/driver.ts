@@ -96,6 +96,7 @@ export class Driver {
       scheduler: ports.scheduler,
       policy: ports.snapshots ?? defaultSnapshotPolicy,
       mayHaveStandby: ports.ownership !== undefined,
+      spare: ports.spare,
       node: () => this.#node,
       hasFailed: () => this.#failed,
       keepsSegments: () => this.#keepsSegments,

@@ -1,7 +1,7 @@
 /**
  * Loads a kernel from a log that another process still writes, and keeps it up to date. When that process ends, only
- * the last turns have to be read. This log tailing serves a handover on the same machine, and the failover to a hot
- * standby on another one.
+ * the last turns have to be read. This log tailing serves a take-over, a standby and a spare
+ * (node/handover/follow-log.ts).
  *
  * The loader holds every object that it has read until a *pruning*, which drops the unreachable ones. Keys that move
  * between the heap and sorted files on disk keep producing such objects, so in a node with sorted files the follower
@@ -63,14 +63,14 @@ export class KernelFollower {
   }
 
   /** Whether the owner takes snapshots while a new process reads its directory, and the follower prunes without them. */
-  get hasSortedFiles(): boolean {
+  get #hasSortedFiles(): boolean {
     return this.loader.state.sorted !== undefined;
   }
 
   #checkMemory(memory: FollowerMemory): void {
     const { objectCount } = this.loader;
     this.#uncheckedBytes = 0;
-    if (this.hasSortedFiles && objectCount > minGrowth * this.#objects && memory.isCrowded)
+    if (this.#hasSortedFiles && objectCount > minGrowth * this.#objects && memory.isCrowded)
       this.#mustPrune ||= memory.hasRoomToPrune(objectCount);
     if (memory.mayBeFull) this.loader.dropIndexes();
     if (!this.#mustPrune && memory.mayBeFull && this.#log.hasNewerSnapshot() && memory.isFull())
@@ -83,7 +83,7 @@ export class KernelFollower {
    */
   isBloated(memory?: FollowerMemory): boolean {
     if (this.#mustPrune) return true;
-    if (!this.#log.seesSnapshot()) return false;
+    if (!this.#log.seesSnapshot(() => this.catchUp())) return false;
     const { objectCount } = this.loader;
     if (memory?.hasRoomToPrune(objectCount) === false) return false;
     return objectCount > 1.5 * this.#objects || (objectCount > this.#objects && memory?.isHalfFull === true);

@@ -83,10 +83,20 @@ export interface PartPorts {
   readonly command?: ((text: string, answer: (outcome: Outcome<unknown>) => void) => void) | undefined;
 }
 
+export interface SpareSwitch {
+  /**
+   * Resolves when a spare that follows the log has ended. The next one starts when the returned function is called. A spare
+   * holds erased data, and would go on using the names that a snapshot leaves out.
+   */
+  suspend(): Promise<() => void>;
+}
+
 export interface DriverPorts {
   readonly parts?: PartPorts | undefined;
   /** This port is missing if the log cannot be taken over, because its directory is locked. */
   readonly ownership?: Ownership | undefined;
+  /** This port is missing unless a spare process may follow the log. */
+  readonly spare?: SpareSwitch | undefined;
   readonly scheduler: Scheduler;
   readonly clock: StepClock;
   readonly watch: StepWatch;

@@ -7,7 +7,7 @@ import type { KernelInput } from "../kernel/contract/kernel-input.ts";
 import { isSnapshotDue, isTailLong, type SnapshotPolicy } from "../log/writing/snapshot-policy.ts";
 import type { TurnLog } from "../log/writing/turn-log.ts";
 import { NamePurge } from "./name-purge.ts";
-import type { DrivenNode, Scheduler } from "./ports.ts";
+import type { DrivenNode, Scheduler, SpareSwitch } from "./ports.ts";
 import { SnapshotTaking } from "./snapshot-taking.ts";
 
 export interface SnapshotSchedulePorts {
@@ -15,6 +15,7 @@ export interface SnapshotSchedulePorts {
   readonly policy: SnapshotPolicy;
   /** Whether a standby that this process does not know may take the log over. */
   readonly mayHaveStandby: boolean;
+  readonly spare: SpareSwitch | undefined;
   node(): DrivenNode;
   hasFailed(): boolean;
   /** Whether another process reads the log, so that no segment may be freed. */
@@ -89,7 +90,7 @@ export class SnapshotSchedule {
 
   /** See `Driver.snapshot`. */
   take(done: () => void): void {
-    const { scheduler, policy, node, hasFailed, step, orFail } = this.#ports;
+    const { spare, node, hasFailed, orFail } = this.#ports;
     const { kernel, log } = node();
     if (log === null || hasFailed()) return done();
     if (this.#waiting !== undefined) {
@@ -98,8 +99,19 @@ export class SnapshotSchedule {
     }
     if (this.#isBlocked) return done();
     this.#waiting = [done];
-    this.#began = { log, bytesWritten: log.counters.bytesWritten };
     this.omitsNames = kernel.view.heap.shapes.unused.blanks.size > 0 && !this.#ports.keepsSegments();
+    if (!this.omitsNames || spare === undefined) return this.#begin(log);
+    void spare.suspend().then((resume) => {
+      this.#waiting!.push(resume);
+      if (hasFailed()) this.#ended(log, null);
+      else orFail(() => this.#begin(log));
+    });
+  }
+
+  #begin(log: TurnLog): void {
+    const { scheduler, policy, node, hasFailed, step, orFail } = this.#ports;
+    const { kernel } = node();
+    this.#began = { log, bytesWritten: log.counters.bytesWritten };
     new SnapshotTaking({
       kernel,
       log,

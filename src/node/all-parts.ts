@@ -35,6 +35,7 @@ export async function startAllParts<S>(
     await first.stop();
     throw error;
   }
+  nodeInternals(first).siblings.push(...others.map(nodeInternals));
   const whole = Object.create(first, { part: { value: undefined } }) as MaceNode<S>;
   standFor(whole, first);
   return whole;

@@ -117,10 +117,12 @@ export class PlacementWorld {
     if (this.#nowMs < process.dueMs || process.state === "owning") return;
     const { version = parent.version } = log;
     if (process.state === "stopping" || (version > parent.version && !parent.takesBack)) {
+      if (process.state !== "stopping" && log.owner === undefined) this.#noteOutdated(parent, index);
       parent.processes.delete(index);
       return this.#release(log, process, true);
     }
     if (process.stage === "loading") process.stage = "loaded";
+    if (process.stage === "settling") process.stage = "settled";
     if (process.stage === "pausing" && log.prepared === undefined) {
       log.prepared = process;
       process.stage = "prepared";
@@ -139,6 +141,13 @@ export class PlacementWorld {
     Object.assign(log, { owner: process, version: parent.version });
     // On a busy machine the first turn may take long, and the process looks like one that loads.
     if (this.#random() < 0.1) Object.assign(process, { state: "starting", dueMs: this.#nowMs + 7_000 });
+  }
+
+  /** As in machines.ts: a refused start shows that a machine has died between the upgrade of a part and its next heartbeat. */
+  #noteOutdated({ version }: Parent, index: number): void {
+    const higher = [...this.parents].map((each) => each.version).filter((each) => each > version);
+    const newer = higher.length === 0 ? version + 1 : Math.min(...higher);
+    this.versions.set(index, Math.max(newer, this.versions.get(index) ?? 0));
   }
 
   #handOver(log: Log, index: number): void {
@@ -183,7 +192,8 @@ export class PlacementWorld {
       if (action === "abort") {
         this.#release(this.logs[index]!, process, true);
         start(index, true);
-      } else if (action !== "wait") process.stage = action === "open" ? "pausing" : "committed";
+      } else if (action !== "wait")
+        process.stage = ({ settle: "settling", open: "pausing", commit: "committed" } as const)[action];
     }
     for (const index of steps.deploy) {
       if (processes.has(index)) this.#release(this.logs[index]!, processes.get(index)!, true);

@@ -1,16 +1,16 @@
 /**
  * One run of the campaign with sleeping keys. Clients fill a node beyond its heap, and then write to accounts at random, while the node is
- * killed again and again and upgraded once. Half of the kills come while a sorted file is being written. An audit then reads every account.
+ * killed again and again and upgraded once. Half of the kills come while a sorted file or a snapshot is being written. With a spare,
+ * a message also ends the process again and again, and the clients use `client`. An audit then reads every account.
  */
-import { type ChildProcess, fork } from "node:child_process";
-import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, watch } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
+import { client } from "maceken";
 import { freePort } from "../lib/free-ports.ts";
 import { postUntilAnswered } from "../lib/keyed-requests.ts";
 import { Random } from "../lib/random.ts";
+import { type NodeProcesses, OneProcess, WithSpare } from "./sleep-processes.ts";
 import { type AccountReport, groups } from "./sleep-services.ts";
 
 export interface SleepRunOptions {
@@ -25,6 +25,8 @@ export interface SleepRunOptions {
   readonly killEveryMs: number;
   /** The directory in which the data directory is made. */
   readonly parent: string;
+  /** Whether the node runs with `--spare`. */
+  readonly hasSpare?: boolean;
 }
 
 export interface SleepRunResult {
@@ -35,6 +37,8 @@ export interface SleepRunResult {
   readonly flushes: number;
   readonly kills: number;
   readonly killsInFileWrites: number;
+  /** How often a spare has taken the node's place. */
+  readonly promotions: number;
   readonly maxWaitMs: number;
   /** How often the node began to refuse requests, because waiting work had filled its memory. Clients repeat those requests. */
   readonly overloads: number;
@@ -68,6 +72,7 @@ class SleepRun implements SleepRunResult {
   flushes = 0;
   kills = 0;
   killsInFileWrites = 0;
+  promotions = 0;
   maxWaitMs = 0;
   overloads = 0;
   readonly #options: SleepRunOptions;
@@ -75,8 +80,8 @@ class SleepRun implements SleepRunResult {
   readonly #data: string;
   readonly #random: Random;
   readonly #expected: Record<"added" | "begun" | "arrived", Uint32Array>;
-  #node: ChildProcess;
-  #version = 1;
+  readonly #node: NodeProcesses;
+  #isPoisonParked = false;
   #requests = 0;
 
   constructor(options: SleepRunOptions, http: string) {
@@ -87,32 +92,29 @@ class SleepRun implements SleepRunResult {
     this.#data = mkdtempSync(join(options.parent, ".maceken-sleepers-"));
     this.#random = new Random(options.seed);
     this.#expected = { added: counts(), begun: counts(), arrived: counts() };
-    this.#node = this.#start();
+    this.#node = new (options.hasSpare ? WithSpare : OneProcess)({
+      data: this.#data,
+      http,
+      heapMiB: options.heapMiB,
+      random: this.#random,
+      onError: (text) => this.#reported(text),
+      onFigures: ({ visits, flushes }) => {
+        this.visits += visits;
+        this.flushes += flushes;
+      },
+      onViolation: (text) => this.violations.push(text),
+    });
   }
 
-  #start(): ChildProcess {
-    const execArgv = [`--max-old-space-size=${this.#options.heapMiB}`, "--import", "maceken/register"];
-    const program = fileURLToPath(new URL("sleep-node.ts", import.meta.url));
-    const child = fork(program, [this.#data, this.#http, `${this.#version}`], { execArgv });
-    child.on("message", (news: string | Pick<SleepRunResult, "visits" | "flushes">) => {
-      if (typeof news === "object") {
-        this.visits += news.visits;
-        this.flushes += news.flushes;
-      } else if (news.startsWith("MK_HELD_BACK")) this.overloads++;
-      else this.violations.push(`the node has reported ${news}`);
-    });
-    child.once("exit", (code, signal) => {
-      if (signal !== "SIGKILL") this.violations.push(`the node has ended by itself (${signal ?? code})`);
-    });
-    return child;
-  }
-
-  async #kill(): Promise<void> {
-    if (this.#node.kill("SIGKILL")) await once(this.#node, "exit");
+  #reported(text: string): void {
+    if (text.startsWith("MK_HELD_BACK")) this.overloads++;
+    else if (/^MK_PARKED \S*die was moved/.test(text)) this.#isPoisonParked = true;
+    else this.violations.push(`the node has reported ${text}`);
   }
 
   async end(): Promise<void> {
-    await this.#kill();
+    await this.#node.end();
+    this.promotions = this.#node.promotions;
     if (this.violations.length === 0) rmSync(this.#data, { recursive: true, force: true });
     else this.violations.push(`the data are in ${this.#data}`);
   }
@@ -120,6 +122,7 @@ class SleepRun implements SleepRunResult {
   async #ask(path: string, ...args: unknown[]): Promise<string | undefined> {
     const began = performance.now();
     const key = `${++this.#requests}`;
+    if (this.#options.hasSpare) return this.#call(path, args, began);
     const request = { url: `http://${this.#http}/${path}`, key, body: JSON.stringify(args), retryDelayMs };
     const mayTry = (): boolean => this.violations.length === 0 && performance.now() - began < answerTimeoutMs;
     const answer = await postUntilAnswered(request, mayTry);
@@ -127,6 +130,19 @@ class SleepRun implements SleepRunResult {
     if (answer !== undefined && answer.status < 300) return answer.body;
     if (this.violations.length === 0) this.violations.push(`${path}: ${answer?.body ?? "no answer"}`);
     return undefined;
+  }
+
+  async #call(path: string, args: readonly unknown[], began: number): Promise<string | undefined> {
+    const [, service, method] = /^(.*)\/(\w+)$/.exec(path)!;
+    const target = client<any>(`http://${this.#http}/${service}`, { deadlineMs: answerTimeoutMs });
+    try {
+      return JSON.stringify(await target[method!]!(...args));
+    } catch (error) {
+      this.violations.push(`${path}: ${error}`);
+      return undefined;
+    } finally {
+      this.maxWaitMs = Math.max(this.maxWaitMs, performance.now() - began);
+    }
   }
 
   /** Runs `step` in all clients as long as `goesOn`, with kills. */
@@ -147,23 +163,25 @@ class SleepRun implements SleepRunResult {
     let requestsBefore = this.#requests;
     for (let kills = 1; !signal.aborted; kills++) {
       await delay(2 * killEveryMs * this.#random.fraction(), undefined, { signal }).catch(() => {});
-      const isInWrite = this.#random.fraction() < 0.5 && (await this.#nextSortedFile(signal, 4 * killEveryMs));
+      const isInWrite = this.#random.fraction() < 0.5 && (await this.#nextFileWrite(signal, 4 * killEveryMs));
       if (signal.aborted) return;
-      await this.#kill();
+      await this.#node.crash();
       this.kills++;
       if (isInWrite) this.killsInFileWrites++;
-      this.#node = this.#start();
       if (kills % minProgress.kills !== 0) continue;
       while (!signal.aborted && this.#requests < requestsBefore + minProgress.requests) await delay(100);
       requestsBefore = this.#requests;
     }
   }
 
-  /** Resolves with true when a sweep or a merge has written to its file. */
-  async #nextSortedFile(signal: AbortSignal, withinMs: number): Promise<boolean> {
+  /** Resolves with true when a sweep, a merge or a snapshot has written to its file. */
+  async #nextFileWrite(signal: AbortSignal, withinMs: number): Promise<boolean> {
     const watcher = watch(this.#data);
     const written = new Promise<boolean>((resolve) =>
-      watcher.on("change", (event, name) => event === "change" && String(name).startsWith("sorted-") && resolve(true)),
+      watcher.on(
+        "change",
+        (event, name) => event === "change" && /^(sorted|snapshot)-/.test(String(name)) && resolve(true),
+      ),
     );
     const found = await Promise.race([written, delay(withinMs, false, { signal, ref: false }).catch(() => false)]);
     watcher.close();
@@ -173,15 +191,15 @@ class SleepRun implements SleepRunResult {
   async load(): Promise<void> {
     const { accounts, loadMs, maxRate = Infinity } = this.#options;
     let made = 0;
+    await this.#node.start(1);
     await this.#drive(
       () => made < accounts,
       () => this.#ask(`accounts/${made++}/open`),
     );
     for (const version of [1, 2]) {
       const endMs = performance.now() + loadMs / 2;
-      await this.#kill();
-      this.#version = version;
-      this.#node = this.#start();
+      await this.#node.start(version);
+      if (this.#options.hasSpare && version === 1) await this.#ask("bank/poison", loadMs / 8);
       await this.#drive(
         () => performance.now() < endMs,
         () => Promise.all([this.#write(), delay((1_000 * clients) / maxRate)]),
@@ -214,6 +232,7 @@ class SleepRun implements SleepRunResult {
     await delay(maxWorkMs);
     for (let from = 0; from < accounts && this.violations.length === 0; from += auditBatch)
       await this.#auditSettled(from, Math.min(accounts, from + auditBatch));
+    if (this.#options.hasSpare && !this.#isPoisonParked) this.violations.push("the poison message was not found");
     const expected = Array.from({ length: groups }, () => 0);
     for (const sum of this.#expected.added) expected[sum % groups]!++;
     const counted = await this.#ask("bank/groups");

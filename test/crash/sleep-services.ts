@@ -85,7 +85,15 @@ class Account extends Service {
 }
 
 class Bank extends Service {
-  static readonly messages: Messages<Bank> = { groups: { readOnly: true }, reports: true };
+  static readonly messages: Messages<Bank> = { groups: { readOnly: true }, reports: true, poison: true };
+
+  poison(afterMs: number): void {
+    this.turn.schedule(this.die, afterMs);
+  }
+
+  private die(): void {
+    process.kill(process.pid, "SIGKILL");
+  }
 
   groups(): number[] {
     return Array.from({ length: groups }, (_, group) => Account.lists.bySum(group).count());

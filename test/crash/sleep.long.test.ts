@@ -13,3 +13,15 @@ test("a node with more keys than its heap holds loses nothing in kills and an up
   assert.equal(figures.overloads, 0);
   assert.ok(figures.kills > 0);
 });
+
+for (const [keys, accounts, heapMiB] of [
+  ["sleep", 30_000, 80],
+  ["are awake", 5_000, 512],
+] as const)
+  test(`with a spare, keys that ${keys} lose nothing in kills, a poison message and an upgrade`, async (context) => {
+    const options = { seed, accounts, heapMiB, loadMs: 60_000, maxRate: 1_000, killEveryMs: 4_000, parent: tmpdir() };
+    const { violations, ...figures } = await runWithSleepers({ ...options, hasSpare: true });
+    context.diagnostic(`seed ${seed}: ${JSON.stringify(figures)}`);
+    assert.deepEqual(violations, []);
+    assert.ok(figures.promotions > 1);
+  });

@@ -73,6 +73,14 @@ const samples = [
   { name: "little memory and slow reads", logged: false, kinds: ["prefetch"], meets: ["prefetches", "visits"] },
 ];
 
+for (const name of ["merges", "snapshots while files change"])
+  test(`${name}: a spare replaces the process`, () => {
+    const counts = noCounts();
+    const plan = { ...planOf(true, ["answer", "disk rename"]), spare: { readsEvery: 1, diesAfter: Infinity } };
+    run(scenarioNamed(name), { ...plan, strike: (boundary) => plan.strike(boundary) && "process" }, counts);
+    assert.ok(counts.seen.get("promotions of a spare")! > 1);
+  });
+
 for (const { name, logged, kinds, meets } of samples)
   test(`${name}: crashes before ${kinds.join(", ")}, on the ${logged ? "turn log" : "plain disk"}`, () => {
     const counts = noCounts();

@@ -11,6 +11,7 @@ import type { TestDefaults } from "../lib/defaults.ts";
 import { KernelWorld } from "../lib/kernel-world/world.ts";
 import { LoggedDisk } from "../lib/kernel-world/logged-disk.ts";
 import type { DiskOutcome, SimulatedNode } from "../lib/kernel-world/simulated-node.ts";
+import type { SpareOptions } from "../lib/kernel-world/simulated-spare.ts";
 import { alwaysAsynchronous } from "#maceken/log/writing/sync-policy.js";
 import { BadTransport } from "./bad-transport.ts";
 import { Client, isSettled, type ScriptedClient } from "./client.ts";
@@ -49,6 +50,8 @@ export interface Plan extends Pick<WitnessOptions, "comparesStates" | "textBefor
   readonly defaults: TestDefaults;
   /** On the real turn log. */
   readonly logged: boolean;
+  /** Only on the real turn log. */
+  readonly spare?: SpareOptions;
   /** A world that takes more never becomes quiet. About ten times what the longest takes. */
   readonly maxSteps: number;
 }
@@ -150,7 +153,7 @@ class Run {
         app,
         dials,
         ...(limits === undefined ? {} : { limits }),
-        ...(logged === undefined ? {} : { logged }),
+        ...(logged === undefined ? {} : { logged, spare: plan.spare }),
         ...sleep?.nodeOptions(name, logged),
       });
     }
@@ -331,6 +334,8 @@ class Run {
       this.#runRounds(10, quietMs);
       if (this.#tellers.length > 0) this.#finishBanks();
       for (const node of this.#world.nodes.values()) this.#tally(node);
+      for (const { spare } of this.#world.nodes.values())
+        if (spare !== undefined) add(this.#counts.seen, "promotions of a spare", spare.promotions);
       if (this.#scenario.hasNewIncarnations === true) checkIncarnations(this.#world, this.#past);
       else
         checkEnd(

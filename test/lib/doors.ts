@@ -547,6 +547,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "random-name",
     "refusing-server",
     "renewable-lock",
+    "spare-ports",
     "retired-modules",
     "runtime",
     "retry-after-ms",
@@ -563,7 +564,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "views-table",
     "watchdog",
   ],
-  cluster: ["child", "kept-sources", "launch", "parent", "parent-link", "part-messages", "supervisor"],
+  cluster: ["child", "kept-sources", "launch", "parent", "parent-link", "part-messages", "spare-link", "supervisor"],
   sim: [
     "busy-handlers",
     "choices",

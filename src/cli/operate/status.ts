@@ -3,6 +3,8 @@ import { visibleLine } from "../../base/visible-text.ts";
 import { formatName } from "../../base/service-key.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import { formatListState } from "../../observe/format/list-state.ts";
+import { readableBytes } from "../../observe/format/readable-bytes.ts";
+import type { SpareFigures } from "../../observe/state/metrics.ts";
 import type { KeyFigures } from "../../observe/state/key-figures.ts";
 import { showHostPort } from "../../transport/addresses.ts";
 import type { HostPort } from "../../transport/transport.ts";
@@ -87,6 +89,7 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
     throttledEffects = [],
     missingThreads = [],
     mismatches = [],
+    spare,
     ...rest
   } = figures as NodeStatus & { readonly counters: object };
   const lines: Line[] = [["running", running]];
@@ -94,6 +97,7 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
     lines.push([words(name), value]);
     if (name === "keyedServices") lines.push(...keyLines(kinds, lists, erasing));
   }
+  if (spare !== undefined) lines.push(["spare", spareText(spare)]);
   for (const { name, until } of throttledEffects)
     lines.push([`effect ${name}`, `throttled until ${until}, or until \`maceken effects retry\``]);
   for (const { name, part, why, consequence } of missingThreads)
@@ -107,6 +111,12 @@ function figuresText(running: string, figures: object, withCounters: boolean): s
     for (const [name, value] of Object.entries(counters)) lines.push([words(`${name} since start`), value]);
   const width = Math.max(...lines.map(([label]) => label.length));
   return lines.map(([label, value]) => `${label.padEnd(width)}  ${visibleLine(formatNames(show(value)))}\n`).join("");
+}
+
+function spareText(spare: SpareFigures | null): string {
+  if (spare === null) return "none is ready";
+  const state = spare.lagMs === undefined ? "has only the code" : `follows the log, ${spare.lagMs} ms behind`;
+  return `pid ${spare.pid} ${state}, and uses ${readableBytes(spare.memoryBytes)}`;
 }
 
 function keyLines(

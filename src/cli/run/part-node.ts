@@ -5,31 +5,31 @@
  */
 import { existsSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
-import { ParentLink, takeOrder, sendToParent, whenParentEnds } from "../../cluster/parts/parent-link.ts";
-import {
-  refusalOfError,
-  type RunOrder,
-  type SpareOrder,
-  type ToChild,
-  type TrialOrder,
-} from "../../cluster/parts/part-messages.ts";
+import { ParentLink, takeOrder, sendHeartbeat, sendToParent, whenParentEnds } from "../../cluster/parts/parent-link.ts";
+import { refusalOfError, type RunOrder, type SpareOrder, type TrialOrder } from "../../cluster/parts/part-messages.ts";
+import { SpareOfNode, SpareOfParent } from "../../cluster/parts/spare-link.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { nodeInternals } from "../../node/node.ts";
 import { loadRetired } from "../../node/running/retired-modules.ts";
 import { ownProcess, Watchdog } from "../../node/watching/watchdog.ts";
 import { notesToStderr } from "../../observe/format/notes.ts";
+import type { AppDefinition } from "../../service/app.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { requireFile, loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
 import { runNode } from "./run-node.ts";
-import { stopRequested } from "./stop-request.ts";
+import { hurriedBySignal, stopRequested } from "./stop-request.ts";
 import { warmUp } from "./warm-up.ts";
 
-async function runPart(order: RunOrder): Promise<number> {
+/** `spareRole` is given if the start begins before its order has come. */
+async function runPart(order: RunOrder, spareRole?: SpareOfParent): Promise<number> {
   const { file, json, options, index, count } = order;
   const parent = new ParentLink(order);
-  void stopRequested().then(() => sendToParent({ say: "signalled" }));
+  const reportSignal = (): void => void stopRequested().then(() => sendToParent({ say: "signalled" }));
+  if (spareRole === undefined) reportSignal();
+  else void spareRole.promoted.then(reportSignal);
+  const isFollowed = ({ defaults }: AppDefinition): boolean => defaults.spareFollows && options.durable !== false;
   const isDescribed = options.dev !== undefined && index === 0;
   const describe = isDescribed ? (await import("./dev-description.ts")).describeForDev : undefined;
   const code = await runNode(order, {
@@ -37,15 +37,22 @@ async function runPart(order: RunOrder): Promise<number> {
     inPart: {
       ...(count > 1 && { part: `${index}/${count}` as const }),
       gate: parent.gate,
+      spareRole,
       onStandby: (standby) => parent.follow(standby),
     },
+    spareOf: (app) => (order.hasSpare === true && count === 1 && isFollowed(app) ? new SpareOfNode() : undefined),
     keptSources: await parent.keptSources,
     onNote: notesToStderr(json, count > 1 ? index : undefined),
     onLoaded: (app) => parent.loadedApp(app.version),
     onReady(node) {
       const { key, turn, address } = node;
-      const { isNew } = nodeInternals(node);
-      parent.ready({ key, turn, isNew, address, description: describe?.(node, requireFile(file)) });
+      const { isNew, effectGrace, kernel } = nodeInternals(node);
+      const spareFollows = isFollowed(kernel.view.options.app);
+      const cutShort = (): void => effectGrace.cutShort();
+      parent.ready(
+        { key, turn, isNew, address, spareFollows, description: describe?.(node, requireFile(file)) },
+        { ms: effectGrace.ms, cutShort, settleForStop: () => hurriedBySignal(effectGrace.settleForStop(), cutShort) },
+      );
     },
     // The node goes on until all parts are drained.
     onDrained: (hasJobs) => new Promise(() => void sendToParent({ say: "drained", hasJobs })),
@@ -74,34 +81,28 @@ async function tryOnCopy({ file, options, directory }: TrialOrder): Promise<numb
   return exitCode.ok;
 }
 
-/** Loads all code, and resolves when the parent has a part for this process. */
-async function waitAsSpare({ file, json, options }: SpareOrder): Promise<RunOrder> {
-  // The parent gets the signal too, and ends this process.
-  const ignore = (): void => {};
-  const signals = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
-  for (const signal of signals) process.on(signal, ignore);
-  const ordered = new Promise<ToChild | undefined>((resolve) => {
-    process.once("message", resolve);
-    whenParentEnds(() => resolve(undefined));
-  });
+/** Loads all code, and runs the part that the parent has for this process. Returns the exit code. */
+async function waitAsSpare({ file, json, options, expected }: SpareOrder): Promise<number> {
+  const role = new SpareOfParent();
   // Warm up before the app is loaded: once the loader's hooks are installed, each import takes longer.
   await warmUp();
   // Start the watchdog's thread, which all nodes of the process share, now. Otherwise the first turn would have to.
   ownProcess(json);
   if (options.maxTurnMs !== 0) new Watchdog(0).start();
-  const loaded = loadApp(file).then(() => sendToParent({ say: "waiting" }));
-  const message = await Promise.race([ordered, loaded.then(() => ordered)]);
-  if (message?.say !== "run") process.exit();
-  for (const signal of signals) process.off(signal, ignore);
-  return message.order;
+  const app = await Promise.race([role.promoted.then(() => undefined), loadApp(file)]);
+  // The files may have changed since the node has started.
+  const follows = expected !== undefined && app?.defaults.spareFollows === true;
+  sendHeartbeat();
+  await sendToParent({ say: "waiting", follows });
+  return follows ? runPart(expected, role) : runPart(await role.promoted);
 }
 
 let json = false;
 try {
   const given = takeOrder();
   json = given.json;
-  const order = given.do === "wait" ? await waitAsSpare(given) : given;
-  process.exitCode = await (order.do === "run" ? runPart(order) : tryOnCopy(order));
+  if (given.do === "wait") process.exitCode = await waitAsSpare(given);
+  else process.exitCode = await (given.do === "run" ? runPart(given) : tryOnCopy(given));
 } catch (error) {
   if (error instanceof MaceKenError) await sendToParent({ say: "refused", error: refusalOfError(error) });
   else printError(error, json);

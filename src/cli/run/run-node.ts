@@ -9,10 +9,13 @@ import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { MaceNode } from "../../node/clients/mace-node.ts";
 import type { DeploymentGate } from "../../node/handover/deployment-gate.ts";
+import type { SpareLink, SpareRole } from "../../node/process/spare-ports.ts";
+import type { AppDefinition } from "../../service/app.ts";
 import { programFrames } from "../../observe/format/program-frames.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
 import { loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
+import { hurriedBySignal } from "./stop-request.ts";
 
 /** How long a standby may need to remove its copy of the data. */
 const standbyEndTimeoutMs = 5_000;
@@ -31,8 +34,11 @@ export interface NodeCaller {
   readonly inPart?: {
     readonly part?: `${number}/${number}`;
     readonly gate: DeploymentGate | undefined;
+    readonly spareRole: SpareRole | undefined;
     onStandby(standby: { readonly isClose?: boolean }): void;
   };
+  /** Returns the link to a spare process, if one follows a node of this app. */
+  spareOf?(app: AppDefinition): SpareLink | undefined;
   readonly keptSources?: KeptSources | undefined;
   onNote(note: Note): void;
   /** May throw, which refuses the start. */
@@ -59,6 +65,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
   const starting = startOnce<object>({
     ...options,
     ...caller.inPart,
+    ...{ spare: caller.spareOf?.(app) },
     app: app as never,
     signal: ending.signal,
     // The token is not a flag, because every user of the machine can read a command line.
@@ -84,7 +91,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
       await Promise.race([starting.then((late) => late.stop()).catch(() => {}), delay(standbyEndTimeoutMs)]);
     return exitCode.ok;
   }
-  const { isNew, kernel } = nodeInternals(node);
+  const { isNew, kernel, effectGrace } = nodeInternals(node);
   caller.onReady(node, isNew);
   setTimeout(keepCodeCache, codeCacheAfterMs, isNew ? "birth" : "recovery");
   // The node's own timers do not keep the process alive, and a node that listens on no address has nothing else that
@@ -96,7 +103,9 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
     end(exitCode.ok);
   });
   const code = await ended;
-  if (code === exitCode.ok) await node.stop();
+  if (code !== exitCode.ok) return code;
+  await hurriedBySignal(effectGrace.settleForStop(), () => effectGrace.cutShort());
+  await node.stop();
   return code;
 }
 

@@ -16,7 +16,7 @@ import { requireFile } from "../command/load-app.ts";
 import { usage } from "../command/parse.ts";
 import { printDrained, printReady } from "../command/ready-line.ts";
 import { runNode } from "./run-node.ts";
-import { stopRequested } from "./stop-request.ts";
+import { hurriedBySignal, stopRequested } from "./stop-request.ts";
 
 const megabyte = 1024 * 1024;
 const maxMegabytes = 9_999_999;
@@ -29,7 +29,8 @@ export const command: CommandSpec = {
     "With --log, this process is a standby while another process runs the node, and takes over when that process stops or is lost.",
     "With --parts, this process starts one process for each part, restarts those that die, and owns the ports for all of them.",
     "",
-    "SIGTERM, SIGINT and SIGHUP stop the node cleanly; a second SIGTERM or SIGINT ends it at once. Killing it loses nothing.",
+    "SIGTERM, SIGINT and SIGHUP stop the node cleanly. A second SIGTERM or SIGINT ends the wait for running effects, or else the",
+    "process. Killing it loses nothing.",
     "A node that should outlive its terminal needs setsid; nohup does not help, because Node.js undoes its setting.",
     "",
     "Without HOST, --http and --admin listen on loopback only. Port 0 picks a free port.",
@@ -39,7 +40,7 @@ export const command: CommandSpec = {
     "MACEKEN_SUPPORT_TOKEN sets a second token, which opens only the histories of keys.",
     "",
     "A TIME is written as 30s, 4h or 7d, a SIZE as 512MB or 1GB. A number without a unit means MB for a SIZE, milliseconds for",
-    "--…-ms, and seconds for --wait.",
+    "--…-ms, and seconds for --wait and --effect-grace.",
   ].join("\n"),
   arguments: [{ name: "APP", help: "the app's module, TypeScript or JavaScript, with app(…) as its default export" }],
   options: {
@@ -163,6 +164,14 @@ export const command: CommandSpec = {
       value: "TIME",
       help: "end the process (exit code 9) when a turn runs longer than this; default 30s, 0 means never",
     },
+    "effect-grace": {
+      type: "number",
+      min: 0,
+      max: 86_400,
+      unit: "s",
+      value: "TIME",
+      help: 'a stop or take-over lets effects run until they are this old; default 5s, 0 before `defaults` "0.9"',
+    },
     wait: {
       type: "number",
       min: 0,
@@ -261,6 +270,7 @@ export async function runCommand(
     count: parts,
     stopping,
     held,
+    hurriedBySignal,
     blames: (code) => blamed.get(code),
     onNote,
     onReady(ready) {
@@ -346,6 +356,7 @@ function optionsOf(input: CommandInput): RunOptions {
     maxMessageBytes: scaled("max-message", megabyte),
     maxTurnMs: numbers["max-turn-ms"],
     waitForDirectoryMs: scaled("wait", 1000),
+    effectGraceMs: scaled("effect-grace", 1000),
     takeOver: flags["take-over"] === true,
     takeBack: flags["take-back"] === true || numbers["take-back-from"] !== undefined,
     takeBackFrom: numbers["take-back-from"],

@@ -6,6 +6,15 @@ import { hasLostParent } from "../../system/processes.ts";
 
 const npmPollMs = 100;
 
+let hurry: (() => void) | undefined;
+
+/** Until `wait` has resolved, the second signal calls `endWait` instead of ending the process, so that the stop stays clean. */
+export async function hurriedBySignal(wait: Promise<unknown>, endWait: () => void): Promise<void> {
+  hurry = endWait;
+  await wait;
+  hurry = undefined;
+}
+
 /** Resolves once, with the reason if the operator may not know it. A second SIGTERM or SIGINT ends the process. */
 export function stopRequested(): Promise<string | undefined> {
   return new Promise((resolve) => {
@@ -15,7 +24,9 @@ export function stopRequested(): Promise<string | undefined> {
       ["SIGINT", 2],
     ] as const) {
       process.on(signal, () => {
-        if (++count > 1) process.exit(128 + number);
+        count++;
+        if (count === 2 && hurry !== undefined) return hurry();
+        if (count > 1) process.exit(128 + number);
         resolve(undefined);
       });
     }

@@ -24,6 +24,11 @@ const request = [
 /** Never fails, because without a warm-up the start only takes longer. */
 export async function warmUp(): Promise<void> {
   let data: string | undefined;
+  const removeData = (): void => {
+    if (data !== undefined) rmSync(data, { recursive: true, force: true });
+  };
+  // A spare may be told to end at any moment.
+  process.once("exit", removeData);
   try {
     data = mkdtempSync(join(tmpdir(), "maceken-spare-"));
     const options = { app: app({ version: 1 }), name: "spare", data, http: "127.0.0.1:0", maxTurnMs: 0 };
@@ -36,6 +41,7 @@ export async function warmUp(): Promise<void> {
   } catch {
     // There may be no temporary directory, or no loopback interface.
   } finally {
-    if (data !== undefined) rmSync(data, { recursive: true, force: true });
+    process.off("exit", removeData);
+    removeData();
   }
 }

@@ -7,7 +7,13 @@ import { MaceKenError } from "../../base/error.ts";
 import { clearTimeout, delay, setTimeout } from "../../base/timers-node.ts";
 import { hostName, nameOfProcess } from "../../database/claim.ts";
 import { isOutage } from "../../database/failures.ts";
-import { type Machine, MachinesTable, type MachineState, type Published } from "../../node/discovery/machines-table.ts";
+import {
+  type DeploymentStage,
+  type Machine,
+  MachinesTable,
+  type MachineState,
+  type Published,
+} from "../../node/discovery/machines-table.ts";
 import { claimPartsInDatabase, partsInDatabase } from "../../node/discovery/parts-table.ts";
 import { Deployer } from "../parts/deployer.ts";
 import type { PartProcesses } from "../parts/part-processes.ts";
@@ -23,6 +29,7 @@ const heartbeatMs = 500;
 const busyHeartbeatMs = 150;
 /** The heartbeat interval while a deployment has paused parts, because requests wait for each round. */
 const pausedHeartbeatMs = 25;
+const delaysRequests: ReadonlySet<DeploymentStage> = new Set(["settling", "settled", "pausing", "prepared"]);
 /**
  * How long a leaving machine waits for others to load its parts. Supervisors kill after 30 s, and the machine's
  * processes still have to stop.
@@ -116,7 +123,8 @@ class OwnMachine implements Placing {
     const { name, onNote } = this.#options;
     this.#isLeaving = true;
     this.#changed();
-    const untilMs = performance.now() + handOverMs;
+    const timeoutMs = handOverMs + this.#options.processes.effectGraceMs;
+    const untilMs = performance.now() + timeoutMs;
     const left = (): number[] => (this.#hasSuccessor ? this.#options.processes.having("owning") : []);
     // One more round is needed, because another machine may have joined a moment ago.
     await Promise.race([
@@ -125,7 +133,7 @@ class OwnMachine implements Placing {
     ]);
     while (left().length > 0 && performance.now() < untilMs) await delay(busyHeartbeatMs);
     if (left().length === 0) return;
-    const message = `these parts of ${name} could not be handed over in ${handOverMs / 1000} s, and stop now: ${left().join(", ")}`;
+    const message = `these parts of ${name} could not be handed over in ${timeoutMs / 1000} s, and stop now: ${left().join(", ")}`;
     onNote({ level: "warn", message });
   }
 
@@ -227,7 +235,7 @@ class OwnMachine implements Placing {
       processes.mayGiveUp = false;
     });
     const isMoving = parts.some(({ owner, target }) => owner !== target);
-    const isPaused = [...deployment.pending.values()].some((stage) => stage === "pausing" || stage === "prepared");
+    const isPaused = [...deployment.pending.values()].some((stage) => delaysRequests.has(stage));
     this.#heartbeatMs = isPaused ? pausedHeartbeatMs : isMoving ? busyHeartbeatMs : heartbeatMs;
     for (const index of [...stop, ...deploy, ...give.map((part) => part.index)]) void slots[index]!.stop();
     for (const index of start) slots[index]!.start();

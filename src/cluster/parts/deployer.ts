@@ -46,6 +46,7 @@ export class Deployer {
     const { slots } = this.#processes;
     for (const index of having("commit")) if (view.pending.has(index)) beforeCommit(index);
     for (const index of having("commit")) slots[index]!.commit();
+    for (const index of having("settle")) slots[index]!.settle();
     for (const index of having("open")) this.#open(index, view.pending.size);
     this.#abort(steps.filter(({ action }) => action === "abort"));
     if (view.own.size > 0 && !view.isDecided) this.#noteWaiting(view);

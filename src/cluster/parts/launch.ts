@@ -11,6 +11,7 @@ type NumericOption =
   | "httpKeepAliveMs"
   | "maxTurnMs"
   | "waitForDirectoryMs"
+  | "effectGraceMs"
   | "outboxQuotaBytes"
   | "awakeMemoryBytes"
   | "answersQuotaBytes"

@@ -34,6 +34,10 @@ export function sendToParent(message: FromChild, handle?: SocketHandle): Promise
   });
 }
 
+export function sendHeartbeat(): void {
+  void sendToParent({ say: "heartbeat", memoryBytes: process.memoryUsage.rss() });
+}
+
 export function whenParentEnds(action: () => void): void {
   if (process.connected) process.once("disconnect", action);
   else action();
@@ -45,11 +49,18 @@ export function takeOrder(): ChildOrder {
   delete process.env[orderVariable];
   if (order.protocol !== childProtocol)
     throw new MaceKenError("MK_FILES_CHANGED", "the package maceken has been replaced since the node was started");
-  setInterval(() => void sendToParent({ say: "heartbeat" }), heartbeatMs).unref();
+  setInterval(sendHeartbeat, heartbeatMs).unref();
   return order;
 }
 
 type OfferedConnection = Extract<ToChild, { say: "connection" }>;
+
+/** See node/effects/effect-grace.ts. */
+interface OwnEffects {
+  readonly ms: number;
+  settleForStop(): Promise<void>;
+  cutShort(): void;
+}
 
 export class ParentLink {
   /** Resolves when the node of this process is to stop. */
@@ -64,7 +75,8 @@ export class ParentLink {
   readonly #received: (() => void)[] = [];
   #stop!: (why: undefined) => void;
   #http: NodeHttp | undefined;
-  #isReady = false;
+  /** Set when the node is ready. */
+  #effectGrace: OwnEffects | undefined;
   /** Once this is set, no more connections are accepted. */
   #isClosing = false;
   #lastOffer = 0;
@@ -111,10 +123,11 @@ export class ParentLink {
     }, standbyPollMs);
   }
 
-  ready(part: ReadyPart): void {
-    this.#isReady = true;
+  ready(part: ReadyPart, effectGrace: OwnEffects): void {
+    this.#effectGrace = effectGrace;
     clearInterval(this.#following);
-    void sendToParent({ say: "ready", part });
+    sendHeartbeat();
+    void sendToParent({ say: "ready", part: { ...part, effectGraceMs: effectGrace.ms } });
   }
 
   /** Resolves when this process has no connection left to return. Call this before the process exits. */
@@ -133,6 +146,11 @@ export class ParentLink {
         return this.#received.shift()?.();
       case "sources":
         return this.#gotSources?.(message.sources);
+      case "settle":
+        if (this.#effectGrace === undefined) return this.gate?.allowSettling();
+        return void this.#effectGrace.settleForStop().then(() => sendToParent({ say: "settled" }));
+      case "hurry":
+        return this.#effectGrace?.cutShort();
       case "open":
         return this.gate?.open(message.firstTurnsMs);
       case "commit":
@@ -182,8 +200,9 @@ export class ParentLink {
     if (this.gate?.abort() === true) return;
     // A start may never end, and exiting loses nothing. Only a standby stops cleanly, because it has a copy of the data
     // to remove.
-    if (!this.#isReady && this.#following === undefined) process.exit();
-    if (this.#isReady && !this.#isClosing) {
+    const isReady = this.#effectGrace !== undefined;
+    if (!isReady && this.#following === undefined) process.exit();
+    if (isReady && !this.#isClosing) {
       const given = this.#http?.give(this.#order.addresses, (port, _, connection) => this.#return(port, connection));
       await Promise.race([given, delay(leaveTimeoutMs)]);
     }
@@ -192,6 +211,7 @@ export class ParentLink {
 }
 
 class ParentGate implements DeploymentGate {
+  maySettle = false;
   isOpen = false;
   firstTurnsMs = 0;
   #isCommitted = false;
@@ -201,13 +221,18 @@ class ParentGate implements DeploymentGate {
   #decide: { resolve(): void; reject(error: MaceKenError): void } | undefined;
 
   loading(): void {
+    this.maySettle = false;
     this.isOpen = this.#isCommitted;
     this.#send({ say: "loading" });
   }
 
   loaded(rehearsedMs: number): void {
     this.firstTurnsMs = Math.max(this.firstTurnsMs, rehearsedMs);
-    this.#send({ say: "loaded", rehearsedMs });
+    if (this.#lastSent !== "settled") this.#send({ say: "loaded", rehearsedMs, knowsSettle: true });
+  }
+
+  settled(): void {
+    this.#send({ say: "settled" });
   }
 
   vacant(): void {
@@ -219,6 +244,11 @@ class ParentGate implements DeploymentGate {
     if (this.#abortion !== undefined) throw this.#abortion;
     this.#send({ say: "prepared" });
     await new Promise<void>((resolve, reject) => (this.#decide = { resolve, reject }));
+  }
+
+  /** The parent may have answered a "loaded" from before the start began again. */
+  allowSettling(): void {
+    this.maySettle = this.#lastSent === "loaded";
   }
 
   open(firstTurnsMs: number): void {

@@ -42,6 +42,8 @@ interface Offer {
 export class PartChild {
   /** How many heartbeats the process has missed in a row (hung-parts.ts). */
   missedHeartbeats = 0;
+  /** The resident memory at the last heartbeat. */
+  memoryBytes = 0;
   readonly #child: Child<ToChild, FromChild | null>;
   #listener: ChildListener;
   #refusal: ChildRefusal | undefined;
@@ -103,9 +105,9 @@ export class PartChild {
     });
   }
 
-  stop(): void {
+  stop(effectGraceMs = 0): void {
     this.#isStopping = true;
-    this.#child.stop({ say: "stop" }, stopTimeoutMs);
+    this.#child.stop({ say: "stop" }, stopTimeoutMs + effectGraceMs);
   }
 
   kill(): void {
@@ -118,7 +120,8 @@ export class PartChild {
     this.missedHeartbeats = 0;
     if (message.say === "refused") this.#refusal = message.error;
     else if (message.say === "taken") this.#taken(message);
-    else if (message.say !== "heartbeat") this.#listener.onMessage(message, handle);
+    else if (message.say === "heartbeat") this.memoryBytes = message.memoryBytes ?? 0;
+    else this.#listener.onMessage(message, handle);
   }
 
   #taken({ id, isTaken }: Extract<FromChild, { say: "taken" }>): void {

@@ -2,6 +2,7 @@
 import { blameApp, isAppBlamed, MaceKenError } from "../../base/error.ts";
 import type { ErrorCode } from "../../base/error-codes.ts";
 import type { HttpAddresses, HttpPort } from "../../node/server/node-http.ts";
+import type { SpareFigures } from "../../observe/state/metrics.ts";
 import type { HostPort } from "../../transport/transport.ts";
 import type { KeptSources } from "./kept-sources.ts";
 import type { RunSettings } from "./launch.ts";
@@ -26,6 +27,8 @@ export interface RunOrder extends RunSettings {
   readonly addresses: HttpAddresses;
   /** The child refuses an app of any other version. */
   readonly version: number | undefined;
+  /** Whether the parent keeps a spare, and answers "suspendSpare". */
+  readonly hasSpare?: boolean;
   /** Whether the child waits for "open" and "commit" (node/handover/deployment-gate.ts). */
   readonly deploys: boolean;
   /** Whether the child loads the modules from the message "sources". They may be too long for the environment. */
@@ -41,6 +44,8 @@ export interface TrialOrder extends RunSettings {
 /** The child loads the app, and waits for a RunOrder. */
 export interface SpareOrder extends RunSettings {
   readonly do: "wait";
+  /** If this is given, the child begins that start at once, and follows the log until the order comes. */
+  readonly expected?: RunOrder | undefined;
 }
 
 export type ChildOrder = RunOrder | TrialOrder | SpareOrder;
@@ -56,6 +61,10 @@ export interface ReadyPart {
   readonly turn: number;
   readonly isNew: boolean;
   readonly address: { readonly listen?: HostPort; readonly http?: HostPort; readonly admin?: HostPort };
+  /** Up to 0.8.0, a child lacks this and does not know "settle". */
+  readonly effectGraceMs?: number;
+  /** Whether the app's `defaults` let a spare follow the log. */
+  readonly spareFollows?: boolean;
   /** A description of the node for `maceken dev`. */
   readonly description: object | undefined;
 }
@@ -77,8 +86,14 @@ export type ToChild =
   | { readonly say: "close" }
   /** Gives a spare process its part. */
   | { readonly say: "run"; readonly order: RunOrder }
+  | { readonly say: "spare"; readonly figures: SpareFigures | undefined }
+  | { readonly say: "spareSuspended" }
   | { readonly say: "sources"; readonly sources: KeptSources }
   | { readonly say: "open"; readonly firstTurnsMs: number }
+  /** In a deployment, the child asks the old process to settle its effects. An owner settles its own, because the node is stopping. */
+  | { readonly say: "settle" }
+  /** The owner waits no longer for its effects. */
+  | { readonly say: "hurry" }
   | { readonly say: "commit" | "stop" };
 
 export type FromChild =
@@ -87,8 +102,9 @@ export type FromChild =
   /** The child is a standby. `isClose` says whether it has caught up with the owner. */
   | { readonly say: "following"; readonly isClose: boolean }
   /** These messages report the stages of a deployment. */
-  | { readonly say: "loading" | "vacant" | "prepared" }
-  | { readonly say: "loaded"; readonly rehearsedMs: number }
+  | { readonly say: "loading" | "vacant" | "settled" | "prepared" }
+  /** Up to 0.8.0, a child lacks `knowsSettle`. */
+  | { readonly say: "loaded"; readonly rehearsedMs: number; readonly knowsSettle?: true }
   | { readonly say: "ready"; readonly part: ReadyPart }
   | { readonly say: "refused"; readonly error: ChildRefusal }
   | ({ readonly say: "tried" } & TriedApp)
@@ -99,7 +115,13 @@ export type FromChild =
   | { readonly say: "moved"; readonly forwards: boolean }
   /** "signalled" means that a signal has asked the child to stop. The parent may have got the signal too. */
   | { readonly say: "drained"; readonly hasJobs?: boolean }
-  | { readonly say: "signalled" | "closed" | "waiting" | "heartbeat" };
+  /** A spare has loaded the code. `follows` says that it goes on to load the state. */
+  | { readonly say: "waiting"; readonly follows?: boolean }
+  /** See `SpareRole.caughtUp` and `SpareSwitch.suspend`. */
+  | { readonly say: "caughtUp"; readonly atMs: number }
+  | { readonly say: "suspendSpare" | "resumeSpare" }
+  | { readonly say: "heartbeat"; readonly memoryBytes?: number }
+  | { readonly say: "signalled" | "closed" };
 
 /** The error with which a start has ended. The parent prints it, so that a mistake is printed once. */
 export interface ChildRefusal {

@@ -10,9 +10,9 @@ import { HungParts } from "./hung-parts.ts";
 import { haveChanged, keepSources, type KeptSources } from "./kept-sources.ts";
 import type { Launch, RunOptions } from "./launch.ts";
 import { type ChildListener, PartChild } from "./part-child.ts";
-import { type FromChild, heartbeatMs, type RunOrder } from "./part-messages.ts";
+import { type FromChild, heartbeatMs, type ReadyPart, type RunOrder } from "./part-messages.ts";
 import { type HowToStart, type PartFailure, PartSlot, type ProcessState, type SlotOwner } from "./part-slot.ts";
-import { Spare } from "./spare.ts";
+import { Spare, type SpareHost } from "./spare.ts";
 
 /** This timeout exceeds the second that a child gives its open requests. */
 const closeTimeoutMs = 2_000;
@@ -54,6 +54,7 @@ export class PartProcesses implements SlotOwner {
   readonly #listeners = new Set<() => void>();
   #sources: KeptSources | undefined;
   #hasWorked: boolean;
+  #hasNotedSpare = false;
   #isClosed = false;
   #isChanged = false;
 
@@ -62,7 +63,12 @@ export class PartProcesses implements SlotOwner {
     this.#launch = launch;
     this.#host = host;
     this.#hasWorked = launch.runtime !== undefined;
-    this.#spare = launch.hasSpare ? new Spare(launch, host.onNote) : undefined;
+    const spareHost: SpareHost = {
+      node: () => (this.count === 1 && this.ownsAll ? this.slots[0]!.run!.child : undefined),
+      order: () => this.#orderFor(0, {}),
+      onNote: host.onNote,
+    };
+    this.#spare = launch.hasSpare ? new Spare(launch, spareHost) : undefined;
     this.#hung = new HungParts(launch.options.maxTurnMs ?? defaultMaxTurnMs, host.onNote);
     this.#heartbeats = setInterval(() => this.#checkHeartbeats(), heartbeatMs);
     this.slots = Array.from({ length: host.count }, (_, index) => new PartSlot(index, this));
@@ -96,6 +102,11 @@ export class PartProcesses implements SlotOwner {
     return this.slots.map(({ index }) => index).filter((index) => this.stateOf(index) === state);
   }
 
+  /** How long the owners let their effects finish before they stop. */
+  get effectGraceMs(): number {
+    return Math.max(...this.slots.map(({ run }) => run?.ready?.effectGraceMs ?? 0));
+  }
+
   get ownsAll(): boolean {
     return this.slots.every(({ state }) => state === "owning");
   }
@@ -105,6 +116,17 @@ export class PartProcesses implements SlotOwner {
     const standbys = this.slots.filter(({ state }) => state === "following");
     if (standbys.length === 0) return this.slots.some(({ state }) => state === "starting");
     return standbys.some(({ stage }) => stage === "pausing" || stage === "prepared" || stage === "committed");
+  }
+
+  /** Lets the effects of all parts finish while the node still serves. No more processes start. */
+  async settleEffects(): Promise<void> {
+    this.#close();
+    await Promise.all(this.slots.map((slot) => slot.settleOwner()));
+  }
+
+  /** Ends the wait of `settleEffects`. */
+  hurry(): void {
+    for (const { run } of this.slots) run?.child.send({ say: "hurry" });
   }
 
   /**
@@ -160,6 +182,7 @@ export class PartProcesses implements SlotOwner {
   }
 
   #checkHeartbeats(): void {
+    this.#spare?.check();
     const answering = this.slots.filter(({ run }) => run?.state === "owning" && run.child.missedHeartbeats <= 1);
     for (const { run, title } of this.slots) {
       const isOwner = run?.state === "owning";
@@ -182,13 +205,13 @@ export class PartProcesses implements SlotOwner {
     return !this.#isClosed && (this.#hasWorked || this.slots.every(({ run }) => run === undefined));
   }
 
-  launch(index: number, how: HowToStart, listener: ChildListener): PartChild {
+  #orderFor(index: number, how: HowToStart): RunOrder {
     const { takeOver, takeBack, deploys = false, usesKeptSources = false } = how;
     const { count, addresses } = this.#host;
-    const { file, json, version } = this.#launch;
+    const { file, json, version, hasSpare } = this.#launch;
     const takeBackFrom = takeBack === true ? this.#launch.options.takeBackFrom : undefined;
     const options = { ...this.#launch.options, ...this.#host.childOptions(), takeOver, takeBack, takeBackFrom };
-    const order: RunOrder = {
+    return {
       do: "run",
       file,
       json,
@@ -197,10 +220,15 @@ export class PartProcesses implements SlotOwner {
       count,
       addresses,
       version,
+      hasSpare,
       deploys,
       usesKeptSources,
     };
-    if (!usesKeptSources)
+  }
+
+  launch(index: number, how: HowToStart, listener: ChildListener): PartChild {
+    const order = this.#orderFor(index, how);
+    if (!order.usesKeptSources)
       return this.#spare?.take()?.run(order, listener) ?? new PartChild(this.#launch, order, listener);
     const child = new PartChild(this.#launch, order, listener);
     child.send({ say: "sources", sources: this.#sources! });
@@ -215,8 +243,23 @@ export class PartProcesses implements SlotOwner {
     this.#hasWorked ||= signsOfWork.has(message.say);
     // A node in one piece may start again with any version: its upgrade is one turn.
     if (message.say === "version" && this.count > 1) this.keepVersion(message.version);
-    if (message.say === "ready") this.#spare?.keep();
+    if (message.say === "ready") this.#keepSpare(message.part);
+    if (message.say === "resumeSpare") this.#spare?.resume();
+    if (message.say === "suspendSpare") {
+      const { child } = this.slots[index]!.run!;
+      void this.#spare?.suspend().then(() => child.send({ say: "spareSuspended" }));
+    }
     if (message.say === "moved" && message.forwards) this.outdated(index);
+  }
+
+  #keepSpare({ spareFollows = false }: ReadyPart): void {
+    if (this.#spare === undefined) return;
+    if (spareFollows && this.count > 1 && !this.#hasNotedSpare) {
+      this.#hasNotedSpare = true;
+      const message = "the spare process holds only the code, because it cannot know which part it will replace";
+      this.onNote({ level: "info", message });
+    }
+    this.#spare.keep(spareFollows && this.count === 1);
   }
 
   returned(port: HttpPort, handle: SocketHandle): void {

@@ -3,6 +3,7 @@
  * messages.
  */
 import { MaceKenError } from "../../base/error.ts";
+import { delay } from "../../base/timers-node.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { DeploymentStage } from "../../node/discovery/machines-table.ts";
 import type { HttpPort } from "../../node/server/node-http.ts";
@@ -24,6 +25,8 @@ const steadyMs = 10_000;
 const maxWrongFilesBackoffMs = 2_000;
 /** A terminal or a supervisor signals all processes at once. Within this time the parent has got its signal too. */
 const ownSignalMs = 50;
+/** This exceeds the margin that a child adds to the grace of its effects. */
+const settleMarginMs = 2_000;
 
 /**
  * "following" is a standby that has loaded the state and could take over at once. "starting" includes the backoff after
@@ -51,6 +54,7 @@ export interface PartRun {
   hasTakenLog?: boolean;
   /** How long the first turn of the process took on a copy. */
   rehearsedMs: number;
+  knowsSettle?: boolean;
   /** Set when the process has become the owner. */
   ready?: ReadyPart;
   /** Whether the process has handed its part over, and forwards requests. */
@@ -60,6 +64,7 @@ export interface PartRun {
   isDrained?: boolean;
   /** Whether jobs remained when the part was drained. */
   hasJobs?: boolean;
+  settled?(): void;
   closed?(): void;
 }
 
@@ -162,11 +167,29 @@ export class PartSlot {
   async restart(): Promise<void> {
     const { run } = this;
     if (run === undefined) return;
-    if (run.state !== "stopping" || run.forwards === true) run.child.stop();
+    if (run.state !== "stopping" || run.forwards === true) run.child.stop(run.ready?.effectGraceMs);
     run.state = "stopping";
     run.forwards = false;
     this.#owner.changed();
     await run.child.ended;
+  }
+
+  /** Resolves when the effects of a process that owns the part have finished, or when it hangs. */
+  async settleOwner(): Promise<void> {
+    const { run } = this;
+    const graceMs = run?.ready?.effectGraceMs ?? 0;
+    if (run?.state !== "owning" || graceMs === 0) return;
+    run.child.send({ say: "settle" });
+    const settled = new Promise<void>((resolve) => (run.settled = resolve));
+    await Promise.race([settled, run.child.ended, delay(graceMs + settleMarginMs, undefined, { ref: false })]);
+  }
+
+  /** Lets the new process ask the old one to settle its effects. */
+  settle(): void {
+    const run = this.run!;
+    run.stage = run.knowsSettle === true ? "settling" : "settled";
+    run.child.send({ say: "settle" });
+    this.#owner.changed();
   }
 
   /** Lets the new process pause the old one, or lock a part that has none. */
@@ -204,6 +227,7 @@ export class PartSlot {
       run.child.send({ say: "received" });
       if (handle !== undefined) this.#owner.returned(message.port, handle);
     } else if (message.say === "closed") run.closed?.();
+    else if (message.say === "settled" && run.settled !== undefined) run.settled();
     else if (message.say === "signalled") setTimeout(() => this.#signalled(run), ownSignalMs);
     else if (message.say === "drained") Object.assign(run, { isDrained: true, hasJobs: message.hasJobs === true });
     else if (run.state !== "stopping") this.#advance(run, message);
@@ -212,11 +236,13 @@ export class PartSlot {
   }
 
   #advance(run: PartRun, message: FromChild): void {
-    if (message.say === "loaded") run.rehearsedMs = message.rehearsedMs;
+    if (message.say === "loaded")
+      Object.assign(run, { rehearsedMs: message.rehearsedMs, knowsSettle: message.knowsSettle });
     switch (message.say) {
       case "loading":
       case "loaded":
       case "vacant":
+      case "settled":
       case "prepared":
         if (run.stage !== "committed") run.stage = message.say;
         run.hasTakenLog = message.say === "prepared";

@@ -1,6 +1,6 @@
 /**
- * A deployment is a two-phase commit. The new processes of all parts load beside the old ones. Then all old processes are
- * paused, and each new one runs its first turn in memory. Only when all have succeeded does any of them write. So no work
+ * A deployment is a two-phase commit. The new processes of all parts load beside the old ones. Then the old ones let their
+ * effects finish. Then they are all paused, and each new one runs its first turn in memory. Only when all have succeeded does any of them write. So no work
  * can arrive between the trial that counts and the move, and a refusal changes nothing.
  *
  * This table says what a parent tells each of its new processes. It is the same for a directory and for a database, where
@@ -37,7 +37,7 @@ interface NewProcessState extends DeploymentView {
   readonly others: readonly DeploymentStage[];
 }
 
-export type DeploymentAction = "open" | "commit" | "abort" | "wait";
+export type DeploymentAction = "settle" | "open" | "commit" | "abort" | "wait";
 
 const blocksPart = (stage: DeploymentStage): boolean => ["locking", "pausing", "prepared"].includes(stage);
 const hasVoted = (stage: DeploymentStage): boolean => stage === "prepared" || stage === "committed";
@@ -110,6 +110,17 @@ export const deploymentRules: readonly Rule<NewProcessState, DeploymentAction>[]
     reason: "a part without an old process has yet to load",
   },
   {
+    when: ({ stage }) => stage === "loaded",
+    action: "settle",
+    reason: "the effects of all parts finish at the same time",
+  },
+  {
+    when: ({ stage, isDecided, others }) =>
+      stage === "settling" || (!isDecided && (others.includes("loaded") || others.includes("settling"))),
+    action: "wait",
+    reason: "no part is paused while effects are finishing",
+  },
+  {
     when: (now) => !now.movesTogether && !isNext(now),
     action: "wait",
     reason: "parts of 0.3.0 are paused one at a time",
@@ -123,7 +134,7 @@ export const deploymentRules: readonly Rule<NewProcessState, DeploymentAction>[]
 
 function isNext({ pending, index }: NewProcessState): boolean {
   const isAhead = ([other, stage]: [number, DeploymentStage]): boolean =>
-    stage === "pausing" || hasVoted(stage) || (stage === "loaded" && other < index);
+    stage === "pausing" || hasVoted(stage) || (stage === "settled" && other < index);
   return ![...pending].some(isAhead);
 }
 

@@ -58,6 +58,8 @@ export type KernelInput =
   | { readonly kind: "rate"; readonly event: RateEvent }
   /** For this long, requests get MK_HELD_BACK instead of waiting for a list, an erasure or the disk. So do those that wait now. */
   | { readonly kind: "refusePostponed"; readonly forMs: number }
+  /** While the queues of effects are closed, no try starts. Those that are under way go on. */
+  | { readonly kind: "closeEffects"; readonly isClosed: boolean }
   /** The alarm rang, or turns were left over from the last step. */
   | { readonly kind: "tick" }
   | OperatorRequest;

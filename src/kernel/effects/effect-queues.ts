@@ -86,6 +86,7 @@ export class EffectQueues implements QueuedEffectsView {
   /** How many runs have a generator or values in the driver. */
   #senderCount = 0;
   #limit: ReleaseLimit = "all";
+  #isClosed = false;
   #found: LogAtStart = { beganAt: 0, lastId: 0 };
   /** Effects that a start has found wait until this turn is durable. */
   #firstTurn = 0;
@@ -525,7 +526,7 @@ export class EffectQueues implements QueuedEffectsView {
   /** Fills the free slots of a queue. Returns false if a later step has to go on with that. */
   #fill(queue: EffectQueue): boolean {
     const { state, clock, mayRunTurns } = this.#kernel;
-    const isPaused = state.paused?.has(queue.name) === true;
+    const isPaused = this.#isClosed || state.paused?.has(queue.name) === true;
     if (!isPaused && !mayRunTurns && queue.waitingCount > 0 && this.#marksStarts(queue.policy)) return false;
     const isOpen = (): boolean =>
       !isPaused && queue.permits?.hasPermit !== false && queue.gate.opensAt(clock.processMs) <= clock.processMs;
@@ -649,6 +650,12 @@ export class EffectQueues implements QueuedEffectsView {
   }
 
   // ---- operators
+
+  /** Closed queues start no try, as if an operator had paused them all. */
+  setClosed(isClosed: boolean): void {
+    this.#isClosed = isClosed;
+    this.#hasChanged = true;
+  }
 
   /** Call it after a turn that has resumed effects. */
   resumed(): void {

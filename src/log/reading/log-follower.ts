@@ -130,16 +130,17 @@ export class LogFollower {
   }
 
   /**
-   * Whether the writer has finished a snapshot since the last call: the log may then begin there. Call it when all entries were read. Errors:
-   * MK_LOG_READ_FAILED if some were removed before that.
+   * Whether the writer has finished a snapshot since the last call: the log may then begin there. Call it when all entries were read.
+   * `readOn` is called if the snapshot has entries that were written since. Errors: MK_LOG_READ_FAILED if some were removed unread.
    */
-  seesSnapshot(): boolean {
+  seesSnapshot(readOn?: () => void): boolean {
     const newest = this.#newestOnDisk();
     if (newest === this.#newest) return false;
     this.#newest = newest;
     const { group } = anchorOf(
       withLogErrors(() => new SnapshotReader(this.#disk, this.#directory, newest, this.#salt)),
     );
+    if (group > this.#group) readOn?.();
     if (group <= this.#group) return true;
     throw new MaceKenError("MK_LOG_READ_FAILED", "the log was shortened before all of it was read");
   }

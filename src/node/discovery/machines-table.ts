@@ -15,11 +15,21 @@ import { answerMs as hintMs, hintTableError, rowsIfThere } from "./hint-tables.t
  * How far the new process of a part has come in a deployment (cluster/rules/deployment-rules.ts).
  * - "loaded": it has the state, and has tried its first turn on a copy.
  * - "vacant": no old process runs the part. "locking": it loads that part, and keeps old processes out.
+ * - "settling": the old process starts no new effects, and lets the running ones finish. "settled": they have.
  * - "pausing": it has asked the old process to pause.
  * - "prepared": it has run its first turn on the last data, and has written nothing.
  * - "committed": it may write.
  */
-export type DeploymentStage = "loading" | "loaded" | "vacant" | "locking" | "pausing" | "prepared" | "committed";
+export type DeploymentStage =
+  | "loading"
+  | "loaded"
+  | "vacant"
+  | "locking"
+  | "settling"
+  | "settled"
+  | "pausing"
+  | "prepared"
+  | "committed";
 
 /** What a machine says about itself. The lists have indexes of parts. */
 export interface MachineState {

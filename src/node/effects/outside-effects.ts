@@ -96,6 +96,8 @@ interface Run {
   current: Try | undefined;
   /** Undefined unless the calls of the current try are tracked (effect-context.ts). */
   tracked: WaitingEffects | undefined;
+  /** When the last try began, by `performance.now()`. */
+  startedMs: number;
   isAbandoned: boolean;
 }
 
@@ -161,6 +163,7 @@ export class OutsideEffects {
       batches: undefined,
       current: undefined,
       tracked: undefined,
+      startedMs: 0,
       isAbandoned: false,
     };
     if (position !== undefined) run.batches = this.#senderFor(run, position);
@@ -229,6 +232,7 @@ export class OutsideEffects {
   #try(run: Run, request: EffectRequest): void {
     const policy = this.#policyOf(run.name);
     const startedMs = performance.now();
+    run.startedMs = startedMs;
     const took = (how: "ok" | "failed"): void => this.times[how].of(run.name).add(performance.now() - startedMs);
     const threw = (error: unknown, hasEnded = false): void => {
       if (run.current?.isOver === true) this.#watchAborted(run.name, run.current, policy);
@@ -380,6 +384,14 @@ export class OutsideEffects {
   /** The names of the effects that have a running try. */
   get underWay(): Iterable<string> {
     return [...this.#known.values()].filter(({ current }) => current !== undefined).map(({ name }) => name);
+  }
+
+  /** Counts the outcomes that are not durable yet, and the runs that have begun a try since this time and still have work or values. */
+  countUnfinished(sinceMs = -Infinity): number {
+    if (this.#isStopped) return 0;
+    let count = this.#unconsumed.size;
+    for (const { startedMs } of this.#known.values()) count += Number(startedMs > sinceMs);
+    return count;
   }
 
   #settle(run: Run, outcome: Outcome<unknown>, isSmall = false): void {

@@ -7,10 +7,11 @@
  *    database; the old process then connects to it (new-database-line.ts and old-database.ts).
  * 2. "read": the old process keeps its segments and goes on working (old-process.ts). The new one loads the log beside
  *    it, and tries its first turn on a copy.
- * 3. "end": the old process pauses its clients, makes everything durable, lets go of the log, and says "ended".
- * 4. The new process takes the log and reads the last turns. If it fails now, the old one takes the log back and goes
+ * 3. "settle": the old process starts no new effects, lets the running ones finish (effects/effect-grace.ts), and says "settled".
+ * 4. "end": the old process pauses its clients, makes everything durable, lets go of the log, and says "ended".
+ * 5. The new process takes the log and reads the last turns. If it fails now, the old one takes the log back and goes
  *    on.
- * 5. "begun": its first record is durable. The old process gives it the listeners and connections, or passes requests
+ * 6. "begun": its first record is durable. The old process gives it the listeners and connections, or passes requests
  *    on to the other machine, and ends when its last client has an "answer". It ends with an error if the channel closes
  *    before that without "leaving", and no process has the node.
  *
@@ -43,6 +44,7 @@ import type { LineChannel } from "./line-channel.ts";
 import type { SentError } from "../operators/control-socket.ts";
 
 export type FromNew =
+  | { readonly say: "settle" }
   /**
    * The new process is ready. Its checks and upgrade took `rehearsedMs`, and will take that long again. `http` is where
    * it will answer requests, if it is on another machine. `reversibleVersion` is the version of its app, if the old code
@@ -94,7 +96,10 @@ export type FromOld =
       readonly hasRequestHandler?: boolean;
       /** Asks for "received" when the new process has the listeners, and for "leaving". */
       readonly wantsReports?: true;
+      /** Offers the step "settle", which takes up to this long. */
+      readonly effectGraceMs?: number | undefined;
     }
+  | { readonly say: "settled" }
   /** The lock is free, or the log in a database may be claimed. `turn` is the last turn of the old process. */
   | { readonly say: "ended"; readonly turn: number }
   | { readonly say: "busy"; readonly why: string }

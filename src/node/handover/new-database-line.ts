@@ -10,6 +10,8 @@ import type { Outcome } from "../../base/rejection.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { clearTimeout, setTimeout, wallMs } from "../../base/timers-node.ts";
 import { type DirectServer, listenDirectly, type MeetingPoint } from "./direct-connection.ts";
+import type { DeploymentGate } from "./deployment-gate.ts";
+import { Settling } from "./settling.ts";
 import { LineChannel } from "./line-channel.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
 import {
@@ -22,6 +24,7 @@ import {
   runHanded,
   sayBegun,
 } from "./conversation.ts";
+import type { Rehearsal } from "./way-back.ts";
 
 /** A connection that stays silent for this time is closed, because the owner tries several addresses and uses one. */
 const silentMs = 5_000;
@@ -42,6 +45,7 @@ export class OwnerLine {
   /** Set when this process has begun, which means that its first record is durable. */
   #node: RequestTaker | undefined;
   #read: Extract<FromOld, { say: "read" }> | undefined;
+  #settling: Settling | undefined;
   #refusal: MaceKenError | undefined;
   #wake: () => void = () => {};
 
@@ -92,7 +96,9 @@ export class OwnerLine {
       this.#phase = "read";
       this.takenOver = message.takenOver;
       this.#read = message;
-    } else if (message.say === "ended") this.#phase = "ended";
+      this.#settling = new Settling(message.effectGraceMs, () => channel.send({ say: "settle" }));
+    } else if (message.say === "settled") this.#settling?.settled();
+    else if (message.say === "ended") this.#phase = "ended";
     else if (message.say === "request") this.#run(message);
     else if (message.say === "busy") {
       this.#noteNotYet(message.why);
@@ -127,11 +133,13 @@ export class OwnerLine {
   }
 
   /**
-   * Asks the owner to end, if it is connected. Call this when this process has caught up. `http` is where this process
-   * will answer requests.
+   * Asks the owner to settle and then to end, if it is connected. Call this in each round in which this process has caught up.
+   * `http` is where this process will answer requests.
    */
-  isReady(rehearsedMs: number, http: HttpAddresses, reversibleVersion?: number): void {
-    if (this.#channel === undefined || this.#phase !== "read") return;
+  isReady(gate: DeploymentGate | undefined, rehearsal: Rehearsal, http: HttpAddresses): void {
+    if (this.#channel === undefined || this.#phase !== "read" || !this.#settling!.mayEnd(gate)) return;
+    const { reversibleVersion } = rehearsal;
+    const rehearsedMs = gate?.firstTurnsMs ?? rehearsal.rehearsedMs;
     this.#phase = "end";
     this.#askedToEndAtMs = performance.now();
     this.#channel.send({ say: "end", rehearsedMs, http, reversibleVersion });

@@ -20,11 +20,11 @@ import type { Kernel } from "../../kernel/kernel.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { StandbyReads } from "../../kernel/standby-reads.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
-import { KnownSegments } from "../../log/format/scan.ts";
 import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { HttpAddresses } from "../server/node-http.ts";
 import type { RequestTaker } from "./conversation.ts";
 import type { DeploymentGate } from "./deployment-gate.ts";
+import { followLog, type LogWriter, type Round } from "./follow-log.ts";
 import type { OwnerLine } from "./new-database-line.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
 import { type Rehearsal, rehearseHandOver } from "./way-back.ts";
@@ -40,6 +40,8 @@ const caughtUpMs = 2_000;
 const awayMs = 2_000;
 /** The owner is asked again only after this time, because it needs a while to stop. */
 const betweenAsksMs = 5_000;
+/** An owner that has not connected within this time cannot be asked to settle its effects. */
+const connectTimeoutMs = 2_000;
 /** How often the operator is told how much a long start has fetched. */
 const betweenNotesMs = 10_000;
 
@@ -79,11 +81,10 @@ export class Standby implements Predecessor {
   #isAbandoned = false;
   /** Whether an owner has written anything (`hasStirred`) since this process began to poll. */
   #hasSeenOwner: boolean;
-  /**
-   * What is known of the log's closed segments. It stays valid, because a new owner begins a new segment and changes no
-   * whole frame of these.
-   */
-  readonly #known = new KnownSegments();
+  /** The result of the last poll. It is undefined if the poll was not complete. */
+  #seen: OwnerSeen | undefined;
+  /** The owner that was last asked for the log. */
+  #asked = { owner: "", atMs: 0 };
   #troubleSinceMs = Infinity;
   #wasAway = false;
   #hasNotedUnreadable = false;
@@ -157,8 +158,8 @@ export class Standby implements Predecessor {
   }
 
   async take(node: Successor): Promise<TakenNode> {
-    const { kernel, makeCopy, atStart, openLog, listen, bindPorts } = node;
-    const { found: database, followed, log, gate, asks, memory } = this.#options;
+    const { kernel, makeCopy, atStart, listen, bindPorts } = node;
+    const { found: database, followed, log, gate, asks, memory, waitMs, collectGarbage } = this.#options;
     const { directory } = database;
     const { disk } = this.#ports;
     const { salt } = readManifest(disk, directory)!;
@@ -172,106 +173,100 @@ export class Standby implements Predecessor {
       .catch(() => undefined);
     const follower = load(kernel);
     const isOther = this.#changesVersion(kernel, follower);
-    const { rehearsedMs, keepsLists, reversibleVersion }: Rehearsal = isOther
+    const rehearsal: Rehearsal = isOther
       ? rehearseHandOver(load(makeCopy()), kernel.view.options.app, atStart(), () => this.#ports.nowMs())
       : { rehearsedMs: 0 };
-    if (keepsLists === true) follower.loader.trustLists();
+    if (rehearsal.keepsLists === true) follower.loader.trustLists();
     // Garbage is collected now, or the engine would do it while clients wait.
-    this.#options.collectGarbage();
-    const caughtUp = (): void => {
-      gate?.loaded(rehearsedMs);
-      if (line?.isOpen === true && followed.prepare(log))
-        line.isReady(gate?.firstTurnsMs ?? rehearsedMs, http ?? {}, reversibleVersion);
+    collectGarbage();
+    const untilMs = this.#ports.nowMs() + waitMs;
+    const writer: LogWriter = {
+      read: (action) => this.read(action),
+      fetch: () => this.#fetch(line, node.onNote),
+      hasRead: (isAll, prepareMs) => this.#hasRead(node, follower, isAll, prepareMs),
+      // Reads continue during the pruning, but cannot go through all objects.
+      beforePruning: () => this.#reads?.renew(this.#ports.wallMs()),
+      takeOrWait: async (round) => {
+        if (round.isCurrent) gate?.loaded(rehearsal.rehearsedMs);
+        if (round.isCurrent && line?.isOpen === true && followed.prepare(log))
+          line.isReady(gate, rehearsal, http ?? {});
+        if (!(await this.#claimOrWait(node, follower, round, line, untilMs))) return false;
+        await control?.close();
+        this.#owner = undefined;
+        this.#reads = undefined;
+        return true;
+      },
+      diverged: () => this.#again(),
     };
+    const ports = this.#ports;
     try {
       if (isOther && asks && bindPorts !== undefined) http = await bindPorts();
-      await this.#wait(node, follower, line, caughtUp);
+      const nowMs = (): number => ports.nowMs();
+      return await followLog(node, follower, writer, { memory, nowMs, delay: (ms) => ports.delay(ms), collectGarbage });
     } catch (error) {
-      throw isOutdated(error) ? this.#again() : error;
-    } finally {
       await control?.close();
-    }
-    this.#owner = undefined;
-    this.#reads = undefined;
-    const found = openLog(this.#known);
-    try {
-      follower.catchUp();
-      follower.loader.prepare();
-    } catch (error) {
       throw isOutdated(error) ? this.#again() : error;
     }
-    if (kernel.view.executed !== found.lastTurn) throw this.#again();
-    return { found, effects: follower.finish(found, atStart()) };
   }
 
-  /** Resolves when the log belongs to this process. */
-  async #wait(
-    { kernel, sorted, openLog, onNote }: Successor,
-    follower: KernelFollower,
-    line: OwnerLine | undefined,
-    caughtUp: () => void,
-  ): Promise<void> {
-    const { found, followed, log, waitMs, collectGarbage, memory } = this.#options;
-    const untilMs = this.#ports.nowMs() + waitMs;
-    let pruning: Promise<void> | undefined;
-    let asked = { owner: "", atMs: 0 };
-    for (;;) {
-      // Polling continues during a pruning, because an owner must be watched for a second before it counts as lost.
-      let seen = await this.#poll();
-      if (seen !== undefined && line?.hasEnded(seen.owner) === true) seen = { ...seen, free: "stopped" };
-      this.#noteTrouble(onNote);
-      // The follower catches up only after a complete poll, because the files may otherwise have only some of the new
-      // data.
-      const whole = pruning === undefined ? seen : undefined;
-      if (whole !== undefined && (this.#ports.nowMs() > this.#pausedUntilMs || whole.free !== undefined)) {
-        if (follower.catchUp(memory)) {
-          followed.dropReplaced();
-          this.#currentAt = followed.currentAt;
-        }
-        this.#closeReplaced(follower, sorted);
-        const beginMs = this.#ports.nowMs();
-        follower.prepare(memory);
-        if (this.#reads !== undefined) this.#pauseAfter(beginMs);
-        if (this.#options.reads) this.#openReads(kernel, follower, onNote);
-        if (follower.isBloated(memory)) {
-          // Reads continue during the pruning, but cannot go through all objects.
-          this.#reads?.renew(this.#ports.wallMs());
-          pruning = follower
-            .prune(() => this.#ports.delay(0), collectGarbage, memory)
-            .then(() => {
-              pruning = undefined;
-            });
-        }
-        // Closed segments are scanned now, so that the failover need not read them.
-        const open = follower.segment ?? 0;
-        if (open > this.#known.open) {
-          this.#known.open = open;
-          openLog(this.#known);
-        }
-        if (pruning === undefined) caughtUp();
-      }
-      // Another standby may have upgraded the data.
-      follower.loader.checkVersion();
-      const isOther = this.#changesVersion(kernel, follower);
-      if (seen !== undefined) this.#noteOwner(seen, kernel.view, isOther, onNote);
-      if (seen?.free !== undefined && this.#mayTake(seen.free, isOther)) {
-        await pruning;
-        if (await followed.claim(seen, log)) return;
-        continue;
-      }
-      // The timeout is checked before asking, because an owner that has been asked may stop for this process.
-      if (this.#ports.nowMs() > untilMs && this.#owner !== undefined && line?.isWanted !== true)
-        throw inUse(found.node, found.url, this.#owner);
-      if (isOther && this.#options.asks && !this.#isGated && seen?.hasStirred === true) {
-        // A new owner is asked at once, because a standby of the old version may have taken over.
-        const isNew = seen.owner !== asked.owner || this.#ports.nowMs() - asked.atMs > betweenAsksMs;
-        if (isNew && line?.isOpen !== true) {
-          await followed.askFor(seen, await line?.open(seen.owner, followed.localAddress));
-          asked = { owner: seen.owner, atMs: this.#ports.nowMs() };
-        }
-      }
-      await (line?.pause(pollMs) ?? this.#ports.delay(pollMs));
+  /** The files are read only after a complete poll, because they may otherwise have only some of the new data. */
+  async #fetch(line: OwnerLine | undefined, onNote: (note: Note) => void): Promise<boolean> {
+    const seen = await this.#poll();
+    this.#seen = seen !== undefined && line?.hasEnded(seen.owner) === true ? { ...seen, free: "stopped" } : seen;
+    this.#noteTrouble(onNote);
+    return this.#seen !== undefined && (this.#ports.nowMs() > this.#pausedUntilMs || this.#seen.free !== undefined);
+  }
+
+  #hasRead({ kernel, sorted, onNote }: Successor, follower: KernelFollower, isAll: boolean, prepareMs: number): void {
+    const { followed, reads } = this.#options;
+    if (isAll) {
+      followed.dropReplaced();
+      this.#currentAt = followed.currentAt;
     }
+    this.#closeReplaced(follower, sorted);
+    if (this.#reads !== undefined) this.#pauseAfter(this.#ports.nowMs() - prepareMs);
+    if (reads) this.#openReads(kernel, follower, onNote);
+  }
+
+  /** Returns whether the log belongs to this process. */
+  async #claimOrWait(
+    { kernel, onNote }: Successor,
+    follower: KernelFollower,
+    { pruning }: Round,
+    line: OwnerLine | undefined,
+    untilMs: number,
+  ): Promise<boolean> {
+    const { found, followed, log, asks, gate } = this.#options;
+    const seen = this.#seen;
+    // Another standby may have upgraded the data.
+    follower.loader.checkVersion();
+    const isOther = this.#changesVersion(kernel, follower);
+    if (seen !== undefined) this.#noteOwner(seen, kernel.view, isOther, onNote);
+    if (seen?.free !== undefined && this.#mayTake(seen.free, isOther)) {
+      await pruning;
+      return followed.claim(seen, log);
+    }
+    // The timeout is checked before asking, because an owner that has been asked may stop for this process.
+    if (this.#ports.nowMs() > untilMs && this.#owner !== undefined && line?.isWanted !== true)
+      throw inUse(found.node, found.url, this.#owner);
+    if (isOther && asks && seen?.hasStirred === true && line?.isOpen !== true) await this.#ask(seen, line);
+    const isConnecting = this.#ports.nowMs() - this.#asked.atMs < connectTimeoutMs && this.#asked.owner !== "";
+    if (gate?.maySettle === true && line?.isOpen !== true && !isConnecting && seen !== undefined) gate.settled();
+    await (line?.pause(pollMs) ?? this.#ports.delay(pollMs));
+    return false;
+  }
+
+  async #ask(seen: OwnerSeen, line: OwnerLine | undefined): Promise<void> {
+    const { followed, gate } = this.#options;
+    // A new owner is asked at once, because a standby of the old version may have taken over.
+    const isNew = seen.owner !== this.#asked.owner;
+    // An owner that cannot connect stops when it is asked again, so that has to wait for the gate.
+    const isDue = this.#isGated
+      ? isNew && gate!.maySettle
+      : isNew || this.#ports.nowMs() - this.#asked.atMs > betweenAsksMs;
+    if (!isDue) return;
+    await followed.askFor(seen, await line?.open(seen.owner, followed.localAddress));
+    this.#asked = { owner: seen.owner, atMs: this.#ports.nowMs() };
   }
 
   /** A file that a read has opened would keep its disk space after it is removed. */

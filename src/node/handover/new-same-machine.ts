@@ -9,14 +9,12 @@ import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { clearTimeout, delay, setTimeout, wallMs } from "../../base/timers-node.ts";
-import { FollowerMemory } from "../../driver/follower-memory.ts";
 import { KernelFollower } from "../../driver/kernel-follower.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { Kernel } from "../../kernel/kernel.ts";
 import { readManifest } from "../../log/disk/data-directory.ts";
 import { lockOwner } from "../../log/disk/directory-lock-node.ts";
 import { NodeDisk } from "../../log/disk/disk-node.ts";
-import { KnownSegments } from "../../log/format/scan.ts";
 import { whileRunning } from "../../observe/log/read-directory.ts";
 import { connectWithHandles, ReceivingChannel } from "./handle-channel.ts";
 import type { SocketHandle } from "../server/socket-internals.ts";
@@ -32,10 +30,10 @@ import {
   sayBegun,
 } from "./conversation.ts";
 import { type DeploymentGate, gatePollMs } from "./deployment-gate.ts";
-import { collectGarbage, engineHeap } from "../process/engine-heap.ts";
-import { memoryLimits } from "../process/memory-limits.ts";
+import { followLog, localFollowerPorts, type LogWriter, type Round } from "./follow-log.ts";
+import { Settling } from "./settling.ts";
 import { StartAgain, type Predecessor, type Successor, type TakenNode } from "./new-process.ts";
-import { rehearseHandOver } from "./way-back.ts";
+import { type Rehearsal, rehearseHandOver } from "./way-back.ts";
 import type { RenewableLock } from "../process/renewable-lock.ts";
 import { waitUntil } from "../process/node-time.ts";
 import type { HostPort } from "../../transport/transport.ts";
@@ -78,6 +76,10 @@ export class TakeOver implements Predecessor {
   /** Set when this process has begun, which means that its first record is durable. */
   #node: RequestTaker | undefined;
   #old: Read | undefined;
+  #settling: Settling | undefined;
+  #slowRounds = 0;
+  /** The last turn of the old process, once it has ended. */
+  #lastTurn: number | undefined;
   /** The ID of the old process; null if it is in another container. */
   #pid: number | null | undefined;
   readonly #listeners: [HttpPort, SocketHandle][] = [];
@@ -142,6 +144,7 @@ export class TakeOver implements Predecessor {
         onNote({ level: "info", message });
       }, noticeableMs);
       old.#old = await old.#next("read", readableMs).finally(() => clearTimeout(slow));
+      old.#settling = new Settling(old.#old.effectGraceMs, () => old.#channel.send({ say: "settle" }));
       old.#pid = (await lockOwner(directory))?.pid;
       return old;
     }
@@ -166,6 +169,7 @@ export class TakeOver implements Predecessor {
       return;
     }
     if ("say" in message && message.say === "listener") this.#listeners.push([message.port, handle!]);
+    else if ("say" in message && message.say === "settled") this.#settling!.settled();
     else if ("say" in message && message.say === "request") {
       const { request } = message;
       void runHanded(message, this.#node!).then((outcome) => this.answer(request, outcome));
@@ -212,19 +216,22 @@ export class TakeOver implements Predecessor {
   }
 
   /** Errors: those of a start, MK_TAKE_OVER_FAILED. */
-  async take({ kernel, makeCopy, atStart, openLog, bindPorts, onNote }: Successor): Promise<TakenNode> {
+  async take(node: Successor): Promise<TakenNode> {
+    const { kernel, makeCopy, atStart, bindPorts, onNote } = node;
     const { salt } = readManifest(this.#disk, this.#directory)!;
-    const memory = new FollowerMemory(engineHeap, memoryLimits());
-    const load = (into: Kernel): KernelFollower => new KernelFollower(into, this.#disk, this.#directory, salt, memory);
+    const ports = localFollowerPorts();
+    const load = (into: Kernel): KernelFollower =>
+      new KernelFollower(into, this.#disk, this.#directory, salt, ports.memory);
     const { bytes } = this.#old!;
     if (bytes > noticeableBytes)
       onNote({
         level: "info",
         message: `this process loads ${Math.round(bytes / 1e6)} MB, and tries its version on a copy: the node goes on meanwhile`,
       });
-    const { rehearsedMs, keepsLists, reversibleVersion } = await this.read(() =>
+    const rehearsal = await this.read(() =>
       rehearseHandOver(load(makeCopy()), kernel.view.options.app, atStart(), () => performance.now()),
     );
+    const { rehearsedMs, keepsLists } = rehearsal;
     await bindPorts?.();
     if (rehearsedMs > noticeableMs)
       onNote({
@@ -233,27 +240,30 @@ export class TakeOver implements Predecessor {
       });
     const follower = load(kernel);
     if (keepsLists === true) follower.loader.trustLists();
-    const known = new KnownSegments();
-    known.open = follower.segment ?? 0;
-    await this.read(() => openLog(known));
     // The copy is collected now, or the engine would do it while clients wait.
-    collectGarbage();
-    await catchUp(follower, memory);
+    ports.collectGarbage();
+    const writer: LogWriter = {
+      read: (action) => this.read(action),
+      takeOrWait: (round) => this.#takeOrWait(round, rehearsal),
+      diverged: () => failed("the log does not end with the last turn that this process has read"),
+    };
+    const taken = await followLog(node, follower, writer, ports);
+    assert(taken.found.lastTurn === this.#lastTurn, "the log ends with the last turn of the old process");
+    return taken;
+  }
+
+  async #takeOrWait({ isCurrent, tookMs }: Round, { rehearsedMs, reversibleVersion }: Rehearsal): Promise<boolean> {
     const gate = this.#gate;
+    if (gate !== undefined && !this.#channel.isOpen) throw this.#again();
+    if (!isCurrent || (tookMs > caughtUpMs && ++this.#slowRounds < maxRounds)) return delay(0, false);
     gate?.loaded(rehearsedMs);
-    while (gate?.isOpen === false) {
-      await delay(gatePollMs);
-      if (!this.#channel.isOpen) throw this.#again();
-      await catchUp(follower, memory);
-    }
+    if (this.#channel.isOpen && !this.#settling!.mayEnd(gate)) return delay(gatePollMs, false);
     this.#askedToEndAtMs = performance.now();
     this.#channel.send({ say: "end", rehearsedMs: gate?.firstTurnsMs ?? rehearsedMs, reversibleVersion });
-    const { turn } = await this.#next("ended", answerMs);
+    this.#lastTurn = (await this.#next("ended", answerMs)).turn;
     this.#hasEnded = true;
     await this.#lock.take(lockWaitMs);
-    const found = openLog(known);
-    assert(found.lastTurn === turn, "the log ends with the last turn of the old process");
-    return { found, effects: follower.finish(found, atStart()) };
+    return true;
   }
 
   addressOf(port: HttpPort, wanted: HostPort): HttpAddresses[HttpPort] {
@@ -309,19 +319,6 @@ export class TakeOver implements Predecessor {
     const goesOn = this.#hasEnded && this.#channel.isOpen;
     await endConversation(this.#channel, this.#node, this.#old);
     if (goesOn) await waitUntil(async () => (await lockOwner(this.#directory)) !== undefined, lockWaitMs);
-  }
-}
-
-/** Reads what the old process has written, until little is left. */
-async function catchUp(follower: KernelFollower, memory: FollowerMemory): Promise<void> {
-  for (let round = 0, tookMs = Infinity; tookMs > caughtUpMs && round < maxRounds; round++) {
-    follower.prepare(memory);
-    await delay(0);
-    const beganMs = performance.now();
-    // The log of a node without sorted files has no later snapshot, so the old process sees to it that all of it fits.
-    if (!follower.catchUp(follower.hasSortedFiles ? memory : undefined))
-      await follower.prune(() => delay(0), collectGarbage, memory);
-    tookMs = performance.now() - beganMs;
   }
 }
 

@@ -22,13 +22,14 @@ import { type Begun, type FromNew, type FromOld, requestMessage, type Submit } f
 import type { Kernel } from "../../kernel/kernel.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
+import type { EffectGrace } from "../effects/effect-grace.ts";
 import type { OwnedLog } from "../../database/owned-log.ts";
 import type { OutsideRequest } from "../../driver/parts/forwarded-frames.ts";
 import type { ProgramServer } from "../server/program-server.ts";
 import { endedAfterFirstTurn, failedAfterTakeOver } from "./new-process.ts";
 import { ProgramWork } from "./program-work.ts";
 import { wouldUpgradeAgain } from "./way-back.ts";
-import { type CutOff, noteCutOff } from "./cut-off.ts";
+import { type CutOff, noteCutOff } from "../process/cut-off.ts";
 import { waitUntil } from "../process/node-time.ts";
 
 const maxHandOversPerMinute = 10;
@@ -58,6 +59,8 @@ const lastAnswersMs = 1_000;
 const minGrowthBytes = 1024 * 1024 * 1024;
 const growthFactor = 4;
 const pollMs = 1_000;
+/** How long effects stay closed beyond their grace, for the other parts to settle and for the new process to say "end". */
+const settledTimeoutMs = 15_000;
 
 const underWay = new WeakSet<OldNode>();
 
@@ -65,6 +68,7 @@ const underWay = new WeakSet<OldNode>();
 export interface OldNode {
   readonly kernel: Kernel;
   readonly driver: Driver;
+  readonly effectGrace: EffectGrace;
   readonly http: { readonly loaded: Promise<NodeHttp> | undefined };
   readonly options: {
     readonly takeOverGraceMs: number;
@@ -176,6 +180,7 @@ export class HandOver {
       hasServer: this.#node.server !== undefined,
       hasRequestHandler: this.#node.server?.hasRequestHandler === true,
       wantsReports: true,
+      effectGraceMs: this.#node.effectGrace.ms || undefined,
     });
   }
 
@@ -186,17 +191,31 @@ export class HandOver {
 
   /** Aborts the handover if the log has grown too much, because the new process may be suspended or too slow. */
   #checkLag(maxBytes: number): void {
-    const { driver, options } = this.#node;
-    if (this.#phase !== "serving" || driver.logBytes <= maxBytes) return;
-    const why = "the log has grown too much while the new process was reading it";
-    options.onNote({ level: "warn", message: `another process does not take over: ${why}` });
+    if (this.#node.driver.logBytes > maxBytes)
+      this.#abort("the log has grown too much while the new process was reading it");
+  }
+
+  async #settle(): Promise<void> {
+    const { effectGrace } = this.#node;
+    const giveUp = (): void => this.#abort("new effects have waited too long for the new process");
+    this.#timeoutTimer = setTimeout(giveUp, effectGrace.ms + settledTimeoutMs).unref();
+    await effectGrace.settle();
+    this.#channel.send({ say: "settled" });
+  }
+
+  #abort(why: string): void {
+    if (this.#phase !== "serving") return;
+    this.#node.options.onNote({ level: "warn", message: `another process does not take over: ${why}` });
     this.#channel.send({ say: "busy", why });
     this.#channel.close();
   }
 
   async #onMessage(message: FromNew): Promise<void> {
     switch (message.say) {
+      case "settle":
+        return this.#settle();
       case "end": {
+        clearTimeout(this.#timeoutTimer);
         this.#reversibleVersion = message.reversibleVersion;
         const unavailableReason = await this.#other.whyUnavailable(message.http);
         if (unavailableReason === undefined) return this.#end(message.rehearsedMs);
@@ -241,6 +260,7 @@ export class HandOver {
     if (kernel.view.waitingRequests > 0) {
       this.#phase = "serving";
       driver.stay();
+      this.#node.effectGrace.reopen();
       this.#decided();
       http?.resume();
       if (!this.#channel.isOpen) return this.#onOtherGone();
@@ -323,6 +343,7 @@ export class HandOver {
 
   #endHandOver(): void {
     this.#node.driver.keepsSegments = false;
+    this.#node.effectGrace.reopen();
     underWay.delete(this.#node);
   }
 

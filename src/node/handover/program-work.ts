@@ -8,7 +8,7 @@ import { messageOf } from "../../base/error.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import { waitUntil } from "../process/node-time.ts";
 import { type OpenResources, resourcesAddedSince } from "../process/open-resources.ts";
-import { afterMoveRemedy, type CutOff, hasAny } from "./cut-off.ts";
+import { afterMoveRemedy, type CutOff, hasAny } from "../process/cut-off.ts";
 
 /** The program is taken to be done when it has made no call for this long. Tests with many handovers shorten it. */
 export const quietPeriod: { ms: number } = { ms: 3_000 };

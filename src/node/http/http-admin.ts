@@ -18,6 +18,8 @@ export interface AdminOptions {
   readonly name: string;
   /** The reason why the node is not ready for requests; undefined when it is. */
   notReady(): string | undefined;
+  /** Whether the node still serves, but only until its running effects have finished. */
+  isStopping?(): boolean;
   /** Whether this process is a standby that could take over at once. */
   isStandby?(): boolean;
   metrics(): { readonly contentType: string; readonly body: string };
@@ -105,7 +107,7 @@ export class AdminPages {
     }
     if (page === "/livez") return textAnswer("text/plain", "ok\n");
     if (page === "/readyz") {
-      const why = this.#options.notReady();
+      const why = this.#options.notReady() ?? (this.#options.isStopping?.() ? "the node is stopping" : undefined);
       if (why !== undefined && url.endsWith("?standby") && this.#options.isStandby?.() === true)
         return textAnswer("text/plain", "standby\n");
       if (why !== undefined) return errorAnswer(new MaceKenError("MK_HELD_BACK", why), errorFormat);

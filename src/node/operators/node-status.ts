@@ -3,6 +3,7 @@ import { wallMs } from "../../base/timers-node.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { type KeyFigures, keyFigureRules, keyFigures } from "../../observe/state/key-figures.ts";
 import { firstValue, minOf, merged } from "../../observe/state/merged.ts";
+import type { SpareFigures } from "../../observe/state/metrics.ts";
 import type { PartView } from "../../observe/state/missing-parts.ts";
 import { isOwnPart } from "../../observe/state/own-parts.ts";
 import { peerReports } from "../../observe/state/peers.ts";
@@ -36,6 +37,8 @@ export interface NodeStatus extends Partial<PartView>, KeyFigures {
   /** Absent until the first search of a large heap has ended. */
   unawaitedCalls?: number;
   parentPid?: number;
+  /** Absent unless a spare may follow the log, and null while none is ready. */
+  readonly spare?: SpareFigures | null;
   address?: { readonly listen?: unknown };
   key?: string;
   incarnation?: string;

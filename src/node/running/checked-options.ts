@@ -63,6 +63,7 @@ export interface CheckedOptions {
   /** Whether `onTakenOver` is the default, which ends the process. */
   readonly exitsWhenTakenOver: boolean;
   readonly takeOverGraceMs: number;
+  readonly effectGraceMs: number;
   /** Whether the old process stays after its last answer, for work that the program may still have. */
   readonly awaitsLateCalls: boolean;
 }
@@ -162,6 +163,7 @@ export function checkedOptions(
     onTakenOver: options.onTakenOver || (() => process.exit(0)),
     exitsWhenTakenOver: !options.onTakenOver,
     takeOverGraceMs: durationOf(options.takeOverGraceMs, "takeOverGraceMs") ?? 60_000,
+    effectGraceMs: durationOf(options.effectGraceMs, "effectGraceMs") ?? (options.dev ? 0 : app.defaults.effectGraceMs),
     awaitsLateCalls: app.defaults.awaitsLateCalls || Boolean(options.onMoved) || options.takeOverGraceMs !== undefined,
   };
 }

@@ -126,6 +126,12 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
    */
   readonly waitForDirectoryMs?: Time | undefined;
   /**
+   * Before a stop or a take-over, the node starts no new effects, and serves on until each running one has ended or is this old. So a
+   * deployment repeats no shorter effect. Default "5 s", or 0 if the app's `defaults` are below "0.9".
+   * @example await startNode({ app, name: "shop", data: "./data", effectGraceMs: "20 s" });
+   */
+  readonly effectGraceMs?: Time | undefined;
+  /**
    * True takes the node over from the process that runs it on this data directory, without a gap: requests wait for a moment, and none fails. If
    * this process cannot go on with the data, the start fails and the old process continues. If no process runs, this is a usual start.
    * The port of a framework is handed over only with the option `server` (`ServerOptions`).
@@ -258,6 +264,7 @@ export type LaterNodeOption =
   | "answersQuotaBytes"
   | "historyQuotaBytes"
   | "waitForDirectoryMs"
+  | "effectGraceMs"
   | "takeOver"
   | "takeBack"
   | "takeBackFrom"

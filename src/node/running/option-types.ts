@@ -45,6 +45,7 @@ const nodeOptionTypes: OptionTypes<GivenNodeOptions<unknown>> = {
   historyQuotaBytes: aSize,
   awakeMemoryBytes: aSize,
   takeOverGraceMs: aDuration,
+  effectGraceMs: aDuration,
   onTakenOver: aCallback,
   onMoved: aCallback,
   serverReady: ["a promise", (value) => typeof (value as Partial<PromiseLike<unknown>> | null)?.then === "function"],

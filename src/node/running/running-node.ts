@@ -30,6 +30,7 @@ import { LazyHttp } from "./lazy-http.ts";
 import type { LockedLog } from "./locked-log.ts";
 import type { CleanupStack } from "./cleanup-stack.ts";
 import type { OtherParts } from "../parts/other-parts.ts";
+import { EffectGrace } from "../effects/effect-grace.ts";
 import type { OutsideEffects } from "../effects/outside-effects.ts";
 import type { NodeStorage } from "./storage.ts";
 import { missingThreadsOf } from "../watching/missing-threads.ts";
@@ -38,7 +39,7 @@ import type { TurnStopwatch } from "../watching/turn-stopwatch.ts";
 import { loadedSoon } from "./loaded-soon.ts";
 import { stampWithoutExpiry } from "../../codec/call-stamp.ts";
 import type { Submit } from "../handover/conversation.ts";
-import { noteCutOff } from "../handover/cut-off.ts";
+import { noteCutOff } from "../process/cut-off.ts";
 import type { ProgramServer } from "../server/program-server.ts";
 import { hasParent } from "../server/parent-ports.ts";
 import { KeepAlive } from "../process/keep-alive.ts";
@@ -48,6 +49,8 @@ import type { CallOptions } from "../clients/mace-node.ts";
 const maxShrinkMs = 60_000;
 /** How long a stop waits for the open requests of the program's server. */
 const serverGraceMs = 5_000;
+/** The wait for effects counts towards that time, but leaves at least this much. */
+const minServerGraceMs = 1_000;
 const hasMoved = "another process has taken over the node";
 
 /** Has the node while the program's `onMoved` runs. */
@@ -77,6 +80,9 @@ export class RunningNode {
   readonly kernel: Kernel;
   readonly driver: Driver;
   readonly effects: OutsideEffects;
+  readonly effectGrace: EffectGrace;
+  /** The other parts that run in this process, and stop with this one. */
+  readonly siblings: RunningNode[] = [];
   readonly http: LazyHttp;
   /** Undefined in a node in one piece. */
   readonly parts: OtherParts | undefined;
@@ -115,6 +121,11 @@ export class RunningNode {
     this.kernel = components.kernel;
     this.driver = components.driver;
     this.effects = components.effects;
+    this.effectGrace = new EffectGrace(this.options.effectGraceMs, {
+      ...components,
+      kernel: this.kernel.view,
+      onNote: this.options.onNote,
+    });
     this.parts = components.parts;
     this.#statusOf = statusChooser(this.kernel.view.options.app.httpOptions, this.options.onNote);
     this.http = this.#makeHttp(components);
@@ -143,6 +154,7 @@ export class RunningNode {
         if (this.#phase === "moved") return hasMoved;
         return this.isReady ? driver.heldBack : (old?.unavailableReason ?? "the node is not ready");
       },
+      isStopping: () => this.effectGrace.isStopping,
       forwards: () => this.waitsForProgram && (this.#undecided ?? this.#forward) !== undefined,
       programServer: this.server,
       isStandby: () => this.#phase === "starting" && old?.isClose === true,
@@ -152,6 +164,7 @@ export class RunningNode {
         unanswered: driver.unanswered,
         waits: () => driver.waits,
         handOverMs: old?.handOverMs,
+        spare: options.storage.spare,
         hasBackpressure: driver.heldBack !== undefined,
         slowTurns: watch.slowTurns,
         turnTimes: watch.times,
@@ -242,6 +255,9 @@ export class RunningNode {
         const { purgeRunning } = await import("./purge.ts");
         const { disk, directory } = this.storage;
         const purged = await purgeRunning(node, { disk, directory, log: () => this.log, snapshot: this.snapshot });
+        // The next spare loads the new snapshot, which lacks the erased data.
+        const resumeSpare = await this.options.storage.spare?.suspend();
+        resumeSpare?.();
         return { ...purged, hasArchive: this.storage.archive !== undefined };
       },
       names:
@@ -258,9 +274,19 @@ export class RunningNode {
   status(): object {
     const heldBack = this.driver.heldBack ?? null;
     const parent = hasParent() && { parentPid: process.ppid };
+    const spare = this.options.storage.spare && { spare: this.options.storage.spare.figures ?? null };
     const uptimeMs = Math.round(performance.now());
     const threads = missingThreadsOf(this.directory, this.kernel.view.options.part?.index);
-    return { address: this.address, heldBack, ...this.parts?.view, ...threads, pid: process.pid, ...parent, uptimeMs };
+    return {
+      address: this.address,
+      heldBack,
+      ...this.parts?.view,
+      ...threads,
+      pid: process.pid,
+      ...parent,
+      ...spare,
+      uptimeMs,
+    };
   }
 
   /** Opens the socket for commands, from operators and from a process that takes over. */
@@ -379,6 +405,7 @@ export class RunningNode {
     this.#phase = "moved";
     this.driver.stopForwarding();
     this.#components.transport.stop();
+    this.effectGrace.noteUnfinished();
     this.effects.stop();
   }
 
@@ -421,11 +448,14 @@ export class RunningNode {
   async stop(keepsCallers = false): Promise<void> {
     const { kernel, driver } = this;
     this.isStopAsked = true;
+    const askedMs = performance.now();
+    if (!keepsCallers) await Promise.all([this, ...this.siblings].map((part) => part.effectGrace.settleForStop()));
+    const serverMs = Math.max(minServerGraceMs, serverGraceMs - (performance.now() - askedMs));
     if (this.#finishesBeforeStop && !keepsCallers) {
       this.isStopWaiting = true;
       await this.#finished;
     }
-    if (this.server !== undefined && !keepsCallers) await this.#closeServer(this.server);
+    if (this.server !== undefined && !keepsCallers) await this.#closeServer(this.server, serverMs);
     // The other process still answers clients that are connected here.
     if (this.#phase === "moved" && !keepsCallers) await waitUntil(() => driver.unanswered === 0, 8_000, 2);
     if (this.#isShrinking) await this.#finishShrinking();
@@ -446,6 +476,7 @@ export class RunningNode {
     driver.end();
     // When all turns are durable, their outputs have been released.
     await waitUntil(() => kernel.view.durable >= kernel.view.executed, 2_000, 2);
+    if (!keepsCallers) this.effectGrace.noteUnfinished();
     // The next start knows nothing of requests that have had no turn.
     driver.stop(keepsCallers && kernel.view.waitingRequests === 0);
     await this.#components.opened.close();
@@ -462,10 +493,10 @@ export class RunningNode {
   }
 
   /** The node still runs meanwhile, because the program's open requests may call it. */
-  async #closeServer(server: ProgramServer): Promise<void> {
+  async #closeServer(server: ProgramServer, timeoutMs: number): Promise<void> {
     const cutBefore = server.cutRequests;
     (await this.http.loaded)?.endListeners();
-    await server.close(serverGraceMs);
+    await server.close(timeoutMs);
     const remedy = `A stop waits ${serverGraceMs / 1_000} s for open requests. Deploy with \`takeOver\` to give them longer.`;
     noteCutOff(this.options.onNote, { requests: server.cutRequests - cutBefore }, remedy);
   }

@@ -21,6 +21,7 @@ import { memoryLimits } from "../process/memory-limits.ts";
 import type { DeploymentGate } from "../handover/deployment-gate.ts";
 import type { Predecessor } from "../handover/new-process.ts";
 import type { StandbyOptions } from "../handover/new-database-standby.ts";
+import type { SpareLink, SpareRole } from "../process/spare-ports.ts";
 import { RenewableLock } from "../process/renewable-lock.ts";
 
 export interface NodeStorage {
@@ -60,6 +61,10 @@ export interface StorageOptions extends ArchiveOptions<DurationLike> {
   readonly hasSeenOwner?: StandbyOptions["hasSeenOwner"];
   /** For a part that starts together with the others. */
   readonly gate?: DeploymentGate | undefined;
+  /** For a spare process that follows the log. */
+  readonly spareRole?: SpareRole | undefined;
+  /** For a node that has a spare process. */
+  readonly spare?: SpareLink | undefined;
   /** Called when this process has found that another one has the log in the database. */
   onStandby?(standby: Pick<Predecessor, "isClose">): void;
 }
@@ -93,9 +98,13 @@ export async function openStorage(options: StorageOptions, onNote: (note: Note) 
 async function lockOrReach(
   directory: string,
   lock: RenewableLock,
-  { takeOver, waitMs, gate }: StorageOptions,
+  { takeOver, waitMs, gate, spareRole }: StorageOptions,
   onNote: (note: Note) => void,
 ): Promise<Predecessor | undefined> {
+  if (spareRole?.isPromoted === false) {
+    const { FollowingSpare } = await import("../handover/new-spare.ts");
+    return new FollowingSpare(directory, spareRole, () => lock.take(waitMs, onNote));
+  }
   if (takeOver) {
     const { TakeOver } = await import("../handover/new-same-machine.ts");
     if (gate !== undefined) return TakeOver.beginAtGate(directory, lock, onNote, gate);

@@ -28,6 +28,14 @@ export type LiveFigures = Readonly<
   Record<"listeners" | "questions" | "runs" | "slowRuns" | "turnedAway" | "spentMs" | "bytes", number>
 >;
 
+export interface SpareFigures {
+  readonly pid: number;
+  /** Resident memory. */
+  readonly memoryBytes: number;
+  /** The age of the spare's state. Absent while it has none. */
+  readonly lagMs?: number | undefined;
+}
+
 /** Figures that the driver has and the kernel does not. */
 export interface DriverFigures {
   /** On a standby: the age of its state (replication lag). A standby reports no other figures of the node. */
@@ -39,6 +47,8 @@ export interface DriverFigures {
   readonly waits?: () => readonly InputWait[];
   /** How long clients waited for the hand-over to this process, if there was one. */
   readonly handOverMs?: number | undefined;
+  /** Undefined unless a spare may follow the log. It has no figures while no spare is ready. */
+  readonly spare?: { readonly figures: SpareFigures | undefined } | undefined;
   readonly hasBackpressure: boolean;
   /** Turns that took longer than slowTurnMs. */
   readonly slowTurns?: number;
@@ -87,6 +97,12 @@ function metricText(
   return `# HELP ${full} ${help}\n# TYPE ${full} ${type}\n${lines.join("")}`;
 }
 
+function spareMetrics(gauge: Metric, { memoryBytes = 0, lagMs }: Partial<SpareFigures> = {}): void {
+  gauge("spare_following", "1 if a spare process has the state and follows the log.", Number(lagMs !== undefined));
+  gauge("spare_memory_bytes", "The resident memory of the spare process.", memoryBytes);
+  if (lagMs !== undefined) gauge("spare_lag_seconds", "The age of the spare's copy of the state.", lagMs / 1000);
+}
+
 export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   let text = "";
   const counter: Metric = (...all) => {
@@ -104,6 +120,7 @@ export function metricsText(kernel: KernelView, driver: DriverFigures): string {
   }
   gauge("app_version", "The version of the app that this process runs.", kernel.options.app.version);
   if (driver.parts !== undefined) partMetrics(gauge, kernel.options.part!.node, driver.parts);
+  if (driver.spare !== undefined) spareMetrics(gauge, driver.spare.figures);
   gauge("turn_executed", "The last turn executed.", kernel.executed);
   gauge(
     "turn_durable",

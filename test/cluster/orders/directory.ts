@@ -89,7 +89,8 @@ export function directoryWorld(count: number, old: "0.3.0" | "current" | "none",
     else if (part.new === "loading" && isRun) tryFirstTurn(s, index, "loaded");
     else if (part.new === "loading") part.new = "vacant";
     else if ((part.new === "vacant" || part.new === "locking") && isRun) part.new = "loading";
-    else if ((part.new === "loaded" || part.new === "pausing") && !isRun) part.new = "loading";
+    else if (["loaded", "settling", "settled", "pausing"].includes(part.new) && !isRun) part.new = "loading";
+    else if (part.new === "settling") part.new = "settled";
     else if (part.new === "locking") tryFirstTurn(s, index, "prepared");
     else if (part.new === "pausing") {
       part.old = "paused";
@@ -103,8 +104,14 @@ export function directoryWorld(count: number, old: "0.3.0" | "current" | "none",
     for (const { index, action } of deploymentSteps({ ...deploymentInDirectory(known(s)), isOverdue })) {
       const part = s.parts[index]!;
       if (action === "abort") endNew(part, "loading");
+      if (action === "settle") {
+        assert.ok(wasDecided || !before.includes("loading"), "new effects wait while another part loads");
+        part.new = "settling";
+      }
       if (action === "open") {
         assert.ok(wasDecided || !before.includes("loading"), "a part is paused while another one loads");
+        const areSettled = !before.includes("loaded") && !before.includes("settling");
+        assert.ok(part.new === "vacant" || wasDecided || areSettled, "a part is paused while effects are finishing");
         part.new = part.new === "vacant" ? "locking" : "pausing";
       }
       if (action !== "commit") continue;

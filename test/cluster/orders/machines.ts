@@ -103,6 +103,7 @@ function advance(s: State, at: number, index: number): void {
     if (!machine.outdated.includes(index)) machine.outdated.push(index);
     ended(s, at, index, "MK_VERSION_LOWER");
   } else if (process === "starting") processes[index] = "following";
+  else if (process === "settling") processes[index] = "settled";
   else if (process === "following" && isFree) {
     assert.equal(log.version, version, "a standby changes the version outside of a deployment");
     processes[index] = "owner";
@@ -149,6 +150,7 @@ function round(s: State, at: number, isLate: boolean, isOverdue = false): void {
   const machines = [own, ...others];
   const parts = place(s.logs.length, machines, new Map(s.logs.map(({ noted }, index) => [index, noted])));
   for (const { index, action } of deploymentSteps({ ...deploymentAmong(own, machines, parts), isOverdue })) {
+    if (action === "settle") machine.processes[index] = "settling";
     if (action === "open") machine.processes[index] = "pausing";
     if (action === "abort") replace(s, at, index, "loading");
     if (action === "commit") machine.processes[index] = "committed";

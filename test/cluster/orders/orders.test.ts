@@ -30,6 +30,7 @@ for (const [reason, action, expected] of [
     "open",
     /a part is paused while another one loads/,
   ],
+  ["no part is paused while effects are finishing", "open", /a part is paused while effects are finishing/],
   ["the part follows on its own, so that one that refuses holds up no other", "wait", /never comes to rest/],
 ] as const)
   test(`the search finds a wrong row: ${reason}`, (t) => {

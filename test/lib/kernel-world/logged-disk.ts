@@ -19,7 +19,7 @@ import { directory } from "./sorted-storage.ts";
 import { groupsOf } from "#maceken/log/reading/verify.js";
 import type { KernelSnapshot } from "#maceken/kernel/kernel-snapshot.js";
 
-const salt = 77;
+export const salt = 77;
 const markAfterIdleMs = 10;
 
 /**

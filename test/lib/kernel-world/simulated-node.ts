@@ -12,6 +12,7 @@ import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import type { KernelLimits, KernelOptions } from "#maceken/kernel/contract/kernel-options.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import type { LoggedDisk } from "./logged-disk.ts";
+import type { SimulatedSpare, SpareOptions } from "./simulated-spare.ts";
 import type { SortedStorage } from "./sorted-storage.ts";
 import type { MemoryDisk } from "#maceken/sim/machines/memory-disk.js";
 import { SimulatedCrashNote } from "#maceken/sim/machines/simulated-crash-note.js";
@@ -36,6 +37,8 @@ export interface SimulatedNodeOptions {
   readonly acceptsAny?: boolean;
   /** Uses the real turn log instead of the simple disk. */
   readonly logged?: LoggedDisk;
+  /** Only with `logged`. */
+  readonly spare?: SpareOptions | undefined;
   /** The sorted files, which must be those of the node's kind of disk. Without them, no key falls asleep. */
   readonly sorted?: SortedStorage;
   /**
@@ -57,6 +60,7 @@ export class SimulatedNode {
   readonly name: string;
   readonly options: SimulatedNodeOptions;
   kernel: KernelCore | undefined;
+  spare: SimulatedSpare | undefined;
   /** Records that are durable, and those that were appended since. */
   readonly durable: Append[] = [];
   readonly unsynced: Append[] = [];

@@ -13,6 +13,7 @@ import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
 import type { ExternalRequest, KernelInput, Operation } from "#maceken/kernel/contract/kernel-input.js";
 import type { TimeOfStep } from "#maceken/kernel/contract/kernel-input.js";
 import { KernelCore } from "#maceken/kernel/kernel-core.js";
+import { current, SimulatedSpare } from "./simulated-spare.ts";
 import { KernelLoader } from "#maceken/kernel/kernel-loader.js";
 import { Connections, splitFrames } from "./connections.ts";
 import { SimulatedCrash } from "#maceken/sim/machines/memory-disk.js";
@@ -144,7 +145,12 @@ export class KernelWorld {
     return kernel;
   }
 
-  #newKernel(node: SimulatedNode, app: AppDefinition, crashNote: CrashNote | undefined): KernelCore {
+  #newKernel(
+    node: SimulatedNode,
+    app: AppDefinition,
+    crashNote: CrashNote | undefined,
+    sorted = node.options.sorted?.reader,
+  ): KernelCore {
     const { dials, limits, drains = false, takesBack = false, acceptsAny = false } = node.options;
     return new KernelCore({
       name: node.name,
@@ -160,7 +166,7 @@ export class KernelWorld {
       newIncarnation: () => this.#newIncarnation(node),
       durable: true,
       crashNote,
-      sorted: node.options.sorted?.reader,
+      sorted,
       drains,
       takesBack,
       ...(limits === undefined ? {} : { limits }),
@@ -186,9 +192,12 @@ export class KernelWorld {
         durable: (turn) => this.#push(node, { kind: "durable", turn }),
         failed: () => void (node.hasFailed = true),
       });
-      const loader = new KernelLoader(kernel);
-      if (!found.empty) logged.load(found, loader);
-      const effects = found.empty ? undefined : loader.finish(this.#timeAtStart(node));
+      const spare = node.spare?.promote(found.lastTurn);
+      if (spare !== undefined) node.kernel = spare.kernel;
+      const loader = spare?.follower.loader ?? new KernelLoader(kernel);
+      if (!found.empty && spare === undefined) logged.load(found, loader);
+      const isHandOver = spare !== undefined;
+      const effects = found.empty ? undefined : loader.finish(this.#timeAtStart(node), { isHandOver });
       found.begin();
       this.#take(node, effects ?? kernel.birth(this.#timeAtStart(node)));
     });
@@ -198,6 +207,15 @@ export class KernelWorld {
   #attachDisk(node: SimulatedNode): void {
     const { logged } = node.options;
     if (logged === undefined) return;
+    const { app, spare, sorted } = node.options;
+    const newKernel = (): KernelCore =>
+      this.#newKernel(
+        node,
+        app,
+        current(() => node.crashNote),
+        sorted && current(() => sorted.reader!),
+      );
+    if (spare !== undefined) node.spare = new SimulatedSpare(spare, logged, newKernel);
     logged.clock = () => this.nowMs;
     logged.takesMs = (path) => this.diskTakesMs(node, path);
     logged.fault = (operation, path) => {
@@ -227,6 +245,7 @@ export class KernelWorld {
   /** The process dies: memory, unsent effects and connections are lost. `outcome` says what the disk keeps. */
   crash(node: SimulatedNode, outcome: DiskOutcome): void {
     node.crashes++;
+    if (outcome !== "process") node.spare?.kill();
     node.kernel = undefined;
     node.effects.clear();
     node.paused.clear();
@@ -442,6 +461,7 @@ export class KernelWorld {
   #happen(what: number): void {
     const node = this.#list[Math.floor(what / happenings)]!;
     const { logged } = node.options;
+    if ((node.kernel?.durable ?? 0) > 0) node.spare?.follow();
     if (logged === undefined) this.#happenTo(node, what % happenings);
     else this.#dies(node, () => this.#happenTo(node, what % happenings));
   }

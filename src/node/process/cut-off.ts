@@ -6,6 +6,7 @@ const names = {
   streams: ["WebSocket or event stream", "WebSockets or event streams"],
   unansweredCalls: ["call that may have run", "calls that may have run"],
   droppedCalls: ["call that did not run", "calls that did not run"],
+  effects: ["running effect", "running effects"],
   hooks: ["unfinished `onMoved`", "unfinished `onMoved`"],
   timers: ["timer of the program", "timers of the program"],
   sockets: ["connection of the program", "connections of the program"],

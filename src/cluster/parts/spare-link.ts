@@ -1,0 +1,72 @@
+/** What a spare process and the node that it follows say to their parent. spare.ts is the other side. */
+import { clearTimeout, setTimeout } from "../../base/timers-node.ts";
+import type { SpareLink, SpareRole } from "../../node/process/spare-ports.ts";
+import type { SpareFigures } from "../../observe/state/metrics.ts";
+import { sendToParent, whenParentEnds } from "./parent-link.ts";
+import type { RunOrder, ToChild } from "./part-messages.ts";
+
+const signals = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
+
+/** In the spare process. The process ends if the parent says anything but "run", or is gone. */
+export class SpareOfParent implements SpareRole {
+  readonly promoted: Promise<RunOrder>;
+  isPromoted = false;
+  #wake = (): void => {};
+
+  constructor() {
+    // The parent gets the signal too, and ends this process.
+    const ignore = (): void => {};
+    for (const signal of signals) process.on(signal, ignore);
+    whenParentEnds(() => this.isPromoted || process.exit());
+    this.promoted = new Promise((resolve) => {
+      process.once("message", (message: ToChild) => {
+        if (message.say !== "run") process.exit();
+        for (const signal of signals) process.off(signal, ignore);
+        this.isPromoted = true;
+        resolve(message.order);
+        this.#wake();
+      });
+    });
+  }
+
+  async pause(ms: number): Promise<void> {
+    if (this.isPromoted) return;
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve;
+      timer = setTimeout(resolve, ms);
+    });
+    clearTimeout(timer);
+  }
+
+  caughtUp(atMs: number): void {
+    void sendToParent({ say: "caughtUp", atMs });
+  }
+}
+
+/** In the process of the node. */
+export class SpareOfNode implements SpareLink {
+  figures: SpareFigures | undefined;
+  /** One callback for each request that the parent has not answered yet. */
+  readonly #suspended: (() => void)[] = [];
+  #suspensions = 0;
+
+  constructor() {
+    process.on("message", (message: ToChild) => {
+      if (message.say === "spare") this.figures = message.figures;
+      if (message.say === "spareSuspended") this.#suspended.shift()?.();
+    });
+    // A spare ends with its parent.
+    whenParentEnds(() => this.#suspended.splice(0).forEach((resolve) => resolve()));
+  }
+
+  async suspend(): Promise<() => void> {
+    this.#suspensions++;
+    void sendToParent({ say: "suspendSpare" });
+    if (process.connected) await new Promise<void>((resolve) => this.#suspended.push(resolve));
+    this.figures = undefined;
+    return () => {
+      if (--this.#suspensions === 0) void sendToParent({ say: "resumeSpare" });
+    };
+  }
+}
