@@ -159,6 +159,14 @@ export const found: Readonly<Record<string, Program>> = {
       catch: [rejection],
     }),
   ),
+  "a bug that has undone the turn is kept although the catch block waits with another error": programOf(
+    answering,
+    job({
+      op: "try",
+      body: [sleep(10), { op: "ifReceipt", body: [{ op: "void", of: helper(bug) }] }, rejection],
+      catch: [sleep(100)],
+    }),
+  ),
   "two cancelled joins hide no failed refund": programOf(
     answering,
     job(waitFor({ op: "allSettled", of: [{ op: "all", of: [leg(refused), leg(message(sleep(100)))] }] })),

@@ -197,7 +197,12 @@ export const rules = {
         failed.some(({ failure }) => failure.id === id) ||
         (!run.isHandler(id) &&
           waitersOf(id, before).some(({ start, end }) => end === undefined && isUnwound(start.call!)));
-      const hasRun = (id: string) => first.entries.some(({ call }) => call === id);
+      // A call that has handled a cancellation, and whose result nobody got, had no part in the failure.
+      const isBystander = (id: string) =>
+        isCancellation(first.entries.find(({ call }) => call === id)?.error) &&
+        first.entries.some(({ what, call }) => what === "returned" && call === id) &&
+        waitersOf(id, first.view).every(({ end }) => end?.what !== "resumed");
+      const hasRun = (id: string) => first.entries.some(({ call }) => call === id) && !isBystander(id);
       const second = run.kept.filter(({ turn }) => turn === first.turn.number);
       return second.filter((entry) => isOutsideOfBlocks(entry) && hasRun(entry.call!) && isUnwound(entry.call!));
     }),

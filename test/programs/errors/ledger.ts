@@ -36,6 +36,8 @@ export interface ErrorFacts {
   readonly code: string;
   /** The ID in the message: that of the step that threw, or of the task that failed, or `CALL!N` for the Nth stop. */
   readonly tag?: string;
+  /** The tags that the text of an AggregateError names. */
+  readonly members?: readonly string[];
   /** The error says that it is the cancellation of a callee. */
   readonly isFromCallee?: true;
 }
@@ -118,8 +120,9 @@ export class Ledger {
 
 export function factsOfError(code: string, message: string): ErrorFacts {
   // A caller in another service gets this class only as text. The tags in a letter's text are those of its members.
-  if (code === "AggregateError" || message.includes("AggregateError")) return { code: "AggregateError" };
-  const tag = /#([\d.!]+)#/.exec(message)?.[1];
+  const tags = Array.from(message.matchAll(/#([\d.!]+)#/g), (match) => match[1]!);
+  if (code === "AggregateError" || message.includes("AggregateError")) return { code: "AggregateError", members: tags };
+  const [tag] = tags;
   return { code, ...(tag !== undefined && { tag }) };
 }
 

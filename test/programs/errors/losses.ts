@@ -55,10 +55,16 @@ function ownersOf(record: Record, id: string): string[] {
 }
 
 function isAccountedFor(record: Record, id: string, error: ErrorFacts, failure: Entry): boolean {
-  const isRecent = (entry: Entry) => error.tag !== undefined || entry.at > failure.at;
+  // In a second run, the callers get the error of the first, and may have it before this call has failed again.
+  const first = record.all.find(
+    ({ what, id, turn }) => what === "failed" && id === failure.id && turn === failure.turn,
+  );
+  const isRecent = (entry: Entry) => error.tag !== undefined || entry.at > (first ?? failure).at;
+  const isMember = (letter: Entry) => letter.error!.members?.includes(error.tag!) === true;
   const names = (entry: Entry) => isSame(error, entry.error) && isRecent(entry);
   if (isRejection(error) || isOwnCancellation(record, error, failure)) return true;
-  if (record.every("lettered").some(names) || isDrop(record, error, failure)) return true;
+  if (record.every("lettered").some((letter) => names(letter) || isMember(letter)) || isDrop(record, error, failure))
+    return true;
   if (record.kindOf(id) === "job") return record.every("answered", id).some(names) || hasLostClient(record, id);
   // An ancestor that has seen the error has handled it, or has a failure of its own.
   const callers = error.tag === undefined ? [record.parentOf(id)] : record.ancestorsOf(id);
