@@ -190,6 +190,8 @@ export class ParentLink {
   #orphaned(): void {
     // `maceken dev --page` kills a node to show what a crash does.
     if (this.#order.options.dev !== undefined) process.kill(process.pid, "SIGKILL");
+    // The supervisor's next start waits for the lock of this process, and all callers with it.
+    this.#effectGrace?.cutShort();
     this.#isClosing = true;
     void this.#leave();
   }
