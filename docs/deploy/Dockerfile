@@ -3,11 +3,14 @@
 #
 #   docker build -t bank .
 #   docker run -d --name bank --init --restart always -v bank:/data \
-#     -p 127.0.0.1:8080:8080 \
+#     --stop-timeout 20 -p 127.0.0.1:8080:8080 \
 #     bank run bank.ts --name bank --data /data/bank --http 0.0.0.0:8080 \
 #     --awake-memory 256MB
 #   docker exec bank node_modules/.bin/maceken status /data/bank
 #   docker stop bank && docker rm bank    # before you run a new image
+#
+# --stop-timeout is --effect-grace (5 s) and 15 s. `run --spare` shortens a
+# crash, and needs twice the memory.
 #
 # --init lets the node kill itself when native code hangs. With a memory
 # limit, set NODE_OPTIONS=--max-old-space-size=MIB to three quarters of what

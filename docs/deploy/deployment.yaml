@@ -24,6 +24,9 @@ spec:
   template:
     metadata: { labels: { app: bank } }
     spec:
+      # At least preStop, --effect-grace (5 s) and 15 s together. A standby of
+      # a new version does not take over from a process that was killed.
+      terminationGracePeriodSeconds: 40
       shareProcessNamespace: true
       securityContext:
         runAsNonRoot: true

@@ -21,6 +21,7 @@
 //
 // `pm2 reload` and `pm2 restart` stop the old process first, which leaves a
 // gap. To go back to a version, add --take-back-from VERSION to its args.
+// --spare in the args shortens a crash, and needs twice the memory.
 const { basename } = require("node:path");
 
 module.exports = {
@@ -40,6 +41,7 @@ module.exports = {
       interpreter: "none",
       stop_exit_codes: [2, 4, 6, 100],
       // By default, PM2 kills a process 1.6 s after it has asked it to stop.
+      // Keep this at least 15 s above --effect-grace (5 s).
       kill_timeout: 90_000,
     },
   ],

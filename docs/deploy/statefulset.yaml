@@ -1,6 +1,14 @@
 # One StatefulSet for each node, with the image of the Dockerfile. A volume
 # belongs to one pod at a time, so an update has a gap.
 #
+# - To deploy: kubectl set image statefulset/bank bank=registry.example/bank:2
+# - If the new version does not start: kubectl rollout undo statefulset/bank
+# - To go back from a version that has run, deploy the old image with
+#   --take-back-from VERSION in `args`.
+# - Kubernetes does not replace the pod of an unreachable machine. Make sure
+#   that the machine is off, and then delete the pod with --force.
+# - --spare in `args` shortens a crash, and needs twice the memory limit.
+#
 # A Deployment with a volume needs `strategy: { type: Recreate }`. Otherwise
 # it starts the new pod first, which is refused, and the update never
 # finishes.
@@ -28,10 +36,15 @@ spec:
   serviceName: bank
   # Never more: only one pod can have the node.
   replicas: 1
+  # With the default policy, a pod that never became ready is not replaced,
+  # even after `rollout undo`.
+  podManagementPolicy: Parallel
   selector: { matchLabels: { app: bank } }
   template:
     metadata: { labels: { app: bank } }
     spec:
+      # At least preStop, --effect-grace (5 s) and 15 s together.
+      terminationGracePeriodSeconds: 30
       # Instead of Docker's --init.
       shareProcessNamespace: true
       securityContext:

@@ -45,6 +45,7 @@ export function metricsPage(): string {
     unanswered: 0,
     hasBackpressure: false,
     log,
+    spare: { figures: { pid: 1, memoryBytes: 0, lagMs: 0 } },
     turnTimes: times,
     pausedEffects: ["sendMail"],
     answers: { ok: 0, refused: 0, unavailable: 0, failed: 0 },

@@ -98,7 +98,11 @@ function metricText(
 }
 
 function spareMetrics(gauge: Metric, { memoryBytes = 0, lagMs }: Partial<SpareFigures> = {}): void {
-  gauge("spare_following", "1 if a spare process has the state and follows the log.", Number(lagMs !== undefined));
+  gauge(
+    "spare_following",
+    "With --spare: 1 if the spare process has the state and follows the log.",
+    Number(lagMs !== undefined),
+  );
   gauge("spare_memory_bytes", "The resident memory of the spare process.", memoryBytes);
   if (lagMs !== undefined) gauge("spare_lag_seconds", "The age of the spare's copy of the state.", lagMs / 1000);
 }
