@@ -7,6 +7,7 @@ import { after, before, describe, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { findPostgres, PostgresServer } from "../lib/postgres.ts";
 import { descendantsOf } from "../lib/process-space.ts";
+import { isAlive } from "../lib/started.ts";
 import { until } from "../lib/until.ts";
 import { JobNode } from "./effect-grace.ts";
 
@@ -56,7 +57,7 @@ for (const [name, shapeOf] of Object.entries(shapes))
       await node.start();
       const id = await node.beginAndAwaitTry("plain", 3_600_000);
       const pids = [node.process.child.pid!, ...descendantsOf(node.process.child.pid!)];
-      const signalAll = (): void => pids.forEach((pid) => process.kill(pid, "SIGINT"));
+      const signalAll = (): void => pids.filter(isAlive).forEach((pid) => process.kill(pid, "SIGINT"));
       signalAll();
       await until("the node is stopping", () => isStopping(node));
       await delay(500);
