@@ -24,6 +24,8 @@ export interface ThreadData {
   readonly directory: string;
   readonly also: readonly string[];
   readonly current: CurrentFacts;
+  /** What an earlier thread has reported last. It holds until the archive has worked. */
+  readonly trouble: string | null;
 }
 
 /** The main thread sends these again when they have changed. */
@@ -90,7 +92,7 @@ if ("checkedName" in workerData) {
 const data = workerData as ThreadData;
 const send = (message: FromThread): void => port.postMessage(message);
 
-let progress: ArchiveProgress = { group: 0, files: 0, turn: 0, waitingSinceMs: null, trouble: null };
+let progress: ArchiveProgress = { group: 0, files: 0, turn: 0, waitingSinceMs: null, trouble: data.trouble };
 const reportProgress = (change: Partial<ArchiveProgress>): void => {
   progress = { ...progress, ...change };
   send({ say: "progress", progress });
@@ -148,7 +150,7 @@ for (let failures = 0; ; ) {
   try {
     const hasMoreWork = await writer.step(wasLogClosed);
     failures = 0;
-    if (progress.trouble !== null) reportProgress({ trouble: null });
+    if (progress.trouble !== null && writer.isWorking) reportProgress({ trouble: null });
     if (hasMoreWork) continue;
     if (wasLogClosed) break;
     await pause(progress.waitingSinceMs === null ? idleMs : pollMs);

@@ -31,6 +31,8 @@ export interface ArchiveWriterPorts extends LinePorts, CleanerPorts, LineWriter 
 const namesakeIntervalMs = 3_600_000;
 
 export class ArchiveWriter {
+  /** Whether the last step has shown that the archive works: it has stored turns, or has found nothing left to store. */
+  isWorking = false;
   readonly #ports: ArchiveWriterPorts;
   #open: { readonly line: OpenLine; readonly name: ArchiveLine } | undefined;
   readonly #namesakes = new Set<string>();
@@ -47,6 +49,7 @@ export class ArchiveWriter {
    * remainder is archived. Errors: MK_ARCHIVE_UNAVAILABLE, and those of reading the log. Call it again after an error.
    */
   async step(isLast = false): Promise<boolean> {
+    this.isWorking = false;
     // No line is open yet, and opening one at shutdown would take too long. The next process archives the remainder.
     if (isLast && this.#open === undefined) return false;
     this.#open ??= await this.#openLine();
@@ -55,13 +58,16 @@ export class ArchiveWriter {
       line.read();
       if (line.isPieceDue(isLast)) {
         await line.storePiece();
+        this.isWorking = true;
         return true;
       }
       // Without a first snapshot, nothing can be restored.
       if (isLast) return !line.hasSnapshot && (await line.copySnapshot());
       await line.review();
       if (this.#ports.nowMs() >= this.#nextNamesakesMs) await this.#checkLines(name);
-      return (await line.copySnapshot()) || (await line.tendSorted()) || (await this.#cleaner.step(name));
+      if ((await line.copySnapshot()) || (await line.tendSorted())) return true;
+      this.isWorking = line.hasSnapshot && line.isCaughtUp;
+      return await this.#cleaner.step(name);
     } catch (error) {
       // Reopen the line in the next step, which detects the gap if the node has removed files that were not read yet.
       if (!(error instanceof MaceKenError && error.code === "MK_ARCHIVE_UNAVAILABLE")) this.#open = undefined;

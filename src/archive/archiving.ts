@@ -33,7 +33,7 @@ export class Archiving {
   readonly #keepMs: number | undefined;
   readonly #onNote: (note: Note) => void;
   readonly #also: readonly string[];
-  #node: Omit<ThreadData, "location" | "keepMs" | "current"> | undefined;
+  #node: Omit<ThreadData, "location" | "keepMs" | "current" | "trouble"> | undefined;
   /** A node without data may start beside the lines that had begun by this time. */
   readonly #consentMs: number;
   #hasCheckedName = false;
@@ -124,7 +124,8 @@ export class Archiving {
       parts: this.#parts(),
     });
     let sent = current();
-    const data: ThreadData = { ...this.#node, location: this.#location, keepMs: this.#keepMs, current: sent };
+    const { trouble } = this.kept.progress;
+    const data: ThreadData = { ...this.#node, location: this.#location, keepMs: this.#keepMs, current: sent, trouble };
     let thread: Worker;
     try {
       thread = startArchiveThread({
@@ -150,13 +151,13 @@ export class Archiving {
       else if (message.say === "only hidden") this.#noteVersions();
       else if (message.say === "lost") this.#noteLost(message.names);
       else if (message.say === "namesakes") this.#noteNamesakes(message.folders);
-      else if (!message.hasGap)
-        this.#onNote({ level: "info", message: `from now on, every turn is archived in ${this.#location}` });
-      else
+      else if (message.hasGap)
         this.#onNote({
           level: "warn",
           message: `the archive in ${this.#location} has a gap: some turns were not archived before the node needed their space, or before it grew. \`maceken archive\` shows it`,
         });
+      else if (!this.#isInTrouble)
+        this.#onNote({ level: "info", message: `from now on, every turn is archived in ${this.#location}` });
     });
     this.#ended = new Promise((resolve) => thread.once("exit", () => resolve()));
   }

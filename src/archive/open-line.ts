@@ -222,6 +222,10 @@ export class OpenLine {
     return true;
   }
 
+  get isCaughtUp(): boolean {
+    return this.#waiting.length === 0;
+  }
+
   /** `isLast` means that no more groups will come. */
   isPieceDue(isLast: boolean): boolean {
     const [first] = this.#waiting;
