@@ -11,14 +11,14 @@ import type { BothClocks } from "./both-clocks.ts";
 import type { LogUrl } from "./log-url.ts";
 import type { DatabaseThread } from "./ports.ts";
 import { DatabaseSession } from "./session.ts";
-import { setUp } from "./settings.ts";
+import { findProcess, poolerRounds, setUp } from "./settings.ts";
 import { isCareful } from "./tables.ts";
 import type { CrashNote, Ending } from "../kernel/contract/crash-note.ts";
 import type { FileIds } from "./commit-plan.ts";
 
 /** The thread's code is a string, so that it also works in a bundled program. */
 const program = `
-const { parentPort, workerData: { path, server, setUpBeats, setUpNotes, beat, noteSetBack, keepRunning, node, owner, everyMs, mostMs } } = require("node:worker_threads");
+const { parentPort, workerData: { path, server, findProcess, poolerRounds, setUpBeats, setUpNotes, beat, noteSetBack, keepRunning, node, owner, everyMs, mostMs } } = require("node:worker_threads");
 const { Client } = require(path);
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 const read = () => ({ steadyMs: Number(process.hrtime.bigint()) / 1e6, wallMs: Date.now() });
@@ -30,8 +30,31 @@ const parse = (text) => {
 };
 let begin;
 const claimed = new Promise((resolve) => (begin = resolve));
+const newClient = (connectionString, application_name) =>
+  new Client({ connectionString, connectionTimeoutMillis: mostMs, query_timeout: mostMs, application_name, keepAlive: true });
+// The main thread has checked the server. After a failure, this repeats the check of session.ts for a pooler that shares sessions.
+let isChecked = true;
+async function connect(client, connectionString, setUp) {
+  await client.connect();
+  const pidOf = async (asker) => (await asker.query(findProcess)).at(-1).rows[0].pid;
+  const own = isChecked || client.processID === undefined ? client.processID : await pidOf(client);
+  if (own !== client.processID) {
+    const other = newClient(connectionString, "maceken").on("error", () => {});
+    try {
+      await other.connect();
+      for (let round = 0; round < poolerRounds; round++) {
+        const asker = Math.random() < 0.5 ? client : other;
+        if (((await pidOf(asker)) === own) !== (asker === client)) throw new Error("a pooler shares connections between transactions");
+      }
+    } finally {
+      other.end().catch(() => {});
+    }
+  }
+  isChecked = true;
+  await client.query(setUp);
+}
 async function beats(connectionString) {
-  const client = new Client({ connectionString, connectionTimeoutMillis: mostMs, query_timeout: mostMs, application_name: "maceken beat", keepAlive: true });
+  const client = newClient(connectionString, "maceken beat");
   let isWarned = false;
   client.on("error", () => {});
   client.on("notice", ({ code }) => (isWarned ||= String(code).startsWith("01")));
@@ -42,8 +65,7 @@ async function beats(connectionString) {
     if (to === owner && typeof by === "string") parentPort.postMessage({ asked: by, at });
   });
   try {
-    await client.connect();
-    await client.query(setUpBeats);
+    await connect(client, connectionString, setUpBeats);
     await client.query("LISTEN maceken");
     parentPort.postMessage("connected");
     const epoch = await claimed;
@@ -63,11 +85,13 @@ let primary = server;
 // The crash note has its own connection, whose commits wait for no disk.
 let notes;
 async function connectNotes() {
-  const client = new Client({ connectionString: primary, connectionTimeoutMillis: mostMs, query_timeout: mostMs, application_name: "maceken running", keepAlive: true });
-  client.on("error", () => (notes = undefined));
+  const client = newClient(primary, "maceken running");
+  client.on("error", () => {
+    notes = undefined;
+    isChecked = false;
+  });
   try {
-    await client.connect();
-    await client.query(setUpNotes);
+    await connect(client, primary, setUpNotes);
     return client;
   } catch (error) {
     client.end().catch(() => {});
@@ -81,6 +105,7 @@ async function keep({ running, isKept }) {
   } catch {
     notes?.then((client) => client.end()).catch(() => {});
     notes = undefined;
+    isChecked = false;
   }
   if (isKept === undefined) return;
   Atomics.store(isKept, 0, 1);
@@ -96,6 +121,7 @@ parentPort.on("message", (message) => {
     try {
       return parentPort.postMessage(await beats(primary));
     } catch (error) {
+      isChecked = false;
       parentPort.postMessage({ trouble: error.message || error.code || "the connection was lost" });
     }
     await sleep(everyMs / 4);
@@ -198,7 +224,7 @@ export class HeartbeatThread {
       setUpBeats: `${setUp("maceken beat")}; ${brief}`,
       setUpNotes: `${setUp("maceken running")}; ${brief}; SET synchronous_commit = off`,
     };
-    this.#data = { ...data, ...settings };
+    this.#data = { ...data, ...settings, findProcess, poolerRounds };
     this.#mayNeedPreloads = preloads === "ifNeeded" && url.ports.hasPreloads?.() === true;
     this.#thread = this.#start(preloads === "yes");
   }

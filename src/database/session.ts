@@ -3,13 +3,14 @@
  * server acknowledges a commit with only a warning if its wait for the replica was cancelled. It also tells a slow
  * server from a lost one.
  */
+import { randomInt } from "node:crypto";
 import type * as Pg from "pg";
 import { MaceKenError } from "../base/error.ts";
 import { whyWaiting } from "./diagnosis.ts";
 import { errorStateOf, poolerRemedy, troubleOf } from "./failures.ts";
 import type { LogUrl } from "./log-url.ts";
 import type { DatabaseClient, DatabasePorts } from "./ports.ts";
-import { plainly, setUp } from "./settings.ts";
+import { findProcess, poolerRounds, setUp } from "./settings.ts";
 
 const connectMs = 2_000;
 /** How long to wait for other servers once there is a primary. */
@@ -33,8 +34,11 @@ const arrivingFactor = 10;
 const unverified = "sslmode=no-verify";
 /** The URLs of the servers that have refused connections without TLS. */
 const needTls = new Set<string>();
-/** The logs whose connections are known not to pass through a pooler that shares sessions. */
-const notShared = new WeakSet<LogUrl>();
+/**
+ * The URLs of the servers that are known not to be a pooler that shares sessions. A server is checked again after any
+ * failure, because its pooler may have been given another mode.
+ */
+const notShared = new Set<string>();
 
 export class DatabaseSession {
   /** The URL of the one server to which this connection leads. */
@@ -69,7 +73,7 @@ export class DatabaseSession {
     this.#client = client;
     this.#url = url;
     // A lost connection emits an event that would end the process. The next statement reports the error instead.
-    client.on("error", () => {});
+    client.on("error", () => notShared.delete(server));
     // A warning is recognized by its code, because its severity is a word in the server's language.
     client.on("notice", ({ code }) => (this.#isWarned ||= code?.startsWith("01") === true));
   }
@@ -88,7 +92,6 @@ export class DatabaseSession {
       let session: DatabaseSession | undefined;
       try {
         session = await DatabaseSession.#connect(server, url, application);
-        if (!notShared.has(url)) await session.#refuseSharing();
         if ((await session.#setUp(application)) && !isChosen) {
           primaries.push(session);
           return found();
@@ -113,7 +116,6 @@ export class DatabaseSession {
       });
     for (const session of primaries) if (session !== latest) session.close();
     if (latest === undefined) throw failure;
-    notShared.add(url);
     return latest;
   }
 
@@ -140,8 +142,10 @@ export class DatabaseSession {
     }
   }
 
-  /** Applies the settings, and returns false if the server is a replica. Errors: MK_DATABASE_TABLE. */
+  /** Applies the settings, and returns false if the server is a replica. Errors: MK_DATABASE_TABLE, MK_DATABASE_UNAVAILABLE. */
   async #setUp(application: string, isWatched = true): Promise<boolean> {
+    if (!notShared.has(this.server)) await this.#refuseSharing();
+    notShared.add(this.server);
     const row = (await this.query(setUp(application), [], connectMs)).rows[0]!;
     if (typeof row["schemas"] === "string")
       throw new MaceKenError(
@@ -155,23 +159,26 @@ export class DatabaseSession {
 
   /**
    * Detects a pooler that shares the server's sessions between its clients, before this client changes their settings.
-   * Some poolers pin a session once a client has set anything. Errors: MK_DATABASE_UNAVAILABLE.
+   * Each of two connections must keep its own server process. They ask in random order, because a pool that hands its
+   * sessions out in turn could match any fixed order. Errors: MK_DATABASE_UNAVAILABLE.
    */
   async #refuseSharing(): Promise<void> {
-    const text = `${plainly}; SET maceken.session = on; SELECT pg_backend_pid() AS pid`;
     const pidOf = async (session: DatabaseSession): Promise<unknown> =>
-      (await session.query(text, [], connectMs)).rows[0]!["pid"];
+      (await session.query(findProcess, [], connectMs)).rows[0]!["pid"];
     const { processID } = this.#client;
     const own = processID === undefined ? undefined : await pidOf(this);
     if (own === processID) return;
     const other = await DatabaseSession.#connect(this.server, this.#url, "maceken");
-    const others = await pidOf(other).finally(() => other.close());
-    if (others !== own && (await pidOf(this)) === own) return;
-    throw new MaceKenError(
-      "MK_DATABASE_UNAVAILABLE",
-      `${this.#url.shown} is a pooler that shares connections between transactions`,
-      { remedy: poolerRemedy },
-    );
+    try {
+      for (let round = 0; round < poolerRounds; round++) {
+        const asker = randomInt(2) === 0 ? this : other;
+        if (((await pidOf(asker)) === own) === (asker === this)) continue;
+        const message = `${this.#url.shown} is a pooler that shares connections between transactions`;
+        throw new MaceKenError("MK_DATABASE_UNAVAILABLE", message, { remedy: poolerRemedy });
+      }
+    } finally {
+      other.close();
+    }
   }
 
   /** The address of this machine from which it reaches the database. */
@@ -208,6 +215,7 @@ export class DatabaseSession {
     });
     try {
       const asked = this.#client.query({ text, values, ...(name === undefined ? {} : { name }) });
+      asked.catch(() => notShared.delete(this.server));
       const answer = await Promise.race([asked, late]);
       const { rows, rowCount } = Array.isArray(answer) ? answer.at(-1)! : answer;
       return { rows, count: rowCount ?? 0 };

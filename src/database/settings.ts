@@ -74,6 +74,15 @@ const leaveRole = `SELECT set_config('role', 'none', false) WHERE current_user <
 export const plainly = "SET LOCAL statement_timeout = 0; SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
 
 /**
+ * Asks which process of the server runs a connection's statements, and leaves no setting behind. The SET is there because
+ * some poolers give a client its own session once it has sent one.
+ */
+export const findProcess = `BEGIN; SET statement_timeout = 0; ROLLBACK; ${plainly}; SELECT pg_backend_pid() AS pid`;
+
+/** How often `findProcess` is asked behind a pooler. One that shares sessions survives each round with a chance of 1/2 at most. */
+export const poolerRounds = 40;
+
+/**
  * Returns the statements that set a session up. The last returns one row, in which `schemas` is null unless several
  * schemas have the tables and none was chosen.
  */

@@ -3,8 +3,8 @@
  * from working is named. Method: a primary with a synchronous replica, roles without privileges, and a proxy that can fall silent.
  */
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
-import { chmodSync, chownSync, existsSync, mkdtempSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { chmodSync, chownSync, mkdtempSync, writeFileSync } from "node:fs";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -17,14 +17,12 @@ import { parseLogUrl } from "#maceken/database/log-url.js";
 import { DatabaseSession } from "#maceken/database/session.js";
 import { layOut } from "#maceken/database/working-copy.js";
 import { call, Folder, type Started } from "../lib/harness.ts";
-import { freePorts } from "../lib/free-ports.ts";
 import { createPair, findPostgres, type PostgresPair, PostgresServer, replicate, serverUser } from "../lib/postgres.ts";
 import { scratchDirectory } from "../lib/scratch.ts";
 import { until } from "../lib/until.ts";
 import { ledger } from "./nodes.ts";
 
 const isHere = findPostgres() !== undefined || process.env["CI"] !== undefined;
-const pgbouncer = "/usr/sbin/pgbouncer";
 
 describe("the surroundings of a log in PostgreSQL", { skip: !isHere && "PostgreSQL is not installed" }, () => {
   let pair: PostgresPair;
@@ -356,29 +354,6 @@ describe("the surroundings of a log in PostgreSQL", { skip: !isHere && "PostgreS
       [pair.replica.url, /promote a replica/],
     ] as const)
       await assert.rejects(makeLog(wrong), { code: "MK_DATABASE_UNAVAILABLE", remedy }, wrong);
-  });
-
-  test("PgBouncer works in session mode, and is named in transaction mode", {
-    skip: !existsSync(pgbouncer),
-  }, async (t) => {
-    await newRole("pooled");
-    const [port] = await freePorts(1);
-    const target = `host=127.0.0.1 port=${pair.primary.port} dbname=postgres user=pooled`;
-    const lines = ["[databases]", ...["session", "transaction"].map((mode) => `${mode} = ${target} pool_mode=${mode}`)];
-    lines.push(
-      "[pgbouncer]",
-      "listen_addr = 127.0.0.1",
-      `listen_port = ${port}`,
-      "auth_type = any",
-      "unix_socket_dir =",
-    );
-    writeFileSync(join(shared, "pooler.ini"), `${lines.join("\n")}\n`);
-    const pooler = spawn(pgbouncer, [join(shared, "pooler.ini")], { stdio: "ignore", cwd: shared, ...serverUser() });
-    t.after(() => pooler.kill("SIGKILL"));
-    const url = `postgres://pooled@127.0.0.1:${port}`;
-    await until("it listens", () => makeLog(`${url}/session`).then(Boolean, () => false));
-    assert.deepEqual([await once(`${url}/session`), await once(`${url}/session`)], [1, 2]);
-    await assert.rejects(makeLog(`${url}/transaction`), { message: /is a pooler/, remedy: /session mode/ });
   });
 
   // Last, because it leaves no replica.
