@@ -19,6 +19,8 @@ export interface TargetDirectory {
   store(): Promise<void>;
 }
 
+export type LogTarget = Pick<TargetDirectory, "disk" | "directory" | "store">;
+
 /**
  * `acceptsLoss`: go on even if the database has lost commits of the log, because the action replaces it. Errors: those
  * of the start of a node on this log.

@@ -89,7 +89,7 @@ export class LogDivider {
   #sortedBytes = 0;
   readonly #onRead = (bytes: number): void => this.#progress!.add(bytes);
 
-  /** `keepsPeers`: the node keeps its incarnation (growth.ts). */
+  /** `keepsPeers`: the node keeps its incarnation (move.ts). */
   constructor(logs: readonly OldLog[], count: number, keepsPeers: boolean) {
     this.#logs = logs;
     this.#plan = { node: logs[0]!.manifest.name, before: logs.length, count, named: this.#named, keepsPeers };

@@ -14,7 +14,7 @@ import { unfinishedName } from "../../log/disk/manifest.ts";
 import { markFinished } from "../../log/reading/copy-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { withTarget } from "../command/target-directory.ts";
-import { readMarker } from "./growth.ts";
+import { readMarker } from "./move.ts";
 import { assertWritable } from "./replaced-data.ts";
 
 /** The content of the marker. `markReplaced` changes it before any data are written. */

@@ -10,7 +10,9 @@ export interface LogEnd {
   readonly fingerprint: string;
   /** Whether the last process has stopped cleanly. */
   readonly isClean: boolean;
-  readonly isBackup: boolean;
+  readonly turn: number;
+  /** When the log became a backup; undefined if it is none. */
+  readonly backupMs: number | undefined;
 }
 
 /** Errors: those of reading a log. Damage is an error, because it may hide later turns. */
@@ -36,5 +38,5 @@ export function readLogEnd(path: string): LogEnd {
   const { name, salt, restoredAs, backup } = manifest;
   const { ended, beganAt } = kernel.view.ledger;
   hash.update(JSON.stringify([name, salt, restoredAs, kernel.view.executed, beganAt, loader.nowMs]));
-  return { fingerprint: hash.digest("hex"), isClean: ended, isBackup: backup !== undefined };
+  return { fingerprint: hash.digest("hex"), isClean: ended, turn: kernel.view.executed, backupMs: backup?.wallMs };
 }

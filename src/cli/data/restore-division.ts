@@ -1,7 +1,7 @@
 /**
  * Plans the restore of a node that has parts or gets them. Finds a consistent cut through the old logs (parts-cut.ts),
  * and makes the logs of the new parts in a temporary directory (divide-logs.ts). A node that gets more parts keeps its
- * incarnation, the ID by which peers know its data, if no turn is lost (growth.ts).
+ * incarnation, the ID by which peers know its data, if no turn is lost (move.ts).
  */
 import { minLagMs } from "../../archive/stretches.ts";
 import { isName } from "../../base/address.ts";
@@ -11,37 +11,39 @@ import { NodeDisk } from "../../log/disk/disk-node.ts";
 import { requireIntactLog } from "../../observe/log/read-directory.ts";
 import type { CommandInput } from "../command/command.ts";
 import { LogDivider } from "./divide-logs.ts";
-import { planGrowth } from "./growth.ts";
+import { planMove } from "./move.ts";
+import { checkedKeyFiles } from "./named-files.ts";
 import { findCut, type PartsCut } from "./parts-cut.ts";
 import { inPart } from "../command/each-part.ts";
 import { assertComplete, type LostWithPeer, type Restored, type RestoreSource, whatIsLost } from "./restore-report.ts";
-import type { RestorePlan } from "./restore-plan.ts";
+import { type RestorePlan, timeOfBackups } from "./restore-plan.ts";
 import { type RestoreTarget, withTemporaryDirectory } from "./restore-target.ts";
 
 /** `sources`: all old parts, in order and locked. `count`: the number of new parts. A dry run may have no `target`. */
 export async function planDivision(
   input: CommandInput,
   sources: readonly RestoreSource[],
-  count: number,
   target: RestoreTarget | undefined,
+  count: number,
 ): Promise<RestorePlan> {
   const { name } = sources[0]!.manifest;
+  await checkedKeyFiles(sources[0]!.directory, sources[0]!.manifest);
   assertCount(name, sources.length, count);
-  const targetHasData = (await target?.check()) !== undefined;
-  const cut = cutOf(name, sources);
-  const { turns, lastTurns, fits } = cut;
-  const { growth, whyRestored } = count > sources.length ? await planGrowth(input, sources, cut, targetHasData) : {};
+  const hasData = (await target?.check()) !== undefined;
+  const { turns, lastTurns, fits } = cutOf(name, sources);
+  const isWhole = fits && turns.every((turn, index) => turn === lastTurns[index]);
+  const { move, whyRestored } = count > sources.length ? await planMove(input, sources, { isWhole, hasData }) : {};
   const divider = new LogDivider(
     sources.map((source, index) => ({ ...source, turn: turns[index]! })),
     count,
-    growth !== undefined,
+    move !== undefined,
   );
   let peers: LostWithPeer[] = [];
   const turnTimes: number[] = [];
   await divider.read((kernel, index, nowMs) => {
     turnTimes.push(nowMs);
     const own = { node: name, index, count: sources.length };
-    if (index === 0 && growth === undefined)
+    if (index === 0 && move === undefined)
       peers = whatIsLost(kernel.view, sources[0]!.archived).filter((peer) => indexOfPart(own, peer.name) === undefined);
   });
   const { keys, copied, ...messages } = divider.facts;
@@ -51,11 +53,10 @@ export async function planDivision(
     time: timeOf(sources, turnTimes),
     forPeers: {
       peers,
-      ...(count > sources.length && { keepsIncarnation: growth !== undefined }),
+      ...(count > sources.length && { keepsIncarnation: move !== undefined }),
       ...(whyRestored !== undefined && { whyRestored }),
-      ...(input.values["retire"] !== undefined && { retired: growth!.shown }),
     },
-    growth,
+    move,
     withLogs: (action) =>
       withTemporaryDirectory(input, (directory) =>
         action(divider.write(directory, input.flags["pause-effects"] === true)),
@@ -78,10 +79,7 @@ export async function planDivision(
  * also be missing. `turnTimes`: of the last turn that each part keeps.
  */
 function timeOf(sources: readonly RestoreSource[], turnTimes: readonly number[]): Pick<Restored, "at" | "endsFirst"> {
-  if (sources[0]!.archived === undefined) {
-    const times = sources.flatMap(({ manifest }) => manifest.backup?.wallMs ?? []);
-    return { at: times.length === 0 ? null : new Date(Math.max(...times)).toISOString() };
-  }
+  if (sources[0]!.archived === undefined) return timeOfBackups(sources);
   const latestMs = Math.max(...turnTimes);
   const ends = sources.map(({ archived }) => archived!.completeUntilMs);
   const firstEndMs = Math.min(...ends);

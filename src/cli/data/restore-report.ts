@@ -94,12 +94,13 @@ export interface Restored {
   readonly replaced?: string;
   /** Only a node in parts has this field and the following ones. `turn` is then the sum over the old parts. */
   readonly parts?: readonly { readonly name: string; readonly turn: number; readonly keys: number }[];
+  /** Absent if the parts only move. */
   readonly before?: OldParts;
   /** Objects that keys of several parts had in common. */
   readonly copiedObjects?: number;
   /** The part whose archive ends well before those of the others, and the times at which they end. */
   readonly endsFirst?: { readonly part: number; readonly at: string; readonly others: string };
-  /** Only for a node that gets more parts: whether its peers see only a delay, and if not, the reason. */
+  /** Only with --retire, or for a node that gets more parts: whether its peers see only a delay, and if not, the reason. */
   readonly keepsIncarnation?: boolean;
   readonly whyRestored?: string;
   /** The place whose data have become a backup because of --retire. */
@@ -117,9 +118,20 @@ interface OldParts {
   readonly doubled: number;
 }
 
+/** What the command says before it writes. Empty for a restore of a node that has no peers. */
+export function formatOpenCalls(
+  name: string,
+  { peers, keepsIncarnation }: Pick<Restored, "peers" | "keepsIncarnation">,
+): string {
+  if (keepsIncarnation === true) return `Moving ${name}: open calls between it and other nodes will go on.\n`;
+  if (peers.length === 0) return "";
+  const calls = peers.map((peer) => `${peer.calls} to ${peer.name}`).join(", ");
+  return `Restoring ${name}: its open calls (${calls}) and those of its peers to it will fail with MK_PEER_LOST. To move a node that was stopped cleanly and keep its calls, use --retire instead.\n`;
+}
+
 export function formatRestored(restored: Restored): string {
   const { name, turn, at, directory, bytes, lostTurns = 0, until, peers, replaced, parts, before } = restored;
-  const old = parts?.slice(0, before!.parts).map((part) => part.turn) ?? [turn];
+  const old = parts?.slice(0, before?.parts).map((part) => part.turn) ?? [turn];
   const moment = old.length === 1 ? `turn ${turn}` : `its parts' turns ${old.join(", ")}`;
   const that = old.length === 1 ? "that turn" : "these";
   const location = directory === undefined ? ": nothing was written" : `, ${readableBytes(bytes!)}, in ${directory}`;
@@ -170,11 +182,12 @@ export function formatRestored(restored: Restored): string {
 }
 
 function formatParts({ name, parts, before, copiedObjects = 0 }: Restored): string[] {
-  if (parts === undefined || before === undefined) return [];
-  const { underWay, lost, doubled, givenUpTurns } = before;
+  if (parts === undefined) return [];
   const lines = [
     `Start it with --parts ${parts.length}. Keys in each part: ${parts.map(({ keys }) => keys).join(", ")}.`,
   ];
+  if (before === undefined) return lines;
+  const { underWay, lost, doubled, givenUpTurns } = before;
   if (lost + doubled > 0)
     lines.push(
       `WARNING: the parts of ${name} do not fit together. Messages between them that are lost: ${lost}; that were handled and may be sent again: ${doubled}.`,

@@ -6,8 +6,8 @@
  * When one log replaces one log, taking its lock is the only check that is needed. When there are several, all are checked
  * before the first is locked.
  *
- * An *incarnation* is the ID by which peers know a node's data. A restored node gets a new one, unless it only *grows*,
- * that is gets more parts without losing a turn (growth.ts).
+ * An *incarnation* is the ID by which peers know a node's data. A restored node gets a new one, unless it only *moves*,
+ * to another place or into more parts, without losing a turn (move.ts).
  */
 import { existsSync, mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -36,8 +36,8 @@ import { newIncarnation } from "../../node/process/random-name.ts";
 import { identityName } from "../../transport/identity-node.ts";
 import { ByteProgress } from "../command/byte-progress.ts";
 import type { CommandInput } from "../command/command.ts";
-import { type TargetDirectory, withTarget, withTargets } from "../command/target-directory.ts";
-import { type GrowthPlan, markReplaced } from "./growth.ts";
+import { type LogTarget, type TargetDirectory, withTarget, withTargets } from "../command/target-directory.ts";
+import { type MovePlan, markReplaced, movedAlready } from "./move.ts";
 import { finishParts, isOfParts } from "./parts-files.ts";
 import { assertWritable, keepReplaced, pathOfReplaced } from "./replaced-data.ts";
 
@@ -48,8 +48,8 @@ export interface RestoreTarget {
    * if there are none. Later calls return the first result.
    */
   check(): Promise<string | undefined>;
-  /** `logs` has one log for each part. `growth` is given if the node keeps its incarnation. */
-  write(logs: readonly ReadyLog[], growth: GrowthPlan | undefined): Promise<WrittenNode>;
+  /** `logs` has one log for each part. `move` is given if the node keeps its incarnation. */
+  write(logs: readonly ReadyLog[], move: MovePlan | undefined): Promise<WrittenNode>;
 }
 
 /** A log that is ready to be copied to the target. */
@@ -127,7 +127,7 @@ class DirectoryTarget implements RestoreTarget {
     return this.#pathOfReplaced();
   }
 
-  async write(logs: readonly ReadyLog[], growth: GrowthPlan | undefined): Promise<WrittenNode> {
+  async write(logs: readonly ReadyLog[], move: MovePlan | undefined): Promise<WrittenNode> {
     const disk = this.#disk;
     const directory = this.#directory;
     // An interrupted restore may have left the folders of parts without the file that counts them.
@@ -140,10 +140,10 @@ class DirectoryTarget implements RestoreTarget {
       for (const each of this.#lockableDirectories()) locks.push(await lockDirectory(each));
       const replaced = this.#pathOfReplaced();
       const old = logDirectories(directory, readParts(directory)?.count ?? 1);
-      await growth?.confirm(directory, replaced === undefined ? [] : old);
+      await move?.confirm({ disk, directory, store: async () => {} }, replaced === undefined ? [] : old);
       if (replaced !== undefined) keepReplaced(this.#name, old, replaced);
       withLogErrors(() => {
-        markReplaced(disk, directory, growth);
+        markReplaced(disk, directory, move);
         removeTree(join(directory, partsName));
         disk.syncDirectoryNow(directory);
         clearLog(disk, directory);
@@ -182,12 +182,14 @@ class DirectoryTarget implements RestoreTarget {
     const manifest = manifestIfReadable(disk, parts === undefined ? directory : partDirectory(directory, 0));
     const isOwn = (parts ?? manifest)?.name === this.#name && manifest?.backup === undefined;
     if (isOwn && this.#input.values["keep-old"] !== undefined) return pathOfReplaced(this.#input, this.#name, disk);
+    const remedy =
+      this.#input.values["retire"] === undefined
+        ? `To replace these data of ${this.#name}, add --keep-old PATH: they are saved there first.`
+        : movedAlready;
     throw new MaceKenError(
       "MK_DIRECTORY_NOT_EMPTY",
       `${directory} is not empty: it contains ${found.slice(0, 3).join(", ")}${found.length > 3 ? ", …" : ""}`,
-      isOwn
-        ? { remedy: `To replace these data of ${this.#name}, add --keep-old PATH: they are saved there first.` }
-        : {},
+      isOwn ? { remedy } : {},
     );
   }
 }
@@ -244,18 +246,18 @@ class DatabaseTarget implements RestoreTarget {
     return this.#pathOfReplaced(files);
   }
 
-  async write(logs: readonly ReadyLog[], growth: GrowthPlan | undefined): Promise<WrittenNode> {
+  async write(logs: readonly ReadyLog[], move: MovePlan | undefined): Promise<WrittenNode> {
     const oldCount = await this.#oldCount();
     const involvesParts = oldCount > 1 || this.#count > 1;
     if (involvesParts) await this.check();
     // A node that grows in place keeps its incarnation, so its old logs must not have lost commits.
-    const options = { acceptsLoss: growth?.isInPlace !== true };
+    const options = { acceptsLoss: move?.isInPlace !== true };
     const replace = async (first: TargetDirectory): Promise<WrittenNode> => {
       const replaced = await withTargets(
         this.#input,
         this.#log,
         this.#logNames(oldCount).slice(1),
-        (others) => this.#clearOld([first, ...others], growth, involvesParts),
+        (others) => this.#clearOld([first, ...others], move, involvesParts),
         options,
       );
       const parts = involvesParts ? await this.#writeOtherParts(oldCount, logs) : [];
@@ -280,7 +282,7 @@ class DatabaseTarget implements RestoreTarget {
    */
   async #clearOld(
     targets: readonly TargetDirectory[],
-    growth: GrowthPlan | undefined,
+    move: MovePlan | undefined,
     storesEach: boolean,
   ): Promise<string | undefined> {
     const first = targets[0]!;
@@ -288,9 +290,9 @@ class DatabaseTarget implements RestoreTarget {
     const replaced = this.#pathOfReplaced(
       targets.map(({ disk, directory }) => withLogErrors(() => disk.list(directory))),
     );
-    await growth?.confirm(first.directory, replaced === undefined ? [] : old);
+    await move?.confirm(first, replaced === undefined ? [] : old);
     if (replaced !== undefined) keepReplaced(this.#name, old, replaced);
-    withLogErrors(() => markReplaced(first.disk, first.directory, growth));
+    withLogErrors(() => markReplaced(first.disk, first.directory, move));
     for (const [index, { disk, directory, store }] of targets.entries()) {
       withLogErrors(() => {
         clearLog(disk, directory);
@@ -358,8 +360,6 @@ function clearLog(disk: Disk, directory: string): void {
   markUnfinished(disk, directory);
   clearUnfinished(disk, directory, [identityName, crashNoteName]);
 }
-
-type LogTarget = Pick<TargetDirectory, "disk" | "directory" | "store">;
 
 /** Copies a log into a directory that is missing or has been cleared, and gives it the manifest of a restored node. */
 async function writeLog(target: LogTarget, log: ReadyLog): Promise<WrittenLog> {

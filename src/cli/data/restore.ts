@@ -1,7 +1,7 @@
 /**
  * `maceken restore`: creates a new data directory from a backup or an archive. The node continues from there as a new
- * incarnation: its data get a new ID, by which peers notice the restore. The exception is a node that only gets more
- * parts (growth.ts). Everything is read and checked before any data are written. An empty target is marked first
+ * incarnation: its data get a new ID, by which peers notice the restore. The exception is a node that only moves, or gets
+ * more parts (move.ts). Everything is read and checked before any data are written. An empty target is marked first
  * (early-mark.ts) and the manifest is written last, so an interrupted restore is never mistaken for the directory of a node.
  */
 import { dirname, resolve } from "node:path";
@@ -23,9 +23,8 @@ import { requireDirectory } from "../../observe/log/read-directory.ts";
 import { numberIn, usage } from "../command/parse.ts";
 import { withEarlyMark } from "./early-mark.ts";
 import { skipDamagedOption } from "./losses.ts";
-import { checkedKeyFiles } from "./named-files.ts";
-import { planCopy } from "./restore-plan.ts";
-import { formatRestored, type Restored, type RestoreSource } from "./restore-report.ts";
+import { planCopies } from "./restore-plan.ts";
+import { formatOpenCalls, formatRestored, type Restored, type RestoreSource } from "./restore-report.ts";
 import { restoreTarget, withTemporaryDirectory } from "./restore-target.ts";
 
 export const command: CommandSpec = {
@@ -42,9 +41,11 @@ export const command: CommandSpec = {
     "again: peers refuse it from then on.",
     "",
     "All parts of a node are restored together, to one point in time. --parts can raise the number of parts, but never lower it.",
-    "Raising it does not count as a restore if the node was stopped cleanly, BACKUP was made after that, and the node has not",
-    "run since. The node then keeps its data id, and its peers see only a delay. The command checks this against the node's old",
-    "data, so these must be in DIR, or in the directory or database that --retire names.",
+    "",
+    "To move a node to another directory or database, name its old data with --retire. No node starts on them afterwards.",
+    "Moving a node, or raising its number of parts, does not count as a restore if the node was stopped cleanly, BACKUP was made",
+    "after that, and the node has not run since. It then keeps its data id, and its peers see only a delay. The command checks",
+    "this against the old data, which --retire names or, for more parts, DIR may contain. With --retire, a restore is refused.",
     "The output says whether the node keeps its data id, also with --dry-run (`keepsIncarnation` with --json).",
     "",
     "After a database was restored to an earlier time, give only --log, without BACKUP and DIR. All nodes in that database then",
@@ -90,7 +91,7 @@ export const command: CommandSpec = {
     retire: {
       type: "string",
       value: "DIR|URL",
-      help: "to add parts in an empty target: where the node's old data are; they are marked as a backup",
+      help: "move the node without losing calls: where its old data are; they are marked as a backup",
     },
     "skip-damaged": skipDamagedOption,
     "pause-effects": { type: "boolean", help: "no effect runs in the restored node until `maceken effects resume`" },
@@ -113,8 +114,8 @@ async function run(input: CommandInput): Promise<number> {
     throw usage(command, "--keep-old needs BACKUP and DIR");
   const count = countOf(input.values["parts"]);
   if (count !== undefined && backup === undefined) throw usage(command, "--parts needs BACKUP");
-  if (input.values["retire"] !== undefined && (count === undefined || directory === undefined))
-    throw usage(command, "--retire needs BACKUP, DIR and --parts");
+  if (input.values["retire"] !== undefined && directory === undefined)
+    throw usage(command, "--retire needs BACKUP and DIR");
   for (const flag of ["skip-damaged", "pause-effects"])
     if (input.flags[flag] === true && backup === undefined) throw usage(command, `--${flag} needs BACKUP`);
   if (backup === undefined && log !== undefined && !isDry) return runRenewal(log, input.flags["json"] === true);
@@ -213,8 +214,9 @@ async function restore(
   if (input.values["log"] !== undefined && target !== manifest.name)
     throw usage(command, `this is a backup of ${manifest.name}: with --log, DIR must be that name`);
   if (target !== undefined && input.values["log"] === undefined) assertNotAPart(resolve(target));
-  if (input.values["retire"] !== undefined && count <= sources.length)
-    throw usage(command, `--retire is for a node that grows: give --parts a number above ${sources.length}`);
+  for (const flag of ["skip-damaged", "pause-effects"])
+    if (input.flags[flag] === true && input.values["retire"] !== undefined && count === sources.length)
+      throw usage(command, `--retire moves the data as they are, so it does not go with --${flag}`);
   const locks: DirectoryLock[] = [];
   try {
     // Nobody may write to the source while it is read.
@@ -259,19 +261,15 @@ function restoreReadable(input: CommandInput, damaged: readonly RestoreSource[],
 
 /** Plans the restore and, unless this is a dry run, writes it to DIR. The `sources` are locked. */
 async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[], count: number): Promise<Restored> {
-  const first = sources[0]!;
-  const { name } = first.manifest;
-  const keyFiles = await checkedKeyFiles(first.directory, first.manifest);
+  const { name } = sources[0]!.manifest;
   const pausesEffects = input.flags["pause-effects"] === true;
   const target = input.arguments["DIR"] === undefined ? undefined : restoreTarget(input, name, count);
-  const plan =
-    sources.length === 1 && count === 1
-      ? await planCopy(first, keyFiles, pausesEffects)
-      : await (await import("./restore-division.ts")).planDivision(input, sources, count, target);
-  const written =
-    target === undefined || input.flags["dry-run"] === true
-      ? undefined
-      : await plan.withLogs((logs) => target.write(logs, plan.growth));
+  const isCopy = count === sources.length && (count === 1 || input.values["retire"] !== undefined);
+  const planRestore = isCopy ? planCopies : (await import("./restore-division.ts")).planDivision;
+  const plan = await planRestore(input, sources, target, count);
+  const writes = target !== undefined && input.flags["dry-run"] !== true;
+  if (writes && input.flags["json"] !== true) await print(formatOpenCalls(name, plan.forPeers));
+  const written = writes ? await plan.withLogs((logs) => target.write(logs, plan.move)) : undefined;
   const replaced = written === undefined ? await target?.check() : written.replaced;
   const turn = sum(plan.turns);
   const archiveEnds = sources.flatMap(({ archived }) => archived?.last ?? []);
@@ -289,6 +287,7 @@ async function restoreLogs(input: CommandInput, sources: readonly RestoreSource[
     ...(warnings.length > 0 && { warnings }),
     ...(pausesEffects && { pausesEffects }),
     ...plan.forPeers,
+    ...(input.values["retire"] !== undefined && { retired: plan.move!.shown }),
     ...(written && {
       directory: written.directory,
       bytes: sum(written.parts.map(({ bytes }) => bytes)),

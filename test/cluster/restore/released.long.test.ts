@@ -1,5 +1,5 @@
 /**
- * Goal: the data of a released version grow into parts, a crash in the first start of the parts changes nothing, and a version without
+ * Goal: the data of a released version move and grow into parts, a crash in the first start of the parts changes nothing, and a version without
  * parts refuses to open one. Method: the real release leaves work of every kind pending; the newest build finishes it in one piece and in parts.
  */
 import assert from "node:assert/strict";
@@ -31,13 +31,16 @@ const ask = async (key, method, ...args) => {
 if (what === "begin") {
   for (const [at, key] of keys.entries()) await ask(key, "add", at), await ask(key, "begin", keys[(at + 1) % keys.length]);
   while (world.effects.length < keys.length) await delay(20);
-} else if (what === "finish") {
+} else if (what === "stop") await node.stop();
+else if (what === "finish") {
   for (const key of keys) await ask(key, "release");
   const look = () => Promise.all(keys.map(async (key) => ({ ...(await ask(key, "look")), hooks: undefined })));
   // A held call waits for an operator.
   const own = (all) => all.map((each) => ({ ...each, journal: each.journal.filter((line) => !line.startsWith("fragile")) }));
+  // After a move, the call to the absent node stays open.
+  const due = data.endsWith("moved") ? ${entries - 2} : ${entries - 1};
   const deadline = Date.now() + 120_000;
-  while (own(await look()).some(({ journal }) => journal.length < ${entries - 1})) {
+  while (own(await look()).some(({ journal }) => journal.length < due)) {
     if (Date.now() > deadline) throw new Error("the work does not end: " + JSON.stringify(await look()));
     await delay(20);
   }
@@ -49,7 +52,7 @@ process.kill(process.pid, "SIGKILL");
 const newest = new Installation("newest", "0.2.0");
 
 for (const release of releasesSince("0.2.0"))
-  test(`the keyed data of ${release.version} grow into parts`, async () => {
+  test(`the keyed data of ${release.version} grow into parts, and move`, async () => {
     const old = new Installation(release, "0.2.0");
     delete newest.env["IS_OPEN"];
     const at = (name: string): string => join(old.directory, name);
@@ -70,6 +73,11 @@ for (const release of releasesSince("0.2.0"))
       ["parts", "4"],
     ] as const)
       assert.equal((await newest.start("restore", at("data"), at(target), "--parts", parts).ended).stderr, "");
+    const move = await newest.start("restore", at("data"), at("moved"), "--retire", at("data")).ended;
+    assert.match(move.stderr, /does not end with a clean stop/);
+    assert.equal((await run(old, "stop", "data", "2")).stderr, "");
+    assert.equal((await newest.start("restore", at("data"), at("moved"), "--retire", at("data")).ended).code, 0);
+    assert.match((await run(old, "nothing", "data", "2")).stderr, /MK_DIRECTORY_BACKUP/);
     if (release.hasParts) assert.equal((await run(old, "nothing", "parts", "2", "4")).stderr, "");
     else {
       assert.match((await run(old, "nothing", "parts/part-0", "2")).stderr, /MK_DIRECTORY_FORMAT/);
@@ -82,6 +90,8 @@ for (const release of releasesSince("0.2.0"))
     const whole = await run(newest, "finish", "whole", "3");
     assert.match(whole.stdout, /"sum":11/, whole.stderr);
     assert.deepEqual(await run(newest, "finish", "parts", "3", "4"), whole);
+    const moved = await run(newest, "finish", "moved", "3");
+    assert.equal(moved.stdout, whole.stdout.replaceAll('"absent MK_PEER_LOST",', ""), moved.stderr);
   });
 
 test("data without keys are refused", async () => {

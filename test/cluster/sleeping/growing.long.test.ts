@@ -74,6 +74,24 @@ test("sleeping keys are divided twice with their calls, timers, rows and idempot
   assert.deepEqual(await site.json("dead", "ls", "eight"), []);
 });
 
+for (const count of [1, 2])
+  test(`sleeping keys in ${count} parts move with their calls, timers, rows and idempotency keys`, async (t) => {
+    const site = new Site(t);
+    let node = await startBank(site.at("old"), { parts: count });
+    t.after(() => node.stop());
+    await openAndAsk(node);
+    const reminded = ids.filter((_, at) => at % 4 === 0);
+    for (const id of reminded) await accountIn(node, id).remind(2_000);
+    await allAsleep(node);
+    await node.stop();
+    const { keepsIncarnation, parts } = await site.json("restore", "old", "new", "--retire", "old");
+    assert.equal(keepsIncarnation, true);
+    if (count > 1) assert.equal(parts[0].keys + parts[1].keys, ids.length);
+    await site.json("verify", "new");
+    node = await startBank(site.at("new"), { parts: count });
+    await assertAllGoesOn(node, reminded);
+  });
+
 test("calls between the sleeping keys of old parts go on, also with a new version", async (t) => {
   const site = new Site(t);
   let node = await startBank(site.at("two"), { parts: 2 });

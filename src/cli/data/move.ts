@@ -1,9 +1,12 @@
 /**
- * Decides whether a node that *grows* (gets more parts) keeps its incarnation, the ID of its data, so that its peers
- * see only a delay. That needs proof that no turn is lost (K3, K6), and that only one copy of the data can run
- * afterwards: the backup ends with a clean stop, the node's own data end with the same turns, and these data become a
- * backup before the new ones can start. They are in the target, or in the place that --retire names. Anything else is a
- * restore.
+ * Decides whether a node only *moves*, to another place or into more parts. It then keeps its incarnation, the ID of its
+ * data, so that its peers see only a delay. That needs proof that no turn is lost (K3, K6), and that only one copy of the
+ * data can run afterwards: the backup ends with a clean stop, the node's own data end with the same turns, and these data
+ * become a backup before the new ones can start. They are in the target, or in the place that --retire names. Anything
+ * else is a restore.
+ *
+ * The target's marker lets an interrupted command be repeated. First it has the time that the retired logs get in their
+ * manifests, which shows that they were retired for this target and no other. Then it has their fingerprint.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -20,15 +23,14 @@ import { isSamePath, retryWhileHeld } from "../../system/files.ts";
 import type { CommandInput } from "../command/command.ts";
 import { partsAt } from "../command/each-part.ts";
 import { withDirectory } from "../command/log-option.ts";
-import { withTargets } from "../command/target-directory.ts";
+import { type LogTarget, withTargets } from "../command/target-directory.ts";
 import { type LogEnd, readLogEnd } from "./log-end.ts";
-import type { PartsCut } from "./parts-cut.ts";
 import type { RestoreSource } from "./restore-report.ts";
 
-export interface GrowthPlan {
+export interface MovePlan {
   /** The fingerprints of the logs of all old parts (log-end.ts). */
   readonly fingerprint: string;
-  /** Whether the target has the node's data. */
+  /** Whether the data that move are those in the target. */
   readonly isInPlace: boolean;
   /** The directory or database that --retire names, as it is shown to the operator. */
   readonly shown: string;
@@ -36,7 +38,7 @@ export interface GrowthPlan {
    * Repeats the proof, and carries out --retire. Call this once the target is locked, before it is changed. `top`: the directory that has
    * the target's marker. `old`: the logs that the target has. Errors: MK_DIRECTORY_LOCKED, and those of writing a log.
    */
-  confirm(top: string, old: readonly string[]): Promise<void>;
+  confirm(top: LogTarget, old: readonly string[]): Promise<void>;
 }
 
 /** The logs of a node: data directories, or with `log` their names in that database. */
@@ -45,16 +47,24 @@ interface StoredLogs {
   readonly places: readonly string[];
 }
 
+/** What the node's own logs must be like. They may have been retired already, but only at `retiredMs`. */
+interface ExpectedLogs {
+  readonly name: string;
+  readonly fingerprint: string;
+  readonly retiredMs: number;
+}
+
+const retiringPrefix = "retiring at ";
+
 /**
- * Changes nothing. `hasData`: whether the target has data of the node. Errors: MK_USAGE if --retire is given and the node cannot keep its
- * incarnation, and those of reading a log or a database.
+ * Changes nothing. `isWhole`: whether all turns of the sources are kept. `hasData`: whether the target has data of the node. Errors:
+ * MK_USAGE if --retire is given and the node cannot keep its incarnation, and those of reading a log or a database.
  */
-export async function planGrowth(
+export async function planMove(
   input: CommandInput,
   sources: readonly RestoreSource[],
-  cut: PartsCut,
-  hasData: boolean,
-): Promise<{ readonly growth?: GrowthPlan; readonly whyRestored?: string }> {
+  { isWhole, hasData }: { readonly isWhole: boolean; readonly hasData: boolean },
+): Promise<{ readonly move?: MovePlan; readonly whyRestored?: string }> {
   const { retire, log } = input.values;
   const target = input.arguments["DIR"];
   const { name } = sources[0]!.manifest;
@@ -62,60 +72,86 @@ export async function planGrowth(
   const fingerprint = ends.map((end) => end.fingerprint).join(" ");
   const oldLog = retire?.includes("://") === true ? retire : undefined;
   const shown = oldLog === undefined ? resolve(retire ?? ".") : await shownDatabase(oldLog, name);
-  const isResumed = !hasData && target !== undefined && (await readIfThere(target, log, readMarker)) === fingerprint;
+  // A node may return to a database that still has its retired logs.
+  const isReturn = retire !== undefined && hasData && (await readIfThere(target!, log, isBackup)) === true;
+  const isInPlace = hasData && !isReturn;
+  const marker = isInPlace || target === undefined ? undefined : await readIfThere(target, log, readMarker);
+  const isResumed = marker === fingerprint;
+  const retiredMs = marker?.startsWith(retiringPrefix) ? Number(marker.slice(retiringPrefix.length)) : Date.now();
+  const expected: ExpectedLogs = { name, fingerprint, retiredMs };
   const retired =
     retire === undefined || isResumed ? undefined : await logsAt(oldLog === undefined ? retire : name, oldLog);
 
   const findObstacle = async (): Promise<string | undefined> => {
     if (!ends.every(({ isClean }) => isClean)) return "the backup does not end with a clean stop of the node";
     if (sources.some(awaitsIncarnation)) return "the backup is of restored data on which the node has not run yet";
-    if (!cut.fits || cut.turns.some((turn, index) => turn !== cut.lastTurns[index]))
-      return "the parts in the backup end at different times";
+    if (!isWhole) return "the parts in the backup end at different times";
     if (isResumed)
-      return (await hasAnyRun(await logsAt(target, log), ends))
+      return (await hasAnyRun(await logsAt(target!, log), ends))
         ? "a part has run since this command was interrupted"
         : undefined;
     if (retired !== undefined)
-      return hasData ? "DIR already has data of this node" : whyDifferent(retired, fingerprint, shown);
+      return isInPlace ? "DIR already has data of this node" : whyDifferent(retired, expected, shown);
     if (target === undefined || !hasData)
       return "the node may have run since the backup, and neither DIR nor --retire has its data to show that it has not";
-    return whyDifferent(await logsAt(target, log), fingerprint, log === undefined ? resolve(target) : "the database");
+    return whyDifferent(await logsAt(target, log), expected, log === undefined ? resolve(target) : "the database");
   };
   const obstacle = await findObstacle();
   if (obstacle !== undefined && retire !== undefined)
-    throw new MaceKenError("MK_USAGE", `${name} cannot grow without being restored: ${obstacle}`, {
-      remedy:
-        "Start the node and stop it cleanly, make a new backup, and give an empty DIR. Or leave --retire out, and accept a restore.",
+    throw new MaceKenError("MK_USAGE", `${name} cannot move without being restored: ${obstacle}`, {
+      remedy: isInPlace
+        ? movedAlready
+        : "Start the node and stop it cleanly, standbys first, and make a new backup. If an earlier move was interrupted, repeat that command instead. Or leave --retire out, and accept a restore.",
     });
   if (obstacle !== undefined) return { whyRestored: obstacle };
 
-  const confirm = async (top: string, old: readonly string[]): Promise<void> => {
-    if (hasData) return assertUnchanged(name, old, fingerprint);
-    if (old.length > 0 || (isResumed && readMarker(top) !== fingerprint)) throw changedMeanwhile(name);
-    if (retired !== undefined) await retireLogs(input, retired, sources, cut.turns, fingerprint);
+  const confirm = async (top: LogTarget, old: readonly string[]): Promise<void> => {
+    if (isInPlace) return assertUnchanged(expected, old);
+    if (old.length > 0 && !isBackup(top.directory)) throw changedMeanwhile(name);
+    if (isResumed && readMarker(top.directory) !== fingerprint) throw changedMeanwhile(name);
+    if (retired === undefined) return;
+    await withLockedLogs(input, retired, sources, async (logs) => {
+      const directories = logs.map(({ directory }) => directory);
+      assertUnchanged(expected, directories);
+      withLogErrors(() => writeMarker(top.disk, top.directory, `${retiringPrefix}${retiredMs}`));
+      await top.store();
+      for (const [index, { disk, directory }] of logs.entries()) {
+        const backup = { turn: ends[index]!.turn, wallMs: retiredMs };
+        withLogErrors(() => writeManifest(disk, directory, { ...readManifest(disk, directory)!, backup }));
+      }
+    });
   };
-  return { growth: { fingerprint, isInPlace: hasData, shown, confirm } };
+  return { move: { fingerprint, isInPlace, shown, confirm } };
 }
 
+/** The remedy for a target that has data, if --retire is given. */
+export const movedAlready = "If this command has already moved the node there, start it. Otherwise give an empty DIR.";
+
 /**
- * Marks a target as an unfinished copy. If the node grows, the marker has the fingerprint of the data that are replaced, so that an
+ * Marks a target as an unfinished copy. If the node moves, the marker has the fingerprint of the data that are replaced, so that an
  * interrupted command can be repeated. Throws DiskErrors.
  */
-export function markReplaced(disk: Disk, directory: string, growth: GrowthPlan | undefined): void {
-  const marker = join(directory, unfinishedName);
-  const text = growth?.fingerprint ?? "";
+export function markReplaced(disk: Disk, directory: string, move: MovePlan | undefined): void {
+  writeMarker(disk, directory, move?.fingerprint ?? "");
+}
+
+function writeMarker(disk: Disk, directory: string, text: string): void {
   if (readMarker(directory) === text) return;
   // A rename replaces an earlier marker, so that the target is never without one.
   const temporary = join(directory, temporaryName);
   if (disk.kind(temporary) !== null) disk.unlink(temporary);
   writeWholeFile(disk, temporary, [Buffer.from(text)]);
-  disk.rename(temporary, marker);
+  disk.rename(temporary, join(directory, unfinishedName));
   disk.syncDirectoryNow(directory);
 }
 
 export function readMarker(directory: string): string | undefined {
   const marker = join(directory, unfinishedName);
   return existsSync(marker) ? retryWhileHeld(() => readFileSync(marker, "utf8")) : undefined;
+}
+
+function isBackup(directory: string): boolean {
+  return readManifest(new NodeDisk(), directory)?.backup !== undefined;
 }
 
 /** Whether an earlier restore has left it to the next start to give the data a new incarnation. */
@@ -136,11 +172,12 @@ async function logsAt(location: string, log: string | undefined): Promise<Stored
 /** Returns undefined if the logs are a node's own data and have the fingerprint. `shown` names their location in the reason. */
 async function whyDifferent(
   { log, places }: StoredLogs,
-  fingerprint: string,
+  { fingerprint, retiredMs }: ExpectedLogs,
   shown: string,
 ): Promise<string | undefined> {
   const found: (string | undefined)[] = [];
-  for (const location of places) found.push(await readIfThere(location, log, ownFingerprint));
+  for (const location of places)
+    found.push(await readIfThere(location, log, (directory) => ownFingerprint(directory, retiredMs)));
   if (found.includes(undefined)) return `${shown} has no complete data on which the node could start`;
   if (found.join(" ") !== fingerprint)
     return `the data in ${shown} do not end where the backup ends, so the node has run or was changed since`;
@@ -168,11 +205,11 @@ function isUnreadable(error: unknown): boolean {
 }
 
 /** Returns undefined if the log is missing or unreadable. */
-async function readIfThere(
+async function readIfThere<T>(
   location: string,
   log: string | undefined,
-  read: (directory: string) => string | undefined,
-): Promise<string | undefined> {
+  read: (directory: string) => T,
+): Promise<T | undefined> {
   try {
     return await withDirectory(location, log, async (directory) => read(directory), { skipsSorted: true });
   } catch (error) {
@@ -181,19 +218,20 @@ async function readIfThere(
   }
 }
 
-/** Returns undefined for a backup, and for a log that cannot be read. */
-function ownFingerprint(directory: string): string | undefined {
+/** Returns undefined for a log that cannot be read, and for a backup, unless it has become one at `retiredMs`. */
+function ownFingerprint(directory: string, retiredMs?: number): string | undefined {
   try {
-    const { fingerprint, isBackup } = readLogEnd(directory);
-    return isBackup ? undefined : fingerprint;
+    const { fingerprint, backupMs } = readLogEnd(directory);
+    return backupMs === undefined || backupMs === retiredMs ? fingerprint : undefined;
   } catch (error) {
     if (isUnreadable(error)) return undefined;
     throw error;
   }
 }
 
-function assertUnchanged(name: string, directories: readonly string[], fingerprint: string): void {
-  if (directories.map(ownFingerprint).join(" ") !== fingerprint) throw changedMeanwhile(name);
+function assertUnchanged({ name, fingerprint, retiredMs }: ExpectedLogs, directories: readonly string[]): void {
+  const found = directories.map((directory) => ownFingerprint(directory, retiredMs));
+  if (found.join(" ") !== fingerprint) throw changedMeanwhile(name);
 }
 
 function changedMeanwhile(name: string): MaceKenError {
@@ -207,32 +245,20 @@ function changedMeanwhile(name: string): MaceKenError {
   );
 }
 
-/** Turns the node's data into a backup, where they are. `sources` are locked already, and end with `turns`. */
-async function retireLogs(
+/** What `action` writes is durable on return. `sources` are locked already, or are backups. */
+async function withLockedLogs(
   input: CommandInput,
   { log, places }: StoredLogs,
   sources: readonly RestoreSource[],
-  turns: readonly number[],
-  fingerprint: string,
+  action: (logs: readonly Pick<LogTarget, "disk" | "directory">[]) => Promise<void>,
 ): Promise<void> {
-  const retire = (logs: readonly { readonly disk: Disk; readonly directory: string }[]): void => {
-    assertUnchanged(
-      sources[0]!.manifest.name,
-      logs.map(({ directory }) => directory),
-      fingerprint,
-    );
-    for (const [index, { disk, directory }] of logs.entries()) {
-      const backup = { turn: turns[index]!, wallMs: Date.now() };
-      withLogErrors(() => writeManifest(disk, directory, { ...readManifest(disk, directory)!, backup }));
-    }
-  };
-  if (log !== undefined) return withTargets(input, log, places, async (targets) => retire(targets));
+  if (log !== undefined) return withTargets(input, log, places, action);
   const isLocked = (location: string): boolean => sources.some(({ directory }) => isSamePath(directory, location));
   const directories = places.map((location) => resolve(location));
   const locks: DirectoryLock[] = [];
   try {
     for (const directory of directories) if (!isLocked(directory)) locks.push(await lockDirectory(directory));
-    retire(directories.map((directory) => ({ disk: new NodeDisk(), directory })));
+    await action(directories.map((directory) => ({ disk: new NodeDisk(), directory })));
   } finally {
     for (const lock of locks) await lock.release();
   }
