@@ -274,7 +274,9 @@ export const errorCodes = {
   MK_DIRECTORY_FOREIGN: code("Choose an empty directory, or one that MaceKen has created."),
   MK_DIRECTORY_OTHER_NODE: code("Start the node with the name that the message gives, or choose another directory."),
   MK_DIRECTORY_FORMAT: code("Use the version of maceken that wrote this directory."),
-  MK_DIRECTORY_BACKUP: code("Run `maceken restore BACKUP DIR`, and start the node on DIR."),
+  MK_DIRECTORY_BACKUP: code(
+    "Run `maceken restore BACKUP DIR`, and start the node on DIR. If it has moved, start it in its new place.",
+  ),
   MK_DIRECTORY_NOT_EMPTY: code(
     "Name a directory that is empty or does not exist yet: existing files are never overwritten.",
   ),
