@@ -204,6 +204,8 @@ export class ParentLink {
     // to remove.
     const isReady = this.#effectGrace !== undefined;
     if (!isReady && this.#following === undefined) process.exit();
+    // No other part would serve the connections while the effects finish.
+    if (this.#order.count === 1) await this.#effectGrace?.settleForStop();
     if (isReady && !this.#isClosing) {
       const given = this.#http?.give(this.#order.addresses, (port, _, connection) => this.#return(port, connection));
       await Promise.race([given, delay(leaveTimeoutMs)]);
