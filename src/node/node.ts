@@ -113,7 +113,7 @@ export async function start<S>(
     parts,
     random: Math.random,
     ownership: storage.log,
-    spare: options.storage.spare,
+    spare: options.storage.spareLink,
     answerElsewhere(request, outcome) {
       old?.answer(request, outcome);
       earlier.find((each) => each.driver.awaits(request))?.driver.answer(request, outcome);

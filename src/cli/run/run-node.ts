@@ -65,7 +65,7 @@ export async function runNode({ file, json, options }: RunSettings, caller: Node
   const starting = startOnce<object>({
     ...options,
     ...caller.inPart,
-    ...{ spare: caller.spareOf?.(app) },
+    ...{ spareLink: caller.spareOf?.(app) },
     app: app as never,
     signal: ending.signal,
     // The token is not a flag, because every user of the machine can read a command line.

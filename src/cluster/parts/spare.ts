@@ -103,7 +103,7 @@ export class Spare {
     if (lackedMemory !== this.#lacksMemory && this.#follows === this.#lacksMemory) this.#replace();
     const lagMs = this.#caughtUpAtMs && Math.max(0, Math.round(wallMs() - this.#caughtUpAtMs));
     const figures = this.#isReady ? { pid: spare!.pid!, memoryBytes: spare!.memoryBytes, lagMs } : undefined;
-    node?.send({ say: "spare", figures });
+    if (this.#mayFollow) node?.send({ say: "spare", figures });
   }
 
   async close(): Promise<void> {

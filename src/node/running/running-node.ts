@@ -164,7 +164,7 @@ export class RunningNode {
         unanswered: driver.unanswered,
         waits: () => driver.waits,
         handOverMs: old?.handOverMs,
-        spare: options.storage.spare,
+        spare: options.storage.spareLink,
         hasBackpressure: driver.heldBack !== undefined,
         slowTurns: watch.slowTurns,
         turnTimes: watch.times,
@@ -256,7 +256,7 @@ export class RunningNode {
         const { disk, directory } = this.storage;
         const purged = await purgeRunning(node, { disk, directory, log: () => this.log, snapshot: this.snapshot });
         // The next spare loads the new snapshot, which lacks the erased data.
-        const resumeSpare = await this.options.storage.spare?.suspend();
+        const resumeSpare = await this.options.storage.spareLink?.suspend();
         resumeSpare?.();
         return { ...purged, hasArchive: this.storage.archive !== undefined };
       },
@@ -274,7 +274,8 @@ export class RunningNode {
   status(): object {
     const heldBack = this.driver.heldBack ?? null;
     const parent = hasParent() && { parentPid: process.ppid };
-    const spare = this.options.storage.spare && { spare: this.options.storage.spare.figures ?? null };
+    const { spareLink } = this.options.storage;
+    const spare = spareLink && { spare: spareLink.figures ?? null };
     const uptimeMs = Math.round(performance.now());
     const threads = missingThreadsOf(this.directory, this.kernel.view.options.part?.index);
     return {

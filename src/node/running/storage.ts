@@ -64,7 +64,7 @@ export interface StorageOptions extends ArchiveOptions<DurationLike> {
   /** For a spare process that follows the log. */
   readonly spareRole?: SpareRole | undefined;
   /** For a node that has a spare process. */
-  readonly spare?: SpareLink | undefined;
+  readonly spareLink?: SpareLink | undefined;
   /** Called when this process has found that another one has the log in the database. */
   onStandby?(standby: Pick<Predecessor, "isClose">): void;
 }
