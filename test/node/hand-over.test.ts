@@ -91,7 +91,8 @@ describe("The old process of a hand-over", { skip: process.platform === "win32" 
     };
     const driver = { keepsSegments: false, logBytes: 0, snapshot: (done: () => void) => done(), fail: assert.fail };
     const kernel = { view: { state: {} } };
-    const node = { kernel, driver, takenOver: [], http: {}, options: { onNote: () => {} } } as unknown as RunningNode;
+    const others = { effectGrace: { ms: 0, reopen() {} }, takenOver: [], http: {}, options: { onNote: () => {} } };
+    const node = { kernel, driver, ...others } as unknown as RunningNode;
     reserve(node);
     void new HandOver(node, () => ({ channel, prepare: async () => {} }) as never);
     await until("the old process answers", () => said.length > 0);
