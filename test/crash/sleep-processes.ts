@@ -82,7 +82,15 @@ export class WithSpare implements NodeProcesses {
   #launch(): void {
     const { data, http, heapMiB } = this.#settings;
     const version = this.#version;
-    const run = [pathOf("../../dist/cli/main.js"), "run", pathOf("sleep-app.ts"), "--name", "bank", "--data", data];
+    const run = [
+      pathOf("../../dist/bundle/maceken.js"),
+      "run",
+      pathOf("sleep-app.ts"),
+      "--name",
+      "bank",
+      "--data",
+      data,
+    ];
     const parent = spawnPiped(
       [process.execPath, `--max-old-space-size=${heapMiB}`, ...run, "--http", http, "--spare", "--take-over", "--json"],
       { env: { BANK_VERSION: `${version}` } },
@@ -95,7 +103,7 @@ export class WithSpare implements NodeProcesses {
       this.#parents.delete(parent);
       if (this.#isOver || version < this.#version) return;
       // A kill may end a start, and then a supervisor repeats it.
-      if (isReady) this.#settings.onViolation(`the parent has ended by itself (${code})`);
+      if (isReady || code === 2 || code === 6) this.#settings.onViolation(`the parent has ended by itself (${code})`);
       else this.#launch();
     });
   }
