@@ -165,6 +165,7 @@ export class World {
       innerParts(this.#members),
     );
     this.network.windowBytes = settings.windowBytes;
+    this.network.onLivelock = (what) => this.#reportLivelock(what);
     for (const name of names) this.machines.set(name, this.#makeMachine(name));
     for (const node of definition.nodes.keys()) this.#lists.set(node, new ListWatch(this.#partsOf(node)));
     this.injection = new FaultInjection(
@@ -238,9 +239,7 @@ export class World {
             const notice = this.#circling.begins(name, input, consumed, state, timeline.nowMs);
             if (notice !== undefined) this.#options.onCircling?.(notice);
             const livelock = ownWork.begins(input, consumed, clock, state);
-            if (livelock === undefined || this.#isOver) return;
-            this.isLivelock = true;
-            this.violated(everythingEnds, livelock);
+            if (livelock !== undefined) this.#reportLivelock(livelock);
           },
           committed: (turn) => ownWork.ran(turn),
           settled: () => {
@@ -296,6 +295,12 @@ export class World {
     if (this.violation !== undefined) return;
     this.violation = { property, what, atMs: this.timeline.nowMs };
     this.timeline.note("", `VIOLATION ${property}: ${what}`);
+  }
+
+  #reportLivelock(what: string): void {
+    if (this.#isOver) return;
+    this.isLivelock = true;
+    this.violated(everythingEnds, what);
   }
 
   #noted(node: string, { level, code, message }: Note): void {

@@ -122,6 +122,8 @@ export class SystemUnderTest {
     this.#network = network;
     network.resendMs = 0;
     network.doDialsWait = true;
+    const remedy = "This is a bug in MaceKen, and not in your program. Report it with this test.";
+    network.onLivelock = (what) => progress.fail(new MaceKenError("MK_TIMED_OUT", what, { remedy }));
     const keys = new Map(Array.from(data, ([name, { key }]) => [name, key]));
     network.keyOf = (name) => keyOf(name, keys, parts);
     const machines = new Map<string, SimulatedMachine>();

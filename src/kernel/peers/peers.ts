@@ -84,6 +84,11 @@ export class Peers {
    * greeting is judged again.
    */
   readonly #postponed = new Set<Session>();
+  /**
+   * By open session that is being probed: the newer connections that have lost against it. They are closed when the probe
+   * ends. Until then their peer would only dial again and lose again.
+   */
+  readonly #losers = new Map<Session, Session[]>();
   /** By peer, the error code with which either side has last refused the connection. */
   readonly #refused = new Map<string, string>();
   /** The unknown nodes that `warnUnknown` has reported. */
@@ -181,6 +186,13 @@ export class Peers {
     if (peer === undefined || this.#open.get(peer) !== session) return;
     this.#open.delete(peer);
     session.channel!.disconnected();
+    this.#closeLosers(session);
+  }
+
+  #closeLosers(probed: Session): void {
+    const losers = this.#losers.get(probed) ?? [];
+    this.#losers.delete(probed);
+    for (const loser of losers) if (!loser.isClosed) this.#close(loser);
   }
 
   #close(session: Session, error?: MaceKenError): void {
@@ -196,6 +208,7 @@ export class Peers {
     if (session === undefined) return;
     session.lastReceivedAt = this.#now();
     session.answerDueAt = Infinity;
+    if (this.#losers.size > 0) this.#closeLosers(session);
     for (const frame of frames) {
       if (session.isClosed) return;
       try {
@@ -429,8 +442,9 @@ export class Peers {
         this.#open.set(channel.peer, session);
         this.#close(existing);
       } else {
-        this.#probe(existing);
-        return this.#close(session);
+        const waiting = this.#losers.get(existing)?.filter(({ isClosed }) => !isClosed) ?? [];
+        this.#losers.set(existing, [...waiting, session]);
+        return this.#probe(existing);
       }
     }
     this.#introductions.greet(session);

@@ -57,6 +57,16 @@ const dialTimeoutMs = 5_000;
 const closeTimeoutMs = 1_000;
 /** How long TCP takes to find out that the other side is gone, as in tcp-transport.ts. */
 const keepAliveMs = 30_000;
+/** One process dials another this often within a millisecond only in a livelock. */
+const maxDialsAtOnce = 10_000;
+
+/** The dials from one process to another within one millisecond. */
+interface Dials {
+  readonly from: Listener;
+  readonly to: Listener | undefined;
+  readonly atMs: number;
+  count: number;
+}
 
 /** One side of a connection. */
 export class End {
@@ -121,6 +131,9 @@ export class SimulatedNetwork {
   keyOf: (node: string) => string = simulatedKey;
   /** How many connections there have been. */
   connections = 0;
+  /** Called with a description, in place of a dial that would keep the time from passing. */
+  onLivelock: ((what: string) => void) | undefined;
+  readonly #lastDials = new Map<Link, Dials>();
 
   /** `nodes` includes the parts of nodes. `inner`: those that only the other parts of their node know, which is all but the first. */
   constructor(timeline: Timeline, nodes: readonly string[], usual: Partial<Link>, inner: readonly string[] = []) {
@@ -206,8 +219,21 @@ export class SimulatedNetwork {
     for (const { from, peer } of waiting) if (!from.isDead) this.dial(from, peer);
   }
 
+  #countDial(from: Listener, link: Link): number {
+    const to = this.#listening.get(link.to);
+    const atMs = Math.floor(this.#timeline.nowMs);
+    const last = this.#lastDials.get(link);
+    if (last?.from === from && last.to === to && last.atMs === atMs) return ++last.count;
+    this.#lastDials.set(link, { from, to, atMs, count: 1 });
+    return 1;
+  }
+
   dial(from: Listener, peer: string): void {
     const there = this.link(from.node, peer);
+    if (this.onLivelock !== undefined && this.#countDial(from, there) > maxDialsAtOnce)
+      return this.onLivelock(
+        `a livelock: ${from.node} has dialled ${peer} ${maxDialsAtOnce} times, and no time has passed`,
+      );
     const back = this.link(peer, from.node);
     const thereMs = this.#latency(there);
     if (there.blocked > 0 || back.blocked > 0) {
