@@ -6,8 +6,8 @@ import zlib
 from values import Reader
 
 RECORD_FORMAT = 2
-# Appended text, kinds of keys, work that sleeps, and histories. Format 3 is that of a part, which is not a whole node.
-LATER_FORMATS = (4, 5, 6, 7)
+# Appended text, kinds of keys, work that sleeps, histories, and kept calls. Format 3 is that of a part, which is not a whole node.
+LATER_FORMATS = (4, 5, 6, 7, 8)
 KNOWN_FLAGS = 511
 
 

@@ -195,7 +195,7 @@ export const errorCodes = {
     "This is a bug in MaceKen, and not in your program. The turn was undone. Restart the node, and report the bug with the node's log output.",
   ),
   MK_PEER_LOST: code(
-    "The peer was removed (`maceken peers forget`) or restarted with other data. It may or may not have handled the message: check before you send it again.",
+    "This node or its peer was restored, has restarted with other data, or was removed (`maceken peers forget`). The peer may or may not have handled the message: check before you send it again.",
     false,
     false,
   ),

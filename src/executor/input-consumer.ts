@@ -38,6 +38,7 @@ import type { HistoryRecorder } from "./history-recorder.ts";
 import { withMessageName } from "../service/refusal-texts.ts";
 import { isHoldable, isMismatch } from "../turn/state/mismatches.ts";
 import { keepMismatchLetter } from "../turn/work/resending.ts";
+import { noteOpenCall, takeReply } from "../turn/work/kept-calls.ts";
 
 interface ConsumingNode {
   readonly state: NodeState;
@@ -100,6 +101,7 @@ export class InputConsumer {
       const mayBeUnwoken = letter !== undefined && reply === undefined && state.sleep !== undefined;
       const unwoken = mayBeUnwoken ? describeUnwoken(input, state, this.#node.sleepers) : undefined;
       const timer = input.kind === "timer" ? state.timers.get(input.id) : undefined;
+      takeReply(turn, this.#node, input, outcome);
       const request = this.#inputs.consume(turn, input, settledCall, options.onlyReads === true);
       if (letter?.endsTimer === true && input.kind === "timer") state.timers.delete(input.id);
       if (unwoken !== undefined) turn.addLetter(unwoken.input, letter!.error, letter!.attempts, unwoken.key);
@@ -111,6 +113,7 @@ export class InputConsumer {
         sendOutcome(turn, request.origin, told, `${request.service}.${request.method}`);
       } else if (reply !== undefined && reply.forward !== null)
         sendOutcome(turn, reply.forward, mayHaveRun(outcome), reply.what, reply.handler);
+      if (holds && input.kind === "request") noteOpenCall(turn, input.request);
       turn.settleSends();
       if (this.#keyed !== undefined) settleEndedKeys(turn, this.#keyed.indexes);
       histories?.finish(turn);

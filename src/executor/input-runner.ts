@@ -54,17 +54,20 @@ import type { WaitingReplies } from "../turn/running/waiting-replies.ts";
 import type { TurnPorts } from "../turn/contract/turn-ports.ts";
 import { findService, nameOfService } from "../turn/state/service-table.ts";
 import type { AppDefinition } from "../service/app.ts";
-import { hasWaitingCaller, sendOutcome } from "../turn/current/answers.ts";
+import { dropRequest, hasWaitingCaller, sendOutcome } from "../turn/current/answers.ts";
 import type { InputFacts } from "./input-facts.ts";
 import { formatRequest, namesMessage, withMessageName } from "../service/refusal-texts.ts";
 import { isDeclaredRefusal, isHoldable } from "../turn/state/mismatches.ts";
 import { resend } from "../turn/work/resending.ts";
 import { forgetMessage } from "../turn/state/kept-messages.ts";
+import { answerQuestion, takeReply } from "../turn/work/kept-calls.ts";
+import type { CallerTables } from "../turn/work/lost-peer.ts";
 
 export class InputRunner {
   readonly #heap: Heap;
   readonly #ports: TurnPorts;
   readonly #replies: WaitingReplies;
+  readonly #tables: CallerTables;
   readonly #keyed: KeyedServices | undefined;
   readonly #facts: InputFacts;
   readonly #app: AppDefinition;
@@ -74,14 +77,15 @@ export class InputRunner {
   constructor(
     heap: Heap,
     ports: TurnPorts,
-    replies: WaitingReplies,
+    tables: CallerTables,
     keyed: KeyedServices | undefined,
     facts: InputFacts,
     app: AppDefinition,
   ) {
     this.#heap = heap;
     this.#ports = ports;
-    this.#replies = replies;
+    this.#replies = tables.replies;
+    this.#tables = tables;
     this.#keyed = keyed;
     this.#facts = facts;
     this.#app = app;
@@ -171,6 +175,7 @@ export class InputRunner {
   }
 
   #settle(turn: ActiveTurn, input: TurnInput, settledCall: number): Rejection | MaceKenError | undefined {
+    if (turn.state.peerCalls !== undefined && takeReply(turn, this.#tables, input)) return void consume(turn, input, 0);
     if (turn.state.sleep !== undefined) this.#requireWaiterAwake(turn, callOfInput(input, turn.state));
     // The program gets a copy of an outcome that is not stored, because the turn may change it, and then run again with the same input.
     const isKeptAsItIs = input.kind === "effect" || (input.kind === "outcome" && turn.state.kinds !== undefined);
@@ -202,6 +207,7 @@ export class InputRunner {
     deferredId?: number,
     target?: object,
   ): Rejection | MaceKenError | undefined {
+    if (answerQuestion(turn, this.#tables, given)) return undefined;
     const keyed = this.#keyed;
     if (keyed !== undefined && isUpkeep(given)) {
       runUpkeep(turn, keyed.indexes, this.#replies, given);
@@ -264,7 +270,7 @@ export class InputRunner {
     deferredId: number | undefined,
   ): MaceKenError | undefined {
     if (!(turn.request.mustRead instanceof LiveRead)) {
-      if (dispatched.kind === "drop") return undefined;
+      if (dispatched.kind === "drop") return void dropRequest(turn, request.origin);
       const deadlock = "isLocked" in dispatched ? deadlockOf(turn.state, request) : undefined;
       return deadlock ?? this.#defer(turn, request, deferredId);
     }

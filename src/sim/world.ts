@@ -47,6 +47,7 @@ import { ListWatch } from "./judges/list-watch.ts";
 import { askedName } from "./world/keys-of-kinds.ts";
 import { listsAreRight } from "./judges/list-rules.ts";
 import type { Violation } from "./judges/violation.ts";
+import { keptCallsHaveHandlers, OrphanedCalls } from "./judges/orphaned-calls.ts";
 
 export interface WorldOptions {
   readonly choices: ChoiceSource;
@@ -127,6 +128,7 @@ export class World {
   readonly #allDialAll: boolean;
   readonly #effectOutcomes = new ChosenOutcomes((count) => this.timeline.choices.choose(count, "effect"));
   readonly #circling: CirclingMessages;
+  readonly #orphans = new OrphanedCalls();
   /** By node. */
   readonly #lists = new Map<string, ListWatch>();
   /**
@@ -243,6 +245,7 @@ export class World {
           },
           committed: (turn) => ownWork.ran(turn),
           settled: () => {
+            this.#orphans.afterTurn(machine);
             const fault = this.#lists.get(node)!.afterTurn(machine, !this.#isBackInTime);
             if (fault !== undefined) this.violated(listsAreRight, fault);
             this.#properties.checkNow();
@@ -358,6 +361,7 @@ export class World {
       await this.#runUntil(Math.max(horizonMs, this.#options.faultyUntilMs ?? 0));
       if (!this.#isOver) await this.#settle();
       if (!this.#isOver) this.#checkListsAtEnd();
+      if (!this.#isOver && this.#isBackInTime) this.#checkKeptCalls();
       if (!this.#isOver && this.#options.checksReference && !this.#isBackInTime) this.#compare();
       for (const { kernel } of this.machines.values())
         for (const handler of kernel === undefined ? [] : handlersOf(kernel.view.state, kernel.view.options.app))
@@ -512,6 +516,14 @@ export class World {
       const fault = watch.atEnd(comparesCopies);
       if (fault !== undefined) this.violated(listsAreRight, fault);
     }
+  }
+
+  #checkKeptCalls(): void {
+    // Nobody notices files that were copied back by hand, or a departure, so calls may wait for ever then.
+    if (this.#options.plan.some(({ kind }) => kind === "old backup" || kind === "departure")) return;
+    if (this.#definition.mayWaitForever || pendingWork(this.machines.values(), [], 0).size > 0) return;
+    const orphan = this.#orphans.find(this.machines);
+    if (orphan !== undefined) this.violated(keptCallsHaveHandlers, orphan);
   }
 
   #compare(): void {

@@ -10,7 +10,7 @@ import { classOfService } from "../service/service-class.ts";
 import type { Member } from "../sim/world/members.ts";
 import { bytesOf, valuesOf } from "../sim/world/message-copies.ts";
 import type { NodeState } from "../turn/state/node-state.ts";
-import { readPayload } from "../turn/state/payload.ts";
+import { questionService, readPayload } from "../turn/state/payload.ts";
 import { findAnyService } from "../sim/world/whole-state.ts";
 import type { TurnInput } from "../turn/contract/turn-input.ts";
 import type { TurnOutputs } from "../turn/contract/turn-outputs.ts";
@@ -71,7 +71,7 @@ export class SentMessages {
   }
 
   #add({ name: node, node: from }: Member, turn: number, to: Address, method: string, args: readonly unknown[]): void {
-    if (serviceOfAddress(to) !== upkeepService)
+    if (![upkeepService, questionService].includes(serviceOfAddress(to)))
       this.#messages.push({ node, turn, from, to, method, args: bytesOf(args, method) });
   }
 

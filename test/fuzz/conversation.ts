@@ -2,7 +2,7 @@
  * A peer of a kernel, played with knowledge of the kernel's own marks: what it says is valid until somebody bends it. Remembers which
  * calls wait for its answer.
  */
-import { incarnationTowards } from "#maceken/kernel/peers/channel-restarts.js";
+import { incarnationTowards } from "#maceken/turn/state/peer-tables.js";
 import type { KernelCore } from "#maceken/kernel/kernel-core.js";
 import { frameType } from "#maceken/protocol/frame.js";
 import { encodeArguments, outcomePayload, readPayload } from "#maceken/turn/state/payload.js";

@@ -12,6 +12,7 @@ import {
   endRecord,
   appendingRecordFormat,
   historyRecordFormat,
+  keptCallsRecordFormat,
   kindsRecordFormat,
   workRecordFormat,
   partRecordFormat,
@@ -101,9 +102,10 @@ test("newer records, and those of before the first release: by the format that t
     kindsRecordFormat,
     workRecordFormat,
     historyRecordFormat,
+    keptCallsRecordFormat,
   ])
     assert.deepEqual(readRecord(new Reader(encode(format)), new RecordNames()).head, { ...head, format });
-  for (const format of [historyRecordFormat + 1, 1, 0])
+  for (const format of [keptCallsRecordFormat + 1, 1, 0])
     assert.equal(
       codeOf(() => void readRecord(new Reader(encode(format)), new RecordNames())),
       "MK_DIRECTORY_FORMAT",

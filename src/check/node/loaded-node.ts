@@ -27,7 +27,6 @@ import { parkingOf, parkingOfMismatch } from "../../executor/parked-inputs.ts";
 import { withoutFinalMark } from "../../turn/state/final-calls.ts";
 import {
   declareTables,
-  getOrCreateHistory,
   labelsOfRoot,
   NodeState,
   EffectState,
@@ -61,6 +60,7 @@ import { activeTurn } from "../../turn/running/active-turn.ts";
 import { isHeldLetter } from "../../turn/work/letter-view.ts";
 import { isMismatch } from "../../turn/state/mismatches.ts";
 import { encodeState, hasSent, moveState, loadForStart } from "./start-release.ts";
+import { getOrCreateHistory } from "../../turn/state/peer-tables.ts";
 
 /** The node time at birth, in milliseconds. */
 const standingTimeMs = 1_700_000_000_000;

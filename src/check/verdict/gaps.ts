@@ -32,6 +32,7 @@ export type GapKind =
   | "postponed"
   | "backup"
   | "restore"
+  | "kept"
   | "quiet"
   | "circles"
   | "unchanged"
@@ -156,6 +157,10 @@ const rules: Readonly<Record<GapKind, GapRule>> = {
   },
   restore: {
     what: () => "restores: this.turn.restoredAt never changed",
+    remedy: "Use `maceken simulate` with the fault `restored backup`.",
+  },
+  kept: {
+    what: (nodes) => `calls that go on after a restore: all open calls between ${nodes} got MK_PEER_LOST instead`,
     remedy: "Use `maceken simulate` with the fault `restored backup`.",
   },
   quiet: {

@@ -15,6 +15,7 @@ export const command: CommandSpec = {
   description: [
     "`ls` shows the TLS key of each peer, and its state: connected, resting (neither node has anything to send), away (the peer",
     "has to open the connection and has not), unreachable, or refused with an error code. It also works when the node is not running.",
+    "After a restore, `comparing calls` means that the peer has yet to say which open calls go on.",
     "`forget` is for peers that will never come back: calls to them fail with MK_PEER_LOST, queued messages become dead",
     "letters, and late answers are dropped. If the node is not running, the calls fail when it starts.",
     "A part of the node itself is listed only while other parts cannot reach it. `forget` removes such a part only from the",
@@ -83,7 +84,7 @@ function stateOf({ state, since, reason }: PeerReport): string {
 function row(peer: PeerRow): (string | number)[] {
   return [
     peer.parts === undefined ? peer.name : `${peer.name} (own part, seen from ${peer.parts.join(", ")})`,
-    stateOf(peer),
+    peer.comparesCalls === true ? `${stateOf(peer)}, comparing calls` : stateOf(peer),
     peer.sent,
     peer.acknowledged,
     peer.outboxMessages,

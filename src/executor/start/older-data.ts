@@ -11,6 +11,9 @@ import type { EffectState, WorkTables } from "../../turn/state/node-state.ts";
 import { repairHeldKeys } from "./held-keys.ts";
 import { unawaitedEffectOf } from "../../turn/work/letter-view.ts";
 import { mismatchOf, separateShares } from "../../turn/state/letter-inputs.ts";
+import { defaultsTable, sideOf } from "../../service/defaults.ts";
+import { LastOutline } from "../../turn/state/code-outline.ts";
+import { forgetOpenCalls } from "../../turn/state/peer-tables.ts";
 
 /** The points of the first turn at which repairs run, in their order. */
 type Point = "beforeNewFields" | "afterNewFields" | "beforeHooks" | "beforeRestarted";
@@ -41,6 +44,8 @@ const repairs: readonly Repair[] = [
   { upTo: "0.4.0", at: "beforeHooks", run: ({ turn, suspects }) => repairHeldKeys(turn, suspects) },
   // After a rollback, it left the mismatch out of the stub of a letter whose key fell asleep.
   { upTo: "0.7.0", at: "beforeHooks", run: adoptMismatchStubs },
+  // It answered calls of peers without taking them out of the table of open calls.
+  { upTo: "0.8.0", at: "beforeNewFields", run: distrustOpenCalls },
   // It did not detect deadlocks.
   { upTo: "0.4.0", at: "beforeRestarted", run: endOldDeadlocks },
 ];
@@ -103,6 +108,12 @@ function adoptMismatchStubs({ turn: { state } }: OlderData): void {
   }
   if (letters === 0) state.refused!.delete(share);
   else touch(total).letters = letters;
+}
+
+/** An older release cannot run an app with these defaults, so it has left others in the outline. */
+function distrustOpenCalls({ turn: { state } }: OlderData): void {
+  if (state.peerCalls === undefined || state.outline === undefined) return;
+  if (sideOf(defaultsTable.keepsCalls, new LastOutline(state).defaults()) === "before") forgetOpenCalls(state);
 }
 
 function endOldDeadlocks({ turn }: OlderData): void {

@@ -195,6 +195,8 @@ export interface KernelLimits {
   readonly maxDeferred: number;
   /** Limit for suspended handlers. When it is reached, a handler that would have to wait is refused. */
   readonly maxSuspended: number;
+  /** Limit for the open calls of peers that outlast a restore. Each takes up to 50 bytes, also while its key sleeps. */
+  readonly maxOpenCalls: number;
   /**
    * Limits for dead letters of the node: how many, and how many bytes they take together. When one is reached, an input
    * that would become a letter stays in its queue and is tried again. Dead letters of lost peers, and of inputs that
@@ -263,6 +265,7 @@ export const defaultLimits: KernelLimits = {
   scanCacheBytes: 64 * 1024 * 1024,
   maxDeferred: 100_000,
   maxSuspended: 1_000_000,
+  maxOpenCalls: 4_000_000,
   maxDeadLetters: 100_000,
   maxDeadLetterBytes: 256 * 1024 * 1024,
   maxMessageBytes: 16 * 1024 * 1024,

@@ -1,32 +1,37 @@
 /**
  * Begins channels to peers, and restarts them at number 1: when a peer is met for the first time, restarts with other
  * data or is forgotten, and when this node was restored from a backup. All of this happens inside turns, so it is
- * durable before anything builds on it, and callers that waited for the peer are notified in the turn that resets the
- * numbers. Messages that the peer never acknowledged become dead letters, in several turns if there are many. Until
+ * durable before anything builds on it, and the turn that resets the numbers fails the calls that wait for the peer,
+ * or asks it about them. Messages that the peer never acknowledged become dead letters, in several turns if there are many. Until
  * this is done, the channel is marked as ending, and a recovery continues the work (K6). introductions.ts decides when
  * a channel restarts, by the rules of protocol/handshake.ts.
  *
  * An *incarnation* identifies a node's data since its birth or last restore. A *greeting* is the handshake frame in
  * which a peer names its incarnation.
  */
-import { type NodePart, otherParts } from "../../base/part.ts";
+import { indexOfPart, otherParts } from "../../base/part.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { endingIncarnation, type Channel } from "../../protocol/channel.ts";
 import type { TurnExecutor } from "../../executor/executor.ts";
-import { getOrCreateHistory, type NodeState } from "../../turn/state/node-state.ts";
+import type { NodeState } from "../../turn/state/node-state.ts";
+import { getOrCreateHistory, incarnationTowards } from "../../turn/state/peer-tables.ts";
+import { noteEndOfChannel, noteRestore } from "../../turn/work/kept-calls.ts";
 import type { ChannelTable } from "../records/channel-table.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import { laterThan, uniqueSuffixOf } from "../../protocol/incarnation.ts";
+import type { KernelOptions } from "../contract/kernel-options.ts";
 
 export interface RestartPorts {
   readonly channels: ChannelTable;
   readonly queue: Pick<TurnQueue, "addSystem" | "inboxes">;
   readonly executor: Pick<TurnExecutor, "loseMessages" | "losePeer" | "replies">;
   readonly peers: { closePeer(peer: string): void; wake(peer: string): void };
-  readonly options: { newIncarnation(): string; readonly part?: NodePart | undefined };
+  readonly options: Pick<KernelOptions, "newIncarnation" | "part" | "app">;
   readonly state: NodeState;
   readonly executed: number;
+  /** The last number that the turns before the running one have given. */
+  readonly lastId: number;
   note(note: Note): void;
 }
 
@@ -35,13 +40,6 @@ const maxEndedIncarnations = 16;
 /** How many messages, and how many bytes of them, become dead letters in one turn. */
 const lettersPerTurn = 1000;
 const letterBytesPerTurn = 1024 * 1024;
-
-/**
- * The incarnation by which a peer knows this node: the node's own, or a new one since this node has forgotten the peer.
- */
-export function incarnationTowards(state: NodeState, peer: string): string {
-  return state.histories?.get(peer)?.incarnation || state.towardsParts?.get(peer) || state.incarnation;
-}
 
 export function endedIncarnations(state: NodeState, peer: string): readonly string[] {
   return state.histories?.get(peer)?.ended ?? [];
@@ -77,10 +75,14 @@ export class ChannelRestarts {
     const lost = this.#lost([channel]);
     const written = touch(getOrCreateHistory(state, peer));
     written.ended = [...written.ended, before].slice(-maxEndedIncarnations);
+    written.wasRestoredHere = false;
+    const keepsCalls = this.#keepsCallsWith(peer);
+    if (keepsCalls) noteEndOfChannel(state, peer, before);
+    else state.peerCalls?.delete(peer);
     this.#begin(channel, incarnation);
     this.#kernel.note({
       level: "warn",
-      message: `${peer} restarted with new or restored data, or was told to forget this node. ${format(lost)}`,
+      message: `${peer} restarted with new or restored data, or was told to forget this node. ${format(lost, keepsCalls)}`,
       fields: { peer, ...lost },
     });
   }
@@ -98,10 +100,12 @@ export class ChannelRestarts {
     const written = touch(getOrCreateHistory(state, peer));
     written.incarnation = laterThan(options.newIncarnation(), [incarnationTowards(state, peer)]);
     written.ended = [];
+    written.wasRestoredHere = false;
+    state.peerCalls?.delete(peer);
     this.#begin(channel, "");
     this.#kernel.note({
       level: "info",
-      message: `${peer} was removed from the peers. ${format(lost)}`,
+      message: `${peer} was removed from the peers. ${format(lost, false)}`,
       fields: { peer, ...lost },
     });
   }
@@ -118,20 +122,36 @@ export class ChannelRestarts {
     const parts = options.part === undefined ? [] : otherParts(options.part);
     if (parts.length > 0)
       touch(state).towardsParts = new Map(parts.map((part) => [part, incarnationTowards(state, part)]));
-    touch(state).incarnation = incarnation;
     // Only part 0 has other peers.
-    if ((options.part?.index ?? 0) > 0) return;
-    const restarted = [...channels.all()].filter(({ peer }) => !parts.includes(peer));
+    const isFirst = (options.part?.index ?? 0) === 0;
+    const restarted = [...channels.all()].filter(({ peer }) => isFirst && !parts.includes(peer));
+    for (const channel of restarted) this.#noteRestore(channel);
+    touch(state).incarnation = incarnation;
+    if (!isFirst) return;
     const lost = this.#lost(restarted);
     for (const channel of restarted) {
-      touch(getOrCreateHistory(state, channel.peer)).incarnation = "";
+      Object.assign(touch(getOrCreateHistory(state, channel.peer)), { incarnation: "", wasRestoredHere: true });
       this.#begin(channel, "");
     }
     this.#kernel.note({
       level: "warn",
-      message: `this node was restored from a backup and continues from turn ${executed - 1}; its peers will notice. ${format(lost)}`,
+      message: `this node was restored from a backup and continues from turn ${executed - 1}; its peers will notice. ${format(lost, options.app.defaults.keepsCalls)}`,
       fields: { incarnation, ...lost },
     });
+  }
+
+  #keepsCallsWith(peer: string): boolean {
+    const { app, part } = this.#kernel.options;
+    return app.defaults.keepsCalls && indexOfPart(part, peer) === undefined;
+  }
+
+  #noteRestore({ peer, incarnation, outbox }: Channel): void {
+    const { state, lastId } = this.#kernel;
+    if (!this.#keepsCallsWith(peer)) return void state.peerCalls?.delete(peer);
+    // A forgotten peer must get no question, which would wait for ever.
+    if (incarnation === "" && outbox.length === 0) return;
+    noteRestore(state, peer, lastId);
+    noteEndOfChannel(state, peer, incarnation);
   }
 
   #lost(channels: Iterable<Channel>): Lost {
@@ -188,7 +208,7 @@ export class ChannelRestarts {
     this.#underWay.delete(channel);
     channels.noteMeeting(channel, true, executed);
     touch(getOrCreateHistory(state, peer)).begun++;
-    executor.losePeer(peer);
+    executor.losePeer(peer, this.#kernel.lastId);
     // Dial the peer even if its connection was closed as idle, so that it is notified of the restart.
     this.#kernel.peers.wake(peer);
   }
@@ -212,7 +232,13 @@ interface Lost {
   readonly calls: number;
 }
 
-function format({ messages, calls }: Lost): string {
+function format({ messages, calls }: Lost, keepsCalls: boolean): string {
   const count = (number: number, one: string, many: string): string => `${number} ${number === 1 ? one : many}`;
-  return `${count(messages, "unacknowledged message becomes a dead letter", "unacknowledged messages become dead letters")}, ${count(calls, "call gets", "calls get")} MK_PEER_LOST`;
+  const letters = count(
+    messages,
+    "unacknowledged message becomes a dead letter",
+    "unacknowledged messages become dead letters",
+  );
+  if (keepsCalls) return `${letters}, and open calls go on if both nodes still have them`;
+  return `${letters}, ${count(calls, "call gets", "calls get")} MK_PEER_LOST`;
 }

@@ -13,11 +13,12 @@ import { checkGreeting, judgeGreeting, newerWins, type Judgement } from "../../p
 import { checkKey, type KeyVerdict } from "../../protocol/pinning.ts";
 import type { Session } from "../../protocol/session.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { endedIncarnations, incarnationTowards, type ChannelRestarts } from "./channel-restarts.ts";
+import { endedIncarnations, type ChannelRestarts } from "./channel-restarts.ts";
 import type { ChannelTable } from "../records/channel-table.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { KernelLimits, KernelOptions } from "../contract/kernel-options.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
+import { incarnationTowards } from "../../turn/state/peer-tables.ts";
 
 export interface IntroductionPorts {
   readonly options: Pick<KernelOptions, "name" | "part" | "peering">;

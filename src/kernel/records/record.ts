@@ -40,7 +40,9 @@ export const kindsRecordFormat = 5;
 export const workRecordFormat = 6;
 /** The format of a node in which a key has had a history. The bytes are the same, but older versions would not erase it. */
 export const historyRecordFormat = 7;
-const newestFormat = historyRecordFormat;
+/** The format of a node that has compared its open calls with a peer. The bytes are the same, but older versions would let these calls wait for ever. */
+export const keptCallsRecordFormat = 8;
+const newestFormat = keptCallsRecordFormat;
 /** The format of the first release. It never rises: what a release has written stays readable. */
 const oldestFormat = 2;
 

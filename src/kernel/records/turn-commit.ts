@@ -16,6 +16,7 @@ import type { RunEvent } from "./run-ledger.ts";
 import {
   appendingRecordFormat,
   historyRecordFormat,
+  keptCallsRecordFormat,
   kindsRecordFormat,
   workRecordFormat,
   beginRecord,
@@ -24,7 +25,7 @@ import {
   RecordNames,
 } from "./record.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import { isFormatRaised, hasHadHistories } from "../../turn/state/formats.ts";
+import { isFormatRaised, hasHadHistories, mayHaveKeptCalls } from "../../turn/state/formats.ts";
 
 /**
  * The *skew* is how far the wall clock is ahead of node time. A smaller change of it is noise, which is not recorded.
@@ -75,6 +76,7 @@ export class TurnCommit {
   /** The format of the state as it is now. It rises with the turn that first needs a newer one. */
   get format(): number {
     const state = this.#heap.root as NodeState;
+    if (mayHaveKeptCalls(state)) return keptCallsRecordFormat;
     if (hasHadHistories(state)) return historyRecordFormat;
     if (state.sleep?.hasHadWork === true || state.sorted?.buffer !== undefined) return workRecordFormat;
     return isFormatRaised(state) ? kindsRecordFormat : this.#baseFormat;

@@ -14,6 +14,8 @@ import { type Lane, type LaneSize, type Lanes, makeLane } from "./lanes.ts";
 import type { RetryLanes } from "./retry-lanes.ts";
 import { isMismatch } from "../../turn/state/mismatches.ts";
 import type { MemoryUse } from "./memory-use.ts";
+import { mayHaveRun } from "../../codec/outcome-bytes.ts";
+import { withoutFinalMark } from "../../turn/state/final-calls.ts";
 
 export interface InboxPorts {
   readonly part: NodePart | undefined;
@@ -87,11 +89,18 @@ export class Inboxes {
       if (payload.kind === "failure") this.#noteFailure(channel.peer, payload.what, payload.error);
       const begun = this.#ports.state().histories?.get(channel.peer)?.begun;
       const trace = channel.traces.received.of(channel.executed + 1);
-      const input = messageInput(channel.peer, payload, begun, trace, part);
+      const input = messageInput(channel.peer, this.#withDoubt(channel.peer, payload), begun, trace, part);
       return aside.isEmpty ? input : this.#unlessBehind(channel, input);
     } catch (error) {
       return this.#unreadable(channel.peer, error);
     }
+  }
+
+  /** A call that has outlasted a restore may have run, or may have been sent again, in turns that are lost. */
+  #withDoubt(peer: string, payload: Payload): Payload {
+    if (payload.kind !== "outcome" || payload.outcome.ok) return payload;
+    const lastOldId = this.#ports.state().peerCalls?.get(peer)?.lastOldId ?? 0;
+    return withoutFinalMark(payload.call) > lastOldId ? payload : { ...payload, outcome: mayHaveRun(payload.outcome) };
   }
 
   /** Held calls must drain in a full heap too, so a pause lets refusals and the answers to retries pass. */

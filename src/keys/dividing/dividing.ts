@@ -21,7 +21,6 @@ import { forgetKey } from "../../turn/state/kept-answers.ts";
 import {
   type Arrival,
   claim,
-  getOrCreateHistory,
   type NodeState,
   type Origin,
   ReplyState,
@@ -32,6 +31,8 @@ import { type CallRoutes, EntryDivider, type NewFiles, type OldEntries, type Ope
 import type { Heap } from "../../heap/heap.ts";
 import { type DivisionPlan, heirOf, isLeaving, type Server, type WorkOwners } from "./work-owners.ts";
 import type { StoredList } from "../../turn/state/key-tables.ts";
+import { forgetOpenCalls, getOrCreateHistory } from "../../turn/state/peer-tables.ts";
+import { noteRestore } from "../../turn/work/kept-calls.ts";
 
 /** The calls that an old part has made, by their numbers. */
 interface Calls {
@@ -193,8 +194,11 @@ export class Division {
     const index = whole.part?.index ?? 0;
     const entries = new EntryDivider(this.#entries[index]!, whole, heap, files);
     const unanswered: [call: OpenCall, part: number][] = [];
+    const otherNodes = peers.filter((peer) => this.#isPeer(peer));
     return (turn, part) => {
       const { keepsPeers } = this.#plan;
+      // The restore replaces the incarnation before the first start, which then no longer knows the one that has made the calls.
+      if (part === 0 && !keepsPeers) for (const peer of otherNodes) noteRestore(state, peer, turn.lastId);
       keepOwn(turn, whole, owners, part);
       if (!keepsPeers) loseLeaving(turn);
       else if (part === 0) this.#relayCalls(turn, whole, owners);
@@ -210,13 +214,15 @@ export class Division {
       for (const [call, waiter] of unanswered) if (waiter === part) endCall(turn, call);
       for (const { node, payload } of this.#lost[part]!)
         turn.addLetter({ kind: "undelivered", node, payload }, "MK_PEER_LOST", 0);
+      // Without relays, the keys that leave part 0 cannot answer their peers.
+      if (!keepsPeers && this.#plan.count > this.#plan.before) forgetOpenCalls(state);
       if (part === 0) written.histories = pick(whole.histories, (_, peer) => this.#oldPart(peer) === undefined);
       else {
         // Only part 0 talks with other nodes, so this part must never answer one directly.
         delete written.histories;
-        for (const peer of peers)
-          if (this.#oldPart(peer) === undefined)
-            touch(getOrCreateHistory(state, peer)).begun = (whole.histories?.get(peer)?.begun ?? 0) + 1;
+        delete written.peerCalls;
+        for (const peer of otherNodes)
+          touch(getOrCreateHistory(state, peer)).begun = (whole.histories?.get(peer)?.begun ?? 0) + 1;
       }
     };
   }
@@ -260,7 +266,8 @@ export class Division {
 
   #relayFromPeer(turn: ActiveTurn, origin: Origin, { part, what }: Server, whole: NodeState): void {
     if (part === 0 || origin.kind !== "node" || !this.#isPeer(origin.node)) return;
-    if (origin.call === 0 || !isCurrent(origin, whole)) return;
+    const mayBeKept = whole.peerCalls?.get(origin.node)?.channels.has(origin.begun ?? 0) === true;
+    if (origin.call === 0 || !(mayBeKept || isCurrent(origin, whole))) return;
     const { node: own } = this.#plan;
     const id = turn.nextId();
     const call = isFinalCall(origin) ? withFinalMark(id) : id;

@@ -53,7 +53,7 @@ export function runUpkeep(
   else if (method === "dropEffect") dropEffectOfKey(turn, ...(args as [string, string]));
   else if (method === "retry") retryLetterOfKey(turn, ...(args as [string, number, DeadLetter, Retrier?]));
   else if (method === "dropLetter") dropLetterOfKey(turn, ...(args as [string, number]));
-  else if (method === "losePeer") failNextCalls(turn, replies, indexes.sleepers, args as PeerLoss);
+  else if (method === "losePeer") failNextCalls(turn, { replies, sleepers: indexes.sleepers }, args as PeerLoss);
   else if (method === "resend") beginRebuild(turn, indexes, args[0] as string, "part 0 needs its rows");
   else receiveCopy(turn, indexes.sleepers.store, [method, ...args] as unknown as CopyMessage);
 }

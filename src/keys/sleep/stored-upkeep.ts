@@ -11,6 +11,7 @@ import { decodeSleeper, sleeperKey } from "../../turn/sorted/sleeper-format.ts";
 import type { Sleepers } from "../../turn/sorted/sleepers.ts";
 import type { SortedStore } from "../../turn/sorted/sorted-store.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import { forgetOpenCalls } from "../../turn/state/peer-tables.ts";
 
 /** Whether the key cannot wake, because an entry that it needs is damaged or lost. */
 export function isUnreadable(state: NodeState, sleepers: Sleepers, name: string): boolean {
@@ -43,6 +44,7 @@ export function forgetSleeper(state: NodeState, sleepers: Sleepers, name: string
     if (table !== undefined) touch(table).rowsOnDisk = table.rowsOnDisk! - 1;
   }
   store.delete(sleeperKey(name));
+  forgetOpenCalls(state);
   return true;
 }
 

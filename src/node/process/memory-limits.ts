@@ -27,6 +27,8 @@ export interface MemoryLimits {
   readonly scanCacheBytes: number;
   /** Limit for dead letters. */
   readonly letterBytes: number;
+  /** Limit for the open calls of peers that outlast a restore. They take at most a tenth of the heap. */
+  readonly openCalls: number;
   /** Limit for answers that wait for a sync, by their encoded length. As objects they may take far more. */
   readonly unsentAnswerBytes: number;
   /** Limit for one request from outside, after parsing. */
@@ -57,6 +59,7 @@ export function memoryLimits(givenBytes?: number): MemoryLimits {
     cacheBytes: Math.min(heapBytes / 8, 128 * mebibyte),
     scanCacheBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     letterBytes: Math.min(heapBytes / 8, 256 * mebibyte),
+    openCalls: Math.min(Math.floor(heapBytes / 500), 4_000_000),
     unsentAnswerBytes: heapBytes / 64,
     parsedBytes: heapBytes / 4,
     bodiesBytes: Math.min(heapBytes / 2, 256 * mebibyte),

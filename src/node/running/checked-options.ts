@@ -277,7 +277,8 @@ function limitsOf(
     throw new MaceKenError("MK_USAGE", `keepAnswers is a time such as "7 d", not ${formatGiven(keepAnswers)}`, {
       remedy: durationRemedy,
     });
-  const { keyBytes, letterBytes, awakeBytes, backlogBytes, scanCacheBytes, unsentAnswerBytes } = memoryLimits();
+  const { keyBytes, letterBytes, awakeBytes, backlogBytes, scanCacheBytes, unsentAnswerBytes, openCalls } =
+    memoryLimits();
   return {
     keyMemoryBytes: keyBytes,
     awakeBytes,
@@ -286,6 +287,7 @@ function limitsOf(
     ...(budgetBytes === undefined ? {} : { awakeBytes: budgetBytes, pinnedBytes: budgetBytes / 2 }),
     unsentAnswerBytes,
     maxDeadLetterBytes: letterBytes,
+    maxOpenCalls: openCalls,
     ...(idempotencyKeepMs === undefined ? {} : { idempotencyKeepMs }),
     ...Object.fromEntries(given),
   };

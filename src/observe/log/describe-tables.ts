@@ -30,6 +30,7 @@ import { splitHandler } from "../../base/service-key.ts";
 import { isUpkeep, keyToWake } from "../../turn/running/upkeep-messages.ts";
 import { serviceOfLetter } from "../state/work-filter.ts";
 import { CallDescriber, type TableChange } from "./describe-calls.ts";
+import { objectsOfPeerCalls } from "../../turn/state/peer-tables.ts";
 
 /** The input of a turn in words, with the services that these words name. */
 export interface InputWords {
@@ -91,6 +92,8 @@ export class SystemDescriber {
   readonly #paths: PatchDescriber["paths"];
   readonly #state: NodeState;
   readonly #now: number;
+  /** These objects only index calls and dead letters, which are described themselves. */
+  #peerCalls: ReadonlySet<unknown> | undefined;
 
   readonly #tables: ReadonlyMap<object, DescribeEntry>;
 
@@ -139,6 +142,8 @@ export class SystemDescriber {
     if (object === state.suspended || object === state.holds) return this.#callsEnded(entries);
     // The outline describes the code, and the fences describe clients, so their changes are not changes of the data.
     if (object === state.outline || object === state.fences) return true;
+    this.#peerCalls ??= new Set(objectsOfPeerCalls(state));
+    if (this.#peerCalls.has(object)) return true;
     const { sorted, sleep, idempotency } = state;
     if (idempotency && [idempotency, idempotency.answerFiles, ...idempotency.periods].includes(object as never))
       return true;

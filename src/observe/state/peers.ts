@@ -22,6 +22,8 @@ export interface PeerReport {
    */
   readonly since?: string;
   readonly reason?: string;
+  /** Given while this node asks the peer which calls have outlasted a restore. */
+  readonly comparesCalls?: true;
 }
 
 /** Peers with a channel and, if the node is running, those that it should connect to but has not reached yet. */
@@ -49,5 +51,6 @@ export function peerReport(kernel: KernelView, name: string, isRunning: boolean)
     state: reach?.state ?? "unknown",
     ...(reach?.state === "refused" ? { reason: reach.code } : {}),
     ...(reach?.state === "unreachable" ? { since: new Date(reach.sinceMs).toISOString(), reason: reach.reason } : {}),
+    ...(kernel.state.peerCalls?.get(name)?.question !== undefined && { comparesCalls: true }),
   };
 }

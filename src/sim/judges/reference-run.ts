@@ -176,6 +176,7 @@ class ReferenceNode {
       random: () => this.#random(),
       maxDeferred,
       maxSuspended,
+      maxOpenCalls: defaultLimits.maxOpenCalls,
       maxDeadLetters,
       maxDeadLetterBytes,
       maxMessageBytesTo: () => maxMessageBytes,

@@ -20,8 +20,15 @@ export class TurnRequest {
   hasDeferredReply = false;
   /** The outcome that the request has got in this turn. */
   outcome: Outcome<unknown> | undefined;
+  /** The request will never be answered, as after the "drop" of a guard. */
+  isDropped = false;
   /** Why the caller cannot be given the answer. If this is set, the turn is undone. */
   unacceptable: MaceKenError | undefined;
+
+  /** Whether no later turn will answer the request. */
+  get isSettled(): boolean {
+    return this.outcome !== undefined || this.isDropped;
+  }
 
   save(): Rollback {
     return saveFields(this);
@@ -56,6 +63,10 @@ export class TurnRequest {
     this.outcome = outcome;
   }
 
+  noteDrop(): void {
+    this.isDropped = true;
+  }
+
   checkAnswer(value: unknown): void {
     this.unacceptable ??= this.accepts?.(value, this.sawSender);
   }
@@ -70,5 +81,7 @@ const saveFields = saverOf<TurnRequest>({
   sawSender: "kept",
   hasDeferredReply: "restored",
   outcome: "restored",
+  isDropped: "fixed",
+  isSettled: "derived",
   unacceptable: "restored",
 });

@@ -8,11 +8,14 @@ import { EventState, type NodeState, type ReplyState } from "../state/node-state
 import { TimedPromise } from "../state/timed-promises.ts";
 import { callOfInput, type TurnInput } from "../contract/turn-input.ts";
 import { noteDelete } from "../../heap/changes/hash-tables.ts";
+import { withoutFinalMark } from "../state/final-calls.ts";
 
 export class WaitingReplies {
   readonly #stateNow: () => NodeState;
   /** Not stored: collected from the loaded objects after a recovery. */
   #open = new Map<number, ReplyState>();
+  /** By peer, while its calls are gone through in batches: the numbers of the remaining ones, the highest first. Some may be settled. */
+  readonly #sorted = new Map<string, { readonly lastId: number; after: number; readonly calls: number[] }>();
 
   constructor(stateNow: () => NodeState) {
     this.#stateNow = stateNow;
@@ -30,7 +33,12 @@ export class WaitingReplies {
    */
   loaded(reply: ReplyState): void {
     if (!reply.isOpen || reply instanceof EventState) return;
-    if (!reply.claimed || this.#stateNow().calls.get(reply.call) === reply) this.#open.set(reply.call, reply);
+    if (reply.claimed && this.#stateNow().calls.get(reply.call) !== reply) return;
+    this.#open.set(reply.call, reply);
+    const { calls, after } = this.#sorted.get(reply.node) ?? {};
+    if (calls === undefined || reply.call <= after!) return;
+    const at = countAbove(calls, reply.call);
+    if (calls[at] !== reply.call) calls.splice(at, 0, reply.call);
   }
 
   /** Takes the place of `loaded` for all claimed replies. Call it first. */
@@ -41,6 +49,7 @@ export class WaitingReplies {
   /** The model checker is about to load the replies of another state. */
   forget(): void {
     if (this.#open.size > 0) this.#open.clear();
+    if (this.#sorted.size > 0) this.#sorted.clear();
   }
 
   /** After the patch of the turn that sent the call is written. Returns whether something waits for the reply. */
@@ -74,6 +83,33 @@ export class WaitingReplies {
   }
 
   /**
+   * The first `max` replies behind the number `after` that wait for a peer, in order. Those of calls after `lastId` are left out. The
+   * replies are sorted only once for all batches, because part 0 has all calls of its node awake.
+   */
+  nextOf(peer: string, lastId: number, after: number, max: number): ReplyState[] {
+    let sorted = this.#sorted.get(peer);
+    if (sorted?.lastId !== lastId || after < sorted.after) {
+      const numbers = this.of(peer).map(({ call }) => call);
+      sorted = { lastId, after, calls: numbers.sort((a, b) => b - a) };
+      this.#sorted.set(peer, sorted);
+    }
+    const { calls } = sorted;
+    sorted.after = after;
+    calls.length = countAbove(calls, after);
+    const found: ReplyState[] = [];
+    for (let at = calls.length - 1; at >= 0 && found.length < max; at--) {
+      const reply = this.#open.get(calls[at]!);
+      if (reply !== undefined && withoutFinalMark(reply.call) <= lastId) found.push(reply);
+    }
+    return found;
+  }
+
+  /** The last batch of `nextOf` is done. */
+  endBatches(peer: string): void {
+    this.#sorted.delete(peer);
+  }
+
+  /**
    * The call whose outcome the input carries; 0 for none, and also when the outcome comes from a node other than the
    * one that was called.
    */
@@ -89,4 +125,16 @@ export class WaitingReplies {
     const service = input.kind === "timer" ? this.#stateNow().timers.get(input.id)?.service : undefined;
     return service instanceof TimedPromise ? service : this.to(this.callSettledBy(input))?.promise;
   }
+}
+
+/** A binary search in numbers that descend. */
+function countAbove(numbers: readonly number[], limit: number): number {
+  let low = 0;
+  let high = numbers.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (numbers[middle]! > limit) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

@@ -1,12 +1,13 @@
 /**
  * Decides which formats a node may write, so that it can go back to the release that created it for as long as possible. Only this file
- * reads or writes `minFormat` and `usesFormatsOf` of the state. docs/internals/releases.md lists the formats.
+ * reads or writes `minFormat`, `hasComparedCalls` and `usesFormatsOf` of the state. docs/internals/releases.md lists the formats.
  */
 import { touch } from "../../heap/changes/barrier.ts";
 
 /** The fields of `NodeState` that decide. */
 interface FormatFields {
   minFormat?: "kinds" | "histories";
+  hasComparedCalls?: true;
   usesFormatsOf?: "0.4.0";
 }
 
@@ -40,4 +41,14 @@ export function hasHadHistories(state: FormatFields): boolean {
 /** Closes the data to releases before 0.8.0. Call it in a turn. */
 export function raiseFormatForHistories(state: FormatFields): void {
   if (!hasHadHistories(state)) touch(state).minFormat = "histories";
+}
+
+/** Whether calls may have outlasted a restore. Releases before 0.9.0 would neither answer nor fail them. */
+export function mayHaveKeptCalls(state: FormatFields): boolean {
+  return state.hasComparedCalls === true;
+}
+
+/** Closes the data to releases before 0.9.0. Call it in a turn. */
+export function raiseFormatForKeptCalls(state: FormatFields): void {
+  touch(state).hasComparedCalls = true;
 }

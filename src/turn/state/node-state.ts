@@ -35,6 +35,7 @@ import type {
   StoredList,
 } from "./key-tables.ts";
 import { mayUseNewFormats } from "./formats.ts";
+import { type PeerCalls, PeerHistory } from "./peer-tables.ts";
 
 export class NodeState {
   /** The version of the app that ran last. */
@@ -53,6 +54,8 @@ export class NodeState {
   declare rolledBackFrames?: readonly string[];
   /** The histories of peers whose channel was reset. Absent while there are none. */
   declare histories?: Map<string, PeerHistory>;
+  /** By peer, what keeps open calls across a restore (work/kept-calls.ts). Absent until it is needed. */
+  declare peerCalls?: Map<string, PeerCalls>;
   /** The services that the app names. */
   readonly services = new Map<string, object>();
   /** The services of keys (keys/life/keyed-services.ts). Absent if the app has none. */
@@ -81,6 +84,8 @@ export class NodeState {
   declare idempotency?: IdempotencyState;
   /** Given once releases before 0.4.0, or before 0.8.0, must not open the state (formats.ts). */
   declare minFormat?: "kinds" | "histories";
+  /** Given once releases before 0.9.0 must not open the state (formats.ts). */
+  declare hasComparedCalls?: true;
   /** Which part of the node this is. Absent in a node in one piece. */
   declare part?: { readonly index: number; readonly count: number };
   /** In a part that a restore has made (dividing.ts). */
@@ -219,27 +224,6 @@ export function releaseLock({ holds }: NodeState, call: SuspendedCall, outputs: 
   lock.timer?.cancel();
   holds.delete(service);
   outputs.unlocked = appended(outputs.unlocked, service);
-}
-
-/** What a node keeps about a peer, beside the channel, once that channel was reset. */
-export class PeerHistory {
-  /**
-   * This node's incarnation towards the peer since an operator made it forget the peer; empty: the same as towards all
-   * other peers.
-   */
-  incarnation = "";
-  /** The latest incarnations of the peer that have ended. A peer that returns with one of them runs on older data. */
-  ended: readonly string[] = [];
-  /** How often the channel was reset: requests from before a reset are not answered after it. */
-  begun = 0;
-}
-
-/** In a turn: returns the history of a peer; makes it on first use. */
-export function getOrCreateHistory(state: NodeState, peer: string): PeerHistory {
-  if (state.histories === undefined) touch(state).histories = new Map();
-  const histories = state.histories!;
-  if (!histories.has(peer)) histories.set(peer, new PeerHistory());
-  return histories.get(peer)!;
 }
 
 /** The run-time form of Reply. */

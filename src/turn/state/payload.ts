@@ -22,6 +22,8 @@ const kinds = { request: 1, outcome: 2, failure: 3, passedOn: 4 } as const;
 const fallbackFlag = 0x80;
 /** The service to which the fallback of a request goes. No release has it, or takes it for the name of a key. */
 const fallbackService = "#long.-name";
+/** The service that is asked about open calls after a restore (work/kept-calls.ts). Older releases refuse it like the fallback. */
+export const questionService = "#open.-calls";
 
 export type Payload =
   | {
@@ -217,13 +219,18 @@ export function fallbackFor(payload: Uint8Array): Uint8Array | undefined {
   // Skip the name of the service.
   reader.string();
   const method = reader.string();
+  // The receiver's operator sees the argument in the dead letter.
+  return requestPayload(call, fallbackService, method, [peerTooOld("the message").message]);
+}
+
+/** A request that the node makes itself. */
+export function requestPayload(call: number, service: string, method: string, args: readonly unknown[]): Uint8Array {
   scratch.reset();
   scratch.u8(kinds.request);
   scratch.uint(call);
-  scratch.string(fallbackService);
+  scratch.string(service);
   scratch.string(method);
-  // The receiver's operator sees the argument in the dead letter.
-  writeArguments(scratch, [peerTooOld("the message").message], "a fallback");
+  writeArguments(scratch, args, "a request of the node");
   return payloadOf(scratch);
 }
 
@@ -245,6 +252,11 @@ export function callOf(bytes: Uint8Array): number {
   const reader = new Reader(bytes);
   const kind = reader.u8() & ~fallbackFlag;
   return kind === kinds.request || kind === kinds.passedOn ? reader.uint() : 0;
+}
+
+/** The call that an outcome answers; 0 for other payloads. */
+export function answeredCallOf(bytes: Uint8Array): number {
+  return ((bytes[0] ?? 0) & ~fallbackFlag) === kinds.outcome ? new Reader(bytes, 1).uint() : 0;
 }
 
 /**

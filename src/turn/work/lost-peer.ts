@@ -11,44 +11,67 @@ import { sleeperTag } from "../sorted/sleeper-format.ts";
 import type { AwaitedCall, Sleepers } from "../sorted/sleepers.ts";
 import { withoutFinalMark } from "../state/final-calls.ts";
 
-/** A batch ends when it has read or failed this many calls of sleepers. */
+/** A batch ends when it has read this many calls of sleepers, or has failed this many calls. */
 const maxBatch = { read: 1_000, failed: 100 } as const;
 
-/** The calls up to `lastId` were made before the peer was lost. Those up to `after` have been failed. */
+/** The calls up to `lastId` were made before the peer was lost. Those up to `after` have been handled. */
 export type PeerLoss = readonly [peer: string, lastId: number, after: number];
 
-/** Reads no file, because the turn that resets a channel cannot be undone. */
-export function losePeer(turn: ActiveTurn, replies: WaitingReplies, sleepers: Sleepers, peer: string): void {
-  if (sleepers.count(sleeperTag.calls) === 0) failCalls(turn, replies.of(peer));
-  else sendUpkeep(turn, "losePeer", [peer, turn.lastId, 0] satisfies PeerLoss);
+/** Where a node has the calls that it waits for. */
+export interface CallerTables {
+  readonly replies: WaitingReplies;
+  readonly sleepers: Sleepers;
 }
 
-/** A key may wake or fall asleep between two batches, so each batch also takes the awake calls in its range. */
-export function failNextCalls(turn: ActiveTurn, replies: WaitingReplies, sleepers: Sleepers, loss: PeerLoss): void {
-  const [peer, lastId, after] = loss;
+/** Fails the calls up to `lastId`. Reads no file, because the turn that resets a channel cannot be undone. */
+export function losePeer(turn: ActiveTurn, { replies, sleepers }: CallerTables, peer: string, lastId: number): void {
+  if (sleepers.count(sleeperTag.calls) > 0) return sendUpkeep(turn, "losePeer", [peer, lastId, 0] satisfies PeerLoss);
+  const lost = replies.of(peer).filter(({ call }) => withoutFinalMark(call) <= lastId);
+  failCalls(turn, lost);
+}
+
+export function failNextCalls(turn: ActiveTurn, tables: CallerTables, loss: PeerLoss): void {
+  const [peer, lastId] = loss;
   turn.ports.watch?.begins(upkeepService, "losePeer");
-  const isLost = ({ node, call }: AwaitedCall): boolean => node === peer && withoutFinalMark(call) <= lastId;
-  const lost: AwaitedCall[] = [];
-  let upTo = Infinity;
-  let read = 0;
-  for (const asleep of sleepers.calls(after, (error) => noteDamage(turn, peer, error))) {
-    if (isLost(asleep)) lost.push(asleep);
-    read++;
-    if (read < maxBatch.read && lost.length < maxBatch.failed) continue;
-    upTo = asleep.call;
-    break;
-  }
-  const awake = replies.of(peer).filter((reply) => isLost(reply) && after < reply.call && reply.call <= upTo);
-  failCalls(
-    turn,
-    [...lost, ...awake].sort((a, b) => a.call - b.call),
-  );
+  const { found, upTo } = nextCalls(turn, tables, loss, maxBatch.failed);
+  failCalls(turn, found);
   if (upTo < Infinity) sendUpkeep(turn, "losePeer", [peer, lastId, upTo] satisfies PeerLoss);
 }
 
-function failCalls(turn: ActiveTurn, calls: readonly AwaitedCall[]): void {
+/**
+ * The next batch of at most `max` calls, and the number up to which it reaches: Infinity for the last batch. A key may wake or fall
+ * asleep between two batches, so each batch takes both the sleeping and the awake calls in its range.
+ */
+export function nextCalls(
+  turn: ActiveTurn,
+  { replies, sleepers }: CallerTables,
+  [peer, lastId, after]: PeerLoss,
+  max: number,
+): { readonly found: readonly AwaitedCall[]; readonly upTo: number } {
+  const asleep: AwaitedCall[] = [];
+  let readUpTo = Infinity;
+  let read = 0;
+  for (const each of sleepers.calls(after, (error) => noteDamage(turn, peer, error))) {
+    if (each.node === peer && withoutFinalMark(each.call) <= lastId) asleep.push(each);
+    read++;
+    if (read < maxBatch.read && asleep.length < max) continue;
+    readUpTo = each.call;
+    break;
+  }
+  const awake = replies.nextOf(peer, lastId, after, max).filter(({ call }) => call <= readUpTo);
+  const found = [...asleep, ...awake].sort((a, b) => a.call - b.call).slice(0, max);
+  const upTo = found.length === max ? found.at(-1)!.call : readUpTo;
+  if (upTo === Infinity) replies.endBatches(peer);
+  return { found, upTo };
+}
+
+export function failCalls(turn: ActiveTurn, calls: readonly AwaitedCall[]): void {
+  const { state, ports } = turn;
   for (const { call, node, what } of calls) {
-    const message = `${node} restarted with other data or was removed before it answered ${what}`;
+    const message =
+      state.histories?.get(node)?.wasRestoredHere === true
+        ? `${ports.part?.node ?? ports.nodeName} was restored from a backup before it got an answer to ${what}`
+        : `${node} restarted with other data or was removed before it answered ${what}`;
     turn.addLocal({ call, outcome: { ok: false, error: new MaceKenError("MK_PEER_LOST", message) } });
   }
 }

@@ -6,6 +6,7 @@ import { assert } from "../../base/assert.ts";
 import { activeTurn } from "../running/active-turn.ts";
 import type { SystemInput, TurnInput } from "../contract/turn-input.ts";
 import type { LocalMessage } from "../state/node-state.ts";
+import { noteOpenCall } from "./kept-calls.ts";
 
 /** The peer that sent this message, if it has moved to a retry lane; undefined for the node's own messages. */
 export function keptFor(message: LocalMessage): string | undefined {
@@ -28,6 +29,10 @@ export function setAside(input: TurnInput): SetAside {
     kind: "system",
     what: `set aside ${what}`,
     message,
-    run: () => activeTurn("a message is set aside").addLocal(message),
+    run() {
+      const turn = activeTurn("a message is set aside");
+      turn.addLocal(message);
+      if (input.kind === "request") noteOpenCall(turn, input.request);
+    },
   };
 }
