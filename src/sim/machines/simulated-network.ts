@@ -57,16 +57,8 @@ const dialTimeoutMs = 5_000;
 const closeTimeoutMs = 1_000;
 /** How long TCP takes to find out that the other side is gone, as in tcp-transport.ts. */
 const keepAliveMs = 30_000;
-/** One process dials another this often within a millisecond only in a livelock. */
-const maxDialsAtOnce = 10_000;
-
-/** The dials from one process to another within one millisecond. */
-interface Dials {
-  readonly from: Listener;
-  readonly to: Listener | undefined;
-  readonly atMs: number;
-  count: number;
-}
+/** A process with a backoff dials another 40 times a second, so this many dials are a livelock. */
+const maxDialsPerSecond = 1_000;
 
 /** One side of a connection. */
 export class End {
@@ -131,9 +123,9 @@ export class SimulatedNetwork {
   keyOf: (node: string) => string = simulatedKey;
   /** How many connections there have been. */
   connections = 0;
-  /** Called with a description, in place of a dial that would keep the time from passing. */
+  /** Called with a description, in place of a dial, if a process dials without end. */
   onLivelock: ((what: string) => void) | undefined;
-  readonly #lastDials = new Map<Link, Dials>();
+  readonly #lastDials = new Map<Link, { from: Listener; to: Listener | undefined; second: number; count: number }>();
 
   /** `nodes` includes the parts of nodes. `inner`: those that only the other parts of their node know, which is all but the first. */
   constructor(timeline: Timeline, nodes: readonly string[], usual: Partial<Link>, inner: readonly string[] = []) {
@@ -219,21 +211,20 @@ export class SimulatedNetwork {
     for (const { from, peer } of waiting) if (!from.isDead) this.dial(from, peer);
   }
 
+  /** Returns how often the process has dialled this process of the peer in the present second. */
   #countDial(from: Listener, link: Link): number {
     const to = this.#listening.get(link.to);
-    const atMs = Math.floor(this.#timeline.nowMs);
+    const second = Math.floor(this.#timeline.nowMs / 1_000);
     const last = this.#lastDials.get(link);
-    if (last?.from === from && last.to === to && last.atMs === atMs) return ++last.count;
-    this.#lastDials.set(link, { from, to, atMs, count: 1 });
+    if (last?.from === from && last.to === to && last.second === second) return ++last.count;
+    this.#lastDials.set(link, { from, to, second, count: 1 });
     return 1;
   }
 
   dial(from: Listener, peer: string): void {
     const there = this.link(from.node, peer);
-    if (this.onLivelock !== undefined && this.#countDial(from, there) > maxDialsAtOnce)
-      return this.onLivelock(
-        `a livelock: ${from.node} has dialled ${peer} ${maxDialsAtOnce} times, and no time has passed`,
-      );
+    if (this.onLivelock !== undefined && this.#countDial(from, there) > maxDialsPerSecond)
+      return this.onLivelock(`a livelock: ${from.node} has dialled ${peer} ${maxDialsPerSecond} times within a second`);
     const back = this.link(peer, from.node);
     const thereMs = this.#latency(there);
     if (there.blocked > 0 || back.blocked > 0) {

@@ -1,0 +1,156 @@
+/**
+ * Goal: after a restore, a call goes on exactly if both nodes still have it. It never gets the answer of another, and its request never runs
+ * twice. Method: systems under test in which the shop's orders wait for the depot's parcels.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { newestDefaults } from "../../lib/defaults.ts";
+import { idsOf, open } from "./pair.ts";
+import { trade, ways } from "./trade.ts";
+
+for (const parts of [1, 2])
+  for (const restored of [["shop"], ["depot"], ["shop", "depot"]] as const)
+    test(`calls of every kind go on after a restore of ${restored.join(" and ")}, in ${parts} part(s)`, async () => {
+      await using pair = await open({ parts });
+      for (const way of ways) await pair.place(idsOf(way, 2), way);
+      const backups = restored.map((name) => pair.system.backup(name));
+      await pair.place(idsOf("lost", 8));
+      for (const [at, name] of restored.entries()) await pair.restore(name, backups[at]);
+      // A restored shop gives the numbers of the lost calls to these.
+      await pair.place(idsOf("new", 8));
+      await pair.deliver(idsOf("lost", 8));
+      pair.expect(idsOf("new", 8), "waiting");
+      const kept = [...ways.flatMap((way) => idsOf(way, 2)), ...idsOf("new", 8)];
+      await pair.deliver(kept);
+      pair.expect(kept, "delivered");
+      if (restored.length === 1 && restored[0] === "depot") pair.expect(idsOf("lost", 8), "MK_PEER_LOST");
+    });
+
+test("an answer from the outage is sent again, one that was acknowledged in lost turns fails its call, and one note counts them", async () => {
+  await using pair = await open();
+  await pair.place(["open", "outage", "acknowledged"]);
+  const backup = pair.system.backup("shop");
+  await pair.deliver(["acknowledged"]);
+  pair.system.crash("shop", { downMs: "1 d" });
+  await pair.deliver(["outage"]);
+  await pair.restore("shop", backup);
+  pair.expect(["open"], "waiting");
+  pair.expect(["outage"], "delivered");
+  pair.expect(["acknowledged"], "MK_PEER_LOST");
+  assert.deepEqual(pair.letters("depot"), []);
+  assert.deepEqual(
+    pair.notes.filter((note) => /^shop: .*MK_PEER_LOST/.test(note)),
+    ["shop: the open calls to depot are compared: 2 go on, 1 get MK_PEER_LOST; depot has sent 1 of their answers again"],
+  );
+});
+
+for (const defaults of [newestDefaults, "0.8"] as const)
+  test(`under ${defaults}, the error names the node that was restored`, async () => {
+    await using pair = await open({ shop: defaults, depot: defaults });
+    const depot = pair.system.backup("depot");
+    await pair.place(["first"]);
+    const shop = pair.system.backup("shop");
+    await pair.deliver(["first"]);
+    await pair.restore("shop", shop);
+    assert.match(pair.order("first").error.message, /^shop was restored from a backup before it got an answer to depot/);
+    await pair.place(["second"]);
+    await pair.restore("depot", depot);
+    assert.match(pair.order("second").error.message, /^depot restarted with other data/);
+  });
+
+test("a restored callee keeps the answers that it gives before the first contact, as far as dead letters have room", async () => {
+  await using pair = await open({ limits: { maxDeadLetters: 4 } });
+  await pair.place(idsOf("o", 8));
+  const backup = pair.system.backup("depot");
+  const heal = pair.system.partition("shop", "depot");
+  await pair.restore("depot", backup);
+  for (const id of idsOf("o", 8)) await pair.deliver([id]);
+  assert.equal(pair.letters("depot").length, 4);
+  heal();
+  await pair.system.advance("1 min");
+  pair.expect(idsOf("o", 4), "delivered");
+  pair.expect(idsOf("o", 8).slice(4), "MK_PEER_LOST");
+  assert.deepEqual(pair.letters("depot"), []);
+});
+
+test("a request that has arrived leaves no dead letter, and one that has not is never sent again", async () => {
+  await using pair = await open();
+  let heal = pair.system.partition("shop", "depot");
+  await pair.place(["arrived"]);
+  const backup = pair.system.backup("shop");
+  heal();
+  await pair.system.advance("1 min");
+  await pair.restore("shop", backup);
+  assert.deepEqual(pair.letters("shop"), []);
+  heal = pair.system.partition("shop", "depot");
+  await pair.place(["unsent"]);
+  await pair.restore("shop", pair.system.backup("shop"));
+  pair.expect(["unsent"], "waiting");
+  heal();
+  await pair.system.advance("1 min");
+  await pair.deliver(["arrived"]);
+  pair.expect(["arrived"], "delivered");
+  pair.expect(["unsent"], "MK_PEER_LOST");
+  assert.deepEqual([pair.letters("shop").length, pair.system.read("depot/parcels")("unsent")], [1, undefined]);
+});
+
+test("a backup from another line of restores gets no answer of a call with the same number", async () => {
+  await using pair = await open();
+  await pair.place(["common"]);
+  const first = pair.system.backup("shop");
+  await pair.place(idsOf("left", 10));
+  const left = pair.system.backup("shop");
+  await pair.restore("shop", first);
+  await pair.place(idsOf("right", 10));
+  await pair.restore("shop", left);
+  await pair.deliver(idsOf("right", 10));
+  pair.expect(idsOf("left", 10), "waiting");
+  await pair.deliver(["common", ...idsOf("left", 10)]);
+  pair.expect(["common", ...idsOf("left", 10)], "delivered");
+});
+
+test("a request that a guard has dropped fails, and one that is held goes on waiting", async () => {
+  await using pair = await open();
+  await pair.place(["dropped"], "dropped");
+  await pair.place(["held"], "buggy");
+  await pair.restore("shop", pair.system.backup("shop"));
+  pair.expect(["dropped"], "MK_PEER_LOST");
+  pair.expect(["held"], "waiting");
+  assert.equal(pair.letters("depot").length, 1);
+});
+
+test("the error of a call that has outlasted a restore never says that it did not run", async () => {
+  await using pair = await open();
+  await pair.place(["usual"], "unknown");
+  assert.equal(pair.order("usual").error.certainlyDidNotRun, true);
+  const heal = pair.system.partition("shop", "depot");
+  await pair.place(["old"], "unknown");
+  const shop = pair.system.backup("shop");
+  heal();
+  await pair.system.waitUntil(() => pair.order("old").status !== "waiting");
+  await pair.restore("shop", shop);
+  pair.expect(["old"], pair.order("usual").status);
+  assert.equal(pair.order("old").error.certainlyDidNotRun, false);
+});
+
+for (const older of ["shop", "depot"] as const)
+  for (const restored of ["shop", "depot"] as const)
+    test(`with older defaults in the ${older}, a restore of the ${restored} fails all calls`, async () => {
+      await using pair = await open({ [older]: "0.8" });
+      await pair.place(idsOf("o", 3));
+      await pair.restore(restored, pair.system.backup(restored));
+      pair.expect(idsOf("o", 3), "MK_PEER_LOST");
+      await pair.deliver(idsOf("o", 3));
+      assert.deepEqual(pair.letters("depot"), []);
+      assert.deepEqual(pair.system.sent("depot/parcels")("o0").length, 2);
+    });
+
+test("calls that were kept get their answers after both apps have gone back to older defaults", async () => {
+  await using pair = await open();
+  await pair.place(["kept"]);
+  await pair.restore("shop", pair.system.backup("shop"));
+  for (const name of ["shop", "depot"]) await pair.system.upgrade(name, trade("0.8", 2));
+  await pair.deliver(["kept"]);
+  pair.expect(["kept"], "delivered");
+});
+

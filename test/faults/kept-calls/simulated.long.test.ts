@@ -1,0 +1,67 @@
+/**
+ * Goal: across any restores of either node, no call gets the answer of another, no request runs twice, and no call waits without a
+ * handler. Method: the simulator with drawn restores and all masked faults, and kernels with planted mistakes that its judges must find.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { simulate } from "maceken/sim";
+import type { InternalOptions } from "#maceken/sim/simulate.js";
+import { allChannelCalls } from "#maceken/turn/state/peer-tables.js";
+import { newestDefaults } from "../../lib/defaults.ts";
+import { firstSeedOf } from "../../lib/seed.ts";
+import { restores, type Trading, trading } from "./simulated.ts";
+
+const seeds = 25;
+const both: Trading = { a: newestDefaults, b: newestDefaults };
+
+async function firstViolation(given: Trading, fromMs: number, options: InternalOptions = {}) {
+  const world = trading(given);
+  for (let seed = firstSeedOf(seeds); seed < firstSeedOf(seeds) + seeds; seed++) {
+    const run = { seed, seeds: 1, faultyMs: 3_000, shrink: false, schedule: restores(seed, fromMs), ...options };
+    const { violation } = await simulate(world, run);
+    if (violation !== undefined) return `${violation.property}: ${violation.what} (seed ${seed})`;
+  }
+  return undefined;
+}
+
+for (const parts of [undefined, 2]) {
+  const where = parts === undefined ? "in one piece" : "in parts";
+  test(`nodes ${where} keep the rules under restores and all masked faults`, async () => {
+    assert.equal(await firstViolation({ ...both, ...(parts && { parts }) }, 0), undefined);
+  });
+
+  test(`in nodes ${where}, calls that are open in all backups go on`, async () => {
+    const given = { ...both, ...(parts && { parts }), keepsLongOrders: true };
+    assert.equal(await firstViolation(given, 7_000, { faults: [] }), undefined);
+  });
+}
+
+test("nodes with different defaults keep the rules", async () => {
+  assert.equal(await firstViolation({ a: newestDefaults, b: "0.8" }, 0), undefined);
+});
+
+/** Changes the tables of open calls before each step of a kernel. */
+function planted(change: (channel: any) => void): InternalOptions {
+  const kernel = (made: any): void => {
+    const step = made.step.bind(made);
+    made.step = (...args: unknown[]) => {
+      for (const channel of allChannelCalls(made.view.state)) change(channel);
+      return step(...args);
+    };
+  };
+  return { faults: [], audit: "off", tampering: { kernel } };
+}
+
+test("the simulator finds a callee that confirms calls which it has answered", async () => {
+  const options = planted(({ open }) => Object.defineProperty(open, "has", { value: () => true, configurable: true }));
+  const world = trading({ ...both, mayWait: true });
+  const schedule = [{ kind: "restored backup", node: "a", atMs: 2_000, ageMs: 3_000 }] as const;
+  const { violation } = await simulate(world, { ...options, seeds: 3, faultyMs: 3_000, shrink: false, schedule });
+  assert.equal(violation?.property, "a call that outlasts a restore has a handler");
+  assert.match(violation.what, /^a waits for b\/parcels.*, which nothing in b will answer$/);
+});
+
+test("the world finds a callee that answers old calls whatever their numbers are", async () => {
+  const options = planted((channel) => void (channel.watermark = Infinity));
+  assert.match((await firstViolation(both, 0, options))!, /^no call gets the answer of another/);
+});
