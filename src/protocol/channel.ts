@@ -63,6 +63,8 @@ export class Channel {
   transmitted = 0;
 
   // Incoming
+  /** In part 0: the messages of another part up to this number come from a backup, as its last connection said. */
+  sentBeforeRestore = 0;
   /** The highest number accepted. */
   received = 0;
   /** The highest number consumed by an executed turn. */

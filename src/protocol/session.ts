@@ -110,13 +110,14 @@ export class Session {
     this.#acknowledge(0);
   }
 
-  /** Called after `open`, if the peer is a part of the same node. */
-  introducePart(count: number, version: number): void {
+  /** Called after `open`, if the peer is a part of the same node. Releases up to 0.8.0 neither send nor read `sentBeforeRestore`. */
+  introducePart(count: number, version: number, sentBeforeRestore: number): void {
     this.isBlockedByVersion = true;
     this.#frame(() => {
       this.output.u8(partFrame);
       this.output.uint(count);
       this.output.uint(version);
+      if (sentBeforeRestore > 0) this.output.uint(sentBeforeRestore);
     });
   }
 

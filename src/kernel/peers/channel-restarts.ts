@@ -9,18 +9,19 @@
  * An *incarnation* identifies a node's data since its birth or last restore. A *greeting* is the handshake frame in
  * which a peer names its incarnation.
  */
-import { indexOfPart, otherParts } from "../../base/part.ts";
+import { indexOfPart, type NodePart, otherParts } from "../../base/part.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { endingIncarnation, type Channel } from "../../protocol/channel.ts";
 import type { TurnExecutor } from "../../executor/executor.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
 import { getOrCreateHistory, incarnationTowards } from "../../turn/state/peer-tables.ts";
-import { noteEndOfChannel, noteRestore } from "../../turn/work/kept-calls.ts";
+import { loseLeavingRequest, noteEndOfChannel, noteRestore } from "../../turn/work/kept-calls.ts";
 import type { ChannelTable } from "../records/channel-table.ts";
 import type { Note } from "../contract/kernel-effect.ts";
 import type { TurnQueue } from "../waiting/turn-queue.ts";
 import { laterThan, uniqueSuffixOf } from "../../protocol/incarnation.ts";
 import type { KernelOptions } from "../contract/kernel-options.ts";
+import { isLeaving } from "../../turn/current/routes.ts";
 
 export interface RestartPorts {
   readonly channels: ChannelTable;
@@ -127,6 +128,7 @@ export class ChannelRestarts {
     const restarted = [...channels.all()].filter(({ peer }) => isFirst && !parts.includes(peer));
     for (const channel of restarted) this.#noteRestore(channel);
     touch(state).incarnation = incarnation;
+    if (options.app.defaults.keepsCalls && options.part !== undefined) this.#stopPassingOn(options.part);
     if (!isFirst) return;
     const lost = this.#lost(restarted);
     for (const channel of restarted) {
@@ -138,6 +140,17 @@ export class ChannelRestarts {
       message: `this node was restored from a backup and continues from turn ${executed - 1}; its peers will notice. ${format(lost, options.app.defaults.keepsCalls)}`,
       fields: { incarnation, ...lost },
     });
+  }
+
+  /** No request from the backup may leave through part 0, because the peer may have got it in the lost turns. */
+  #stopPassingOn({ node, index }: NodePart): void {
+    const { channels, state } = this.#kernel;
+    if (index > 0) touch(state).sentBeforeRestore = channels.get(node)?.sent ?? 0;
+    for (const [id, message] of [...state.local]) {
+      if (!("request" in message) || !isLeaving(message.request)) continue;
+      state.local.delete(id);
+      loseLeavingRequest(message.request).run();
+    }
   }
 
   #keepsCallsWith(peer: string): boolean {
@@ -208,6 +221,7 @@ export class ChannelRestarts {
     this.#underWay.delete(channel);
     channels.noteMeeting(channel, true, executed);
     touch(getOrCreateHistory(state, peer)).begun++;
+    if (peer === this.#kernel.options.part?.node) delete touch(state).sentBeforeRestore;
     executor.losePeer(peer, this.#kernel.lastId);
     // Dial the peer even if its connection was closed as idle, so that it is notified of the restart.
     this.#kernel.peers.wake(peer);

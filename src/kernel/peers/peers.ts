@@ -354,7 +354,7 @@ export class Peers {
       default:
         if (type < firstOptionalFrame) reader.fail(`unknown frame type ${type}`);
         if (!this.#introductions.isPart(channel.peer)) return;
-        if (type === partFrame) this.#meetPart(session, reader.uint(), reader.uint());
+        if (type === partFrame) this.#meetPart(session, reader);
         else if (type === peerStartFrame) this.#kernel.resends.calleeStarted(reader.string());
         else if (type === forwardedFrame)
           this.#emit({ kind: "passed", connection: session.connection, frame: reader.bytes });
@@ -365,8 +365,10 @@ export class Peers {
    * Holds back messages to a part that runs an older version of the app, because it may not understand them. A node in
    * one piece never has this problem.
    */
-  #meetPart(session: Session, count: number, version: number): void {
+  #meetPart(session: Session, reader: Reader): void {
     const { options, state } = this.#kernel;
+    const [count, version] = [reader.uint(), reader.uint()];
+    session.channel!.sentBeforeRestore = reader.remaining > 0 ? reader.uint() : 0;
     if (count !== options.part!.count) throw partsDiffer(session.peer!, count, options.part!.count);
     this.partVersions.set(session.peer!, version);
     session.isBlockedByVersion = version < state.version;
@@ -480,7 +482,7 @@ export class Peers {
     if (part === undefined)
       this.#emit({ kind: "admit", connection, maxFrameBytes: limits.maxMessageBytes + frameOverheadBytes });
     else {
-      session.introducePart(options.part!.count, state.version);
+      session.introducePart(options.part!.count, state.version, state.sentBeforeRestore ?? 0);
       this.#emit({ kind: "admit", connection, maxFrameBytes: partFrameBytes, part });
       this.#watched.add(session);
     }

@@ -16,6 +16,8 @@ import { isMismatch } from "../../turn/state/mismatches.ts";
 import type { MemoryUse } from "./memory-use.ts";
 import { mayHaveRun } from "../../codec/outcome-bytes.ts";
 import { withoutFinalMark } from "../../turn/state/final-calls.ts";
+import { isLeaving } from "../../turn/current/routes.ts";
+import { loseLeavingRequest } from "../../turn/work/kept-calls.ts";
 
 export interface InboxPorts {
   readonly part: NodePart | undefined;
@@ -90,6 +92,8 @@ export class Inboxes {
       const begun = this.#ports.state().histories?.get(channel.peer)?.begun;
       const trace = channel.traces.received.of(channel.executed + 1);
       const input = messageInput(channel.peer, this.#withDoubt(channel.peer, payload), begun, trace, part);
+      if (channel.executed < channel.sentBeforeRestore && input.kind === "request" && isLeaving(input.request))
+        return loseLeavingRequest(input.request);
       return aside.isEmpty ? input : this.#unlessBehind(channel, input);
     } catch (error) {
       return this.#unreadable(channel.peer, error);

@@ -29,10 +29,11 @@ import {
 import { readPayload } from "../../turn/state/payload.ts";
 import { type CallRoutes, EntryDivider, type NewFiles, type OldEntries, type OpenCall } from "./dividing-entries.ts";
 import type { Heap } from "../../heap/heap.ts";
-import { type DivisionPlan, heirOf, isLeaving, type Server, type WorkOwners } from "./work-owners.ts";
+import { type DivisionPlan, heirOf, type Server, type WorkOwners } from "./work-owners.ts";
 import type { StoredList } from "../../turn/state/key-tables.ts";
 import { forgetOpenCalls, getOrCreateHistory } from "../../turn/state/peer-tables.ts";
 import { noteRestore } from "../../turn/work/kept-calls.ts";
+import { isLeaving } from "../../turn/current/routes.ts";
 
 /** The calls that an old part has made, by their numbers. */
 interface Calls {
@@ -207,6 +208,7 @@ export class Division {
       const written = touch(state);
       written.part = { index: part, count: this.#plan.count };
       delete written.towardsParts;
+      delete written.sentBeforeRestore;
       written.restoredWith = this.#restoredWith(turn, whole, part);
       for (const [origin, server] of owners.origins) if (server.part === part) this.#redirect(origin, part, whole);
       for (const reply of owners.replies.values())

@@ -26,6 +26,7 @@ import { partInTombstone, serviceInFingerprint } from "../../turn/state/request-
 import { allServices, findService, indexServiceNames, nameOfService } from "../../turn/state/service-table.ts";
 import { nameOfLetter } from "../../turn/work/key-of-work.ts";
 import { isHeldLetter, promiseOfLetter } from "../../turn/work/letter-view.ts";
+import { isLeaving } from "../../turn/current/routes.ts";
 
 export interface DivisionPlan {
   /** The name of the whole node. */
@@ -266,11 +267,6 @@ const several = -1;
 function* servicesWithEnded(state: NodeState): Iterable<[name: string, service: object]> {
   yield* allServices(state);
   for (const [service, { name }] of state.ended ?? []) yield [name, service];
-}
-
-/** Whether part 0 is to pass the request on to another node. */
-export function isLeaving({ service }: { readonly service: string }): boolean {
-  return service.includes("/");
 }
 
 /** The stored objects that an object refers to. Refs and the constants of the program have no IDs, and are left out. */

@@ -33,7 +33,12 @@ export class Routes {
   /** Where a request for this service has to go on; undefined if the service belongs to this part. */
   onwardAddress(service: string): Address | undefined {
     const { node, index, count } = this.#part;
-    if (service.includes("/")) return service as Address;
+    if (isLeaving({ service })) return service as Address;
     return this.#app.partOf(service, count) === index ? undefined : `${node}/${service}`;
   }
+}
+
+/** Whether part 0 is to pass the request on to another node. */
+export function isLeaving({ service }: { readonly service: string }): boolean {
+  return service.includes("/");
 }

@@ -92,6 +92,8 @@ export class NodeState {
   declare restoredWith?: RestoredWith;
   /** In a part, after a restore: the incarnations by which the other parts go on knowing it. */
   declare towardsParts?: ReadonlyMap<string, string>;
+  /** In a part above 0, after a restore: how many messages it had sent to part 0, which may have passed them on in lost turns. */
+  declare sentBeforeRestore?: number;
   readonly timers = new Map<number, TimerState>();
   /**
    * Calls whose outcome something waits for: a continuation, a forward or an `await`. Stored replies are found in the

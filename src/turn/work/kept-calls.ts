@@ -8,9 +8,9 @@ import { indexOfPart } from "../../base/part.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { lostMarks } from "../../base/sorted-files.ts";
 import { touch } from "../../heap/changes/barrier.ts";
-import type { TurnInput } from "../contract/turn-input.ts";
-import { dropRequest, sendOutcome } from "../current/answers.ts";
-import type { ActiveTurn } from "../running/active-turn.ts";
+import type { SystemInput, TurnInput } from "../contract/turn-input.ts";
+import { dropRequest, hasWaitingCaller, sendOutcome } from "../current/answers.ts";
+import { type ActiveTurn, activeTurn } from "../running/active-turn.ts";
 import { sleeperTag } from "../sorted/sleeper-format.ts";
 import { removeLetter } from "../state/dead-letters.ts";
 import { withoutFinalMark } from "../state/final-calls.ts";
@@ -29,7 +29,7 @@ import {
   type Question,
   resetsOf,
 } from "../state/peer-tables.ts";
-import { type CallerTables, failCalls, losePeer, nextCalls } from "./lost-peer.ts";
+import { type CallerTables, failCalls, losePeer, lostByRestore, nextCalls } from "./lost-peer.ts";
 
 /** With these limits, a question fits into the 4,096 bytes that every peer accepts beyond its limit for messages. */
 const maxAsked = 250;
@@ -84,6 +84,17 @@ export function loseMessage(turn: ActiveTurn, peer: string, payload: Uint8Array)
   turn.addLetter({ kind: "undelivered", node: peer, payload: payload.slice() }, "MK_PEER_LOST", 0);
   if (request !== 0) calls?.requestLetters.set(request, turn.lastId);
   if (answer !== 0) calls?.channels.get(resetsOf(state, peer))?.letters.set(withoutFinalMark(answer), turn.lastId);
+}
+
+/** The turn in which part 0 gives up a request for a peer, because it is from before a restore and may have arrived since. */
+export function loseLeavingRequest({ service, method, args, sender, origin }: RequestMessage): SystemInput {
+  const what = `${service}.${method}`;
+  const run = (): void => {
+    const turn = activeTurn("a restore");
+    turn.addLetter({ kind: "request", service, method, args, sender }, "MK_PEER_LOST", 0);
+    if (hasWaitingCaller(turn, origin)) sendOutcome(turn, origin, { ok: false, error: lostByRestore(turn, what) }, what);
+  };
+  return { kind: "system", what: `give up ${what}`, run };
 }
 
 /**

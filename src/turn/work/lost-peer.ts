@@ -66,14 +66,19 @@ export function nextCalls(
 }
 
 export function failCalls(turn: ActiveTurn, calls: readonly AwaitedCall[]): void {
-  const { state, ports } = turn;
   for (const { call, node, what } of calls) {
-    const message =
-      state.histories?.get(node)?.wasRestoredHere === true
-        ? `${ports.part?.node ?? ports.nodeName} was restored from a backup before it got an answer to ${what}`
-        : `${node} restarted with other data or was removed before it answered ${what}`;
-    turn.addLocal({ call, outcome: { ok: false, error: new MaceKenError("MK_PEER_LOST", message) } });
+    const error =
+      turn.state.histories?.get(node)?.wasRestoredHere === true
+        ? lostByRestore(turn, what)
+        : new MaceKenError("MK_PEER_LOST", `${node} restarted with other data or was removed before it answered ${what}`);
+    turn.addLocal({ call, outcome: { ok: false, error } });
   }
+}
+
+/** The error names the node, because it may be passed on to callers in other nodes. */
+export function lostByRestore({ ports }: ActiveTurn, what: string): MaceKenError {
+  const node = ports.part?.node ?? ports.nodeName;
+  return new MaceKenError("MK_PEER_LOST", `${node} was restored from a backup before it got an answer to ${what}`);
 }
 
 function noteDamage({ outputs }: ActiveTurn, peer: string, error: MaceKenError): void {

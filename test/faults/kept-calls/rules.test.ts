@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { newestDefaults } from "../../lib/defaults.ts";
 import { idsOf, open } from "./pair.ts";
 import { trade, ways } from "./trade.ts";
+import { partOf } from "maceken";
 
 for (const parts of [1, 2])
   for (const restored of [["shop"], ["depot"], ["shop", "depot"]] as const)
@@ -154,3 +155,20 @@ test("calls that were kept get their answers after both apps have gone back to o
   pair.expect(["kept"], "delivered");
 });
 
+
+test("a request that was on its way through part 0 in the backup is not sent again", async () => {
+  await using pair = await open({ parts: 2 });
+  const ids = idsOf("o", 6);
+  const [inFirst, inSecond] = [0, 1].map((part) => ids.filter((id) => partOf(id, 2) === part));
+  pair.system.crash("shop", { key: inFirst![0], downMs: "5 s" });
+  await pair.place(inSecond!);
+  const backup = pair.system.backup("shop");
+  await pair.system.advance("1 min");
+  await pair.restore("shop", backup);
+  pair.expect(inSecond!, "MK_PEER_LOST");
+  assert.equal(pair.letters("shop").length, inSecond!.length);
+  const later = idsOf("later", 6);
+  await pair.place(later);
+  await pair.deliver(later);
+  pair.expect(later, "delivered");
+});

@@ -3,10 +3,12 @@
  * handler. Method: the simulator with drawn restores and all masked faults, and kernels with planted mistakes that its judges must find.
  */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { simulate } from "maceken/sim";
 import type { InternalOptions } from "#maceken/sim/simulate.js";
-import { allChannelCalls } from "#maceken/turn/state/peer-tables.js";
+import { TurnSends } from "#maceken/turn/current/turn-sends.js";
+import { activeTurn } from "#maceken/turn/running/active-turn.js";
+import { allChannelCalls, type ChannelCalls } from "#maceken/turn/state/peer-tables.js";
 import { newestDefaults } from "../../lib/defaults.ts";
 import { firstSeedOf } from "../../lib/seed.ts";
 import { restores, type Trading, trading } from "./simulated.ts";
@@ -40,20 +42,21 @@ test("nodes with different defaults keep the rules", async () => {
   assert.equal(await firstViolation({ a: newestDefaults, b: "0.8" }, 0), undefined);
 });
 
-/** Changes the tables of open calls before each step of a kernel. */
-function planted(change: (channel: any) => void): InternalOptions {
-  const kernel = (made: any): void => {
-    const step = made.step.bind(made);
-    made.step = (...args: unknown[]) => {
-      for (const channel of allChannelCalls(made.view.state)) change(channel);
-      return step(...args);
-    };
+/** Changes the tables of open calls in each turn that sends an answer to a peer. */
+function planted(t: TestContext, change: (channel: ChannelCalls) => void): InternalOptions {
+  const { addAnswer } = TurnSends.prototype;
+  TurnSends.prototype.addAnswer = function (this: TurnSends, ...args) {
+    for (const channel of allChannelCalls(activeTurn("a planted mistake").state)) change(channel);
+    addAnswer.apply(this, args);
   };
-  return { faults: [], audit: "off", tampering: { kernel } };
+  t.after(() => void (TurnSends.prototype.addAnswer = addAnswer));
+  return { faults: [] };
 }
 
-test("the simulator finds a callee that confirms calls which it has answered", async () => {
-  const options = planted(({ open }) => Object.defineProperty(open, "has", { value: () => true, configurable: true }));
+test("the simulator finds a callee that confirms calls which it has answered", async (t) => {
+  const options = planted(t, ({ open }) => {
+    for (let call = 1; call < 200; call++) open.add(call);
+  });
   const world = trading({ ...both, mayWait: true });
   const schedule = [{ kind: "restored backup", node: "a", atMs: 2_000, ageMs: 3_000 }] as const;
   const { violation } = await simulate(world, { ...options, seeds: 3, faultyMs: 3_000, shrink: false, schedule });
@@ -61,7 +64,7 @@ test("the simulator finds a callee that confirms calls which it has answered", a
   assert.match(violation.what, /^a waits for b\/parcels.*, which nothing in b will answer$/);
 });
 
-test("the world finds a callee that answers old calls whatever their numbers are", async () => {
-  const options = planted((channel) => void (channel.watermark = Infinity));
+test("the world finds a callee that answers old calls whatever their numbers are", async (t) => {
+  const options = planted(t, (channel) => void (channel.watermark = Infinity));
   assert.match((await firstViolation(both, 0, options))!, /^no call gets the answer of another/);
 });
