@@ -69,7 +69,7 @@ export interface CheckOptions<Time extends DurationLike = number> {
   readonly persistence?: "ken" | "none" | undefined;
   /**
    * Faults that an app can notice, because a node loses state: "lost disk" (it starts again as a new one) and "restored
-   * backup" (it goes on from a backup that was taken at any time before). Its peers get MK_PEER_LOST. Default: none.
+   * backup" (it goes on from a backup that was taken at any time before). All open calls with its peers get MK_PEER_LOST. Default: none.
    */
   readonly faults?: readonly LossKind[] | undefined;
   /** With `faults` or `persistence: "none"`, the most of these faults, for all nodes together. Also how often `restarted()` of one node may change something. Default 1. */

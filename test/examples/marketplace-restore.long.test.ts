@@ -23,7 +23,10 @@ import { seed } from "../lib/seed.ts";
 
 const files = { bank: "bank/bank", auction: "auction/auction", shipper: "shipper/shipper", traders: "traders/trader" };
 const apps = Object.fromEntries(
-  Object.entries(files).map(([name, file]) => [name, new URL(`../../examples/marketplace/${file}.ts`, import.meta.url)]),
+  Object.entries(files).map(([name, file]) => [
+    name,
+    new URL(`../../examples/marketplace/${file}.ts`, import.meta.url),
+  ]),
 );
 const minOpen = 12;
 
@@ -52,9 +55,10 @@ for (const victim of ["auction", "shipper"])
     t.after(() => customers.close());
     await eventually("shipments are open", async () => (await parcels()).length >= minOpen || (await parcels()).length);
     const open = (await parcels()).map(({ lot }) => lot);
-    const { turn } = JSON.parse(await maceken("status", join(folder, victim), "--json"));
+    const { executed: turn } = JSON.parse(await maceken("status", join(folder, victim), "--json"));
     const restorable = async (): Promise<number> =>
-      JSON.parse(await maceken("restore", archive, "--name", victim, "--dry-run", "--json").catch(() => "{}")).turn ?? 0;
+      JSON.parse(await maceken("restore", archive, "--name", victim, "--dry-run", "--json").catch(() => "{}")).turn ??
+      0;
     await eventually("the archive has them", async () => (await restorable()) >= turn);
     const before = (await parcels()).length;
     await eventually("further shipments begin", async () => (await parcels()).length >= before + 3);
@@ -69,7 +73,8 @@ for (const victim of ["auction", "shipper"])
     t.after(() => restored.stop());
     restored.start();
     const auctionLog = victim === "auction" ? logFile : fleet.node("auction").logFile;
-    const note = (): string | undefined => /calls to shipper are compared: .*/.exec(readFileSync(auctionLog, "utf8"))?.[0];
+    const note = (): string | undefined =>
+      /calls to shipper are compared: .*/.exec(readFileSync(auctionLog, "utf8"))?.[0];
     await eventually("the calls are compared", async () => restored.ready && note() !== undefined);
     await maceken("effects", "resume", join(folder, "shipper"), "printLabel");
 

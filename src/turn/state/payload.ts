@@ -23,7 +23,7 @@ const fallbackFlag = 0x80;
 /** The service to which the fallback of a request goes. No release has it, or takes it for the name of a key. */
 const fallbackService = "#long.-name";
 /** The service that is asked about open calls after a restore (work/kept-calls.ts). Older releases refuse it like the fallback. */
-export const questionService = "#open.-calls";
+export const questionService = "#open.-numbers";
 
 export type Payload =
   | {

@@ -92,7 +92,8 @@ export function loseLeavingRequest({ service, method, args, sender, origin }: Re
   const run = (): void => {
     const turn = activeTurn("a restore");
     turn.addLetter({ kind: "request", service, method, args, sender }, "MK_PEER_LOST", 0);
-    if (hasWaitingCaller(turn, origin)) sendOutcome(turn, origin, { ok: false, error: lostByRestore(turn, what) }, what);
+    if (hasWaitingCaller(turn, origin))
+      sendOutcome(turn, origin, { ok: false, error: lostByRestore(turn, what) }, what);
   };
   return { kind: "system", what: `give up ${what}`, run };
 }

@@ -70,7 +70,10 @@ export function failCalls(turn: ActiveTurn, calls: readonly AwaitedCall[]): void
     const error =
       turn.state.histories?.get(node)?.wasRestoredHere === true
         ? lostByRestore(turn, what)
-        : new MaceKenError("MK_PEER_LOST", `${node} restarted with other data or was removed before it answered ${what}`);
+        : new MaceKenError(
+            "MK_PEER_LOST",
+            `${node} restarted with other data or was removed before it answered ${what}`,
+          );
     turn.addLocal({ call, outcome: { ok: false, error } });
   }
 }

@@ -13,16 +13,21 @@ interface Setting {
   readonly limits?: object;
 }
 
-export const idsOf = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, at) => `${prefix}${at}`);
+export const idsOf = (prefix: string, count: number): string[] =>
+  Array.from({ length: count }, (_, at) => `${prefix}${at}`);
 
 export async function open({ shop = newestDefaults, depot = newestDefaults, parts = 1, limits }: Setting = {}) {
   const notes: string[] = [];
   let shopKernel: any;
-  const system: any = await systemOf({ shop: trade(shop), depot: trade(depot) }, { parts: { shop: parts, depot: parts } }, (ports) => ({
-    limits: { ...ports.limits, ...limits },
-    tampering: { kernel: (kernel) => void (ports.name === "shop" && (shopKernel = kernel)) },
-    onNote: ({ message }) => void notes.push(`${ports.name}: ${message}`),
-  }));
+  const system: any = await systemOf(
+    { shop: trade(shop), depot: trade(depot) },
+    { parts: { shop: parts, depot: parts } },
+    (ports) => ({
+      limits: { ...ports.limits, ...limits },
+      tampering: { kernel: (kernel) => void (ports.name === "shop" && (shopKernel = kernel)) },
+      onNote: ({ message }) => void notes.push(`${ports.name}: ${message}`),
+    }),
+  );
   const order = (id: string) => system.read("shop/orders")(id);
   return {
     system,
@@ -54,4 +59,3 @@ export async function open({ shop = newestDefaults, depot = newestDefaults, part
     [Symbol.asyncDispose]: () => system.stop(),
   };
 }
-

@@ -86,7 +86,14 @@ class Pair {
   /** Stops the node, and returns what `restore` prints. */
   async restore(name: Name, backup: string, ...options: string[]): Promise<string> {
     await this.stop(name);
-    return succeed("restore", backup, this.data(name), "--keep-old", join(this.root, `old-${++this.#copies}`), ...options);
+    return succeed(
+      "restore",
+      backup,
+      this.data(name),
+      "--keep-old",
+      join(this.root, `old-${++this.#copies}`),
+      ...options,
+    );
   }
 
   async compared(): Promise<void> {
@@ -172,7 +179,7 @@ for (const forgets of [false, true])
     bytes[bytes.indexOf("o0 0.")]! ^= 1;
     writeFileSync(join(pair.data("depot"), file), bytes);
     const backup = join(pair.root, "damaged");
-    assert.match(await succeed("backup", pair.data("depot"), backup, "--skip-damaged"), /parcels\/o0/);
+    assert.match(await succeed("backup", pair.data("depot"), backup, "--skip-damaged"), /^LOST: /m);
     await pair.restore("depot", backup);
     if (forgets) await succeed("forget", pair.data("depot"), "--all");
     await pair.start("depot");

@@ -41,7 +41,9 @@ test("an answer from the outage is sent again, one that was acknowledged in lost
   assert.deepEqual(pair.letters("depot"), []);
   assert.deepEqual(
     pair.notes.filter((note) => /^shop: .*MK_PEER_LOST/.test(note)),
-    ["shop: the open calls to depot are compared: 2 go on, 1 get MK_PEER_LOST; depot has sent 1 of their answers again"],
+    [
+      "shop: the open calls to depot are compared: 2 go on, 1 get MK_PEER_LOST; depot has sent 1 of their answers again",
+    ],
   );
 });
 
@@ -53,7 +55,10 @@ for (const defaults of [newestDefaults, "0.8"] as const)
     const shop = pair.system.backup("shop");
     await pair.deliver(["first"]);
     await pair.restore("shop", shop);
-    assert.match(pair.order("first").error.message, /^shop was restored from a backup before it got an answer to depot/);
+    assert.match(
+      pair.order("first").error.message,
+      /^shop was restored from a backup before it got an answer to depot/,
+    );
     await pair.place(["second"]);
     await pair.restore("depot", depot);
     assert.match(pair.order("second").error.message, /^depot restarted with other data/);
@@ -154,7 +159,6 @@ test("calls that were kept get their answers after both apps have gone back to o
   await pair.deliver(["kept"]);
   pair.expect(["kept"], "delivered");
 });
-
 
 test("a request that was on its way through part 0 in the backup is not sent again", async () => {
   await using pair = await open({ parts: 2 });

@@ -23,22 +23,35 @@ export interface Trading {
 export function trading({ a, b, parts, keepsLongOrders = false, mayWait = false }: Trading) {
   const ids = Array.from({ length: orders }, (_, at) => `o${at}`);
   const place = (node: string, peer: string, at: number) =>
-    call<typeof Order>(`${node}/orders`)(ids[at]!).place(peer, timedWays[at % 4], at < longOrders ? longMs : 1 + ((at * 379) % 2_500));
+    call<typeof Order>(`${node}/orders`)(ids[at]!).place(
+      peer,
+      timedWays[at % 4],
+      at < longOrders ? longMs : 1 + ((at * 379) % 2_500),
+    );
   const clientsOf = (node: string, peer: string) => ({
     [`${node}-short`]: ids.slice(longOrders).map((_, at) => place(node, peer, longOrders + at)),
     [`${node}-long`]: ids.slice(0, longOrders).map((_, at) => place(node, peer, at)),
   });
   const all = <T>(view: any, kind: string, some = ids): T[] =>
     ["a", "b"].flatMap((node) => some.flatMap((id) => view.service(`${node}/${kind}`, id) ?? []));
-  const statuses = (view: unknown, some = ids): string[] => all<Order>(view, "orders", some).map(({ status }) => status);
+  const statuses = (view: unknown, some = ids): string[] =>
+    all<Order>(view, "orders", some).map(({ status }) => status);
   return world({
     nodes: { a: { app: trade(a), parts }, b: { app: trade(b), parts } },
     clients: { ...clientsOf("a", "b"), ...clientsOf("b", "a") },
     properties: [
-      always("no call gets the answer of another", (view) => !statuses(view).some((each) => each.startsWith("foreign"))),
-      always("no request runs twice", (view) => all<Parcel>(view, "parcels").every(({ tokens }) => new Set(tokens).size === tokens.length)),
+      always(
+        "no call gets the answer of another",
+        (view) => !statuses(view).some((each) => each.startsWith("foreign")),
+      ),
+      always("no request runs twice", (view) =>
+        all<Parcel>(view, "parcels").every(({ tokens }) => new Set(tokens).size === tokens.length),
+      ),
       always("no order waits in the end", (view) => mayWait || !view.isQuiet || !statuses(view).includes("waiting")),
-      always("long orders go on", (view) => !keepsLongOrders || !statuses(view, ids.slice(0, longOrders)).includes("MK_PEER_LOST")),
+      always(
+        "long orders go on",
+        (view) => !keepsLongOrders || !statuses(view, ids.slice(0, longOrders)).includes("MK_PEER_LOST"),
+      ),
     ],
   });
 }
