@@ -195,7 +195,7 @@ export interface KernelLimits {
   readonly maxDeferred: number;
   /** Limit for suspended handlers. When it is reached, a handler that would have to wait is refused. */
   readonly maxSuspended: number;
-  /** Limit for the open calls of peers that outlast a restore. Each takes up to 50 bytes, also while its key sleeps. */
+  /** Limit for the open calls of peers that outlast a restore. Each takes 20 to 80 bytes, also while its key sleeps. */
   readonly maxOpenCalls: number;
   /**
    * Limits for dead letters of the node: how many, and how many bytes they take together. When one is reached, an input

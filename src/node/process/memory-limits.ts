@@ -59,7 +59,7 @@ export function memoryLimits(givenBytes?: number): MemoryLimits {
     cacheBytes: Math.min(heapBytes / 8, 128 * mebibyte),
     scanCacheBytes: Math.min(heapBytes / 8, 256 * mebibyte),
     letterBytes: Math.min(heapBytes / 8, 256 * mebibyte),
-    openCalls: Math.min(Math.floor(heapBytes / 500), 4_000_000),
+    openCalls: Math.min(Math.floor(heapBytes / 800), 4_000_000),
     unsentAnswerBytes: heapBytes / 64,
     parsedBytes: heapBytes / 4,
     bodiesBytes: Math.min(heapBytes / 2, 256 * mebibyte),
