@@ -6,6 +6,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { always, call, check, world } from "#maceken/check/check.js";
 import counter, { type Counter } from "../../examples/counter/counter.ts";
+import { trade } from "../faults/kept-calls/trade.ts";
+import { newestDefaults } from "../lib/defaults.ts";
 
 test("with restored backups, each answer in a trace has its client", async () => {
   const add = call<Counter>("a/counter").add(1);
@@ -22,4 +24,13 @@ test("with restored backups, each answer in a trace has its client", async () =>
       { client: "ann", what: "2" },
     ],
   );
+});
+
+test("the calls that go on after a restore are a gap, only where two apps keep calls", async () => {
+  const gapsWith = async (defaults: "0.8" | typeof newestDefaults): Promise<string[]> => {
+    const nodes = { a: trade(newestDefaults), b: trade(defaults) };
+    const { gaps } = await check(world({ nodes, clients: {} }), { faults: ["restored backup"] });
+    return gaps.map(({ kind }) => kind);
+  };
+  assert.deepEqual([await gapsWith(newestDefaults), await gapsWith("0.8")], [["kept"], []]);
 });

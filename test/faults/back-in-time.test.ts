@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { app, ref, Service, type Deferred, type Messages, type Outcome, type Ref } from "#maceken/index.js";
-import { newestDefaults } from "../lib/defaults.ts";
+import { newestDefaults, type TestDefaults } from "../lib/defaults.ts";
 import type { DiskCopy } from "../lib/kernel-world/simulated-node.ts";
 import { frameType, type Hello } from "#maceken/protocol/frame.js";
 import type { KernelEffect } from "#maceken/kernel/contract/kernel-effect.js";
@@ -55,7 +55,8 @@ class Desk extends Service {
   }
 }
 const desk = (node: string): Ref<Desk> => ref<Desk>(`${node}/desk` as "b/desk");
-const deskApp = () => app({ version: 1, defaults: newestDefaults }).service("desk", () => new Desk());
+const deskApp = (defaults: TestDefaults = newestDefaults) =>
+  app({ version: 1, defaults }).service("desk", () => new Desk());
 
 interface Pair {
   readonly test: TestWorld;
@@ -64,11 +65,11 @@ interface Pair {
 }
 
 /** `isTimed`: incarnations say when they began, as since 0.3.0. */
-function pair(dialler: "a" | "b" | "both" = "a", isTimed = false): Pair {
+function pair(dialler: "a" | "b" | "both" = "a", isTimed = false, defaults?: TestDefaults): Pair {
   const test = new TestWorld();
   if (isTimed) test.world.incarnationClock = () => test.world.nowMs;
-  const a = test.node("a", deskApp(), dialler === "b" ? [] : ["b"]);
-  const b = test.node("b", deskApp(), dialler === "a" ? [] : ["a"]);
+  const a = test.node("a", deskApp(defaults), dialler === "b" ? [] : ["b"]);
+  const b = test.node("b", deskApp(defaults), dialler === "a" ? [] : ["a"]);
   test.pass(500);
   return { test, a, b };
 }
@@ -346,9 +347,9 @@ describe("put back by hand", () => {
 
 describe("a new incarnation", () => {
   for (const dialler of ["a", "b", "both"] as const) {
-    it(`F12: of a restored node: both begin anew, who waits is told on both sides, once (${dialler} dials)`, () => {
+    it(`F12: of a restored node under "0.8": both begin anew, who waits is told on both sides, once (${dialler} dials)`, () => {
       for (const snapshots of [false, true]) {
-        const both = pair(dialler);
+        const both = pair(dialler, false, "0.8");
         const { test, a, b } = both;
         flows(both, "first");
         b.call("desk.ask", ["a", "keep", "of b"]);
@@ -425,9 +426,11 @@ describe("a new incarnation", () => {
         test.pass(2_500);
         flows(both, `strike ${strike}`);
         assert.ok(!quarantined(a) && !quarantined(b), `strike ${strike}`);
+        a.call("desk.release");
+        test.pass(500);
         assert.deepEqual(
           stateOf(b).outcomes.filter((each) => each.startsWith("of b")),
-          ["of b: MK_PEER_LOST"],
+          ["of b: late of b"],
           `strike ${strike}`,
         );
       }
@@ -568,7 +571,10 @@ describe("a new incarnation", () => {
       else if (how === "wiped")
         goBack(both, b, { durable: [], snapshot: undefined, blocks: new Map(), restoredAs: undefined });
       else forget(both, a, "b");
-      assert.deepEqual(stateOf(a).outcomes, [...before, "waits: MK_PEER_LOST"], how);
+      b.call("desk.release");
+      test.pass(500);
+      const outcome = how === "restored" ? "late waits" : "MK_PEER_LOST";
+      assert.deepEqual(stateOf(a).outcomes, [...before, `waits: ${outcome}`], how);
     }
   });
 

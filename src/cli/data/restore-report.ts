@@ -7,6 +7,8 @@ import { readableBytes } from "../../observe/format/readable-bytes.ts";
 import type { ArchivedMoment } from "./archived-moment.ts";
 import { formatLosses, type LostData } from "./losses.ts";
 import type { StrandedTurns } from "./stranded-turns.ts";
+import { defaultsTable, sideOf } from "../../service/defaults.ts";
+import { LastOutline } from "../../turn/state/code-outline.ts";
 
 /** The log of a node in one piece, or of one part. */
 export interface RestoreSource {
@@ -39,6 +41,8 @@ export interface LostWithPeer {
   readonly name: string;
   /** Calls to this peer that have no outcome yet. */
   readonly calls: number;
+  /** Given if the `defaults` of the app that ran last let such calls go on. */
+  readonly keepsCalls?: true;
   /** Messages that the peer has not acknowledged, as far as the backup knows. */
   readonly messages: number;
   /** Messages to and from the peer after the restored turn, as far as the archive shows. */
@@ -47,6 +51,7 @@ export interface LostWithPeer {
 
 export function whatIsLost(kernel: KernelView, archived: ArchivedMoment | undefined): LostWithPeer[] {
   const { state, channels } = kernel;
+  const keepsCalls = sideOf(defaultsTable.keepsCalls, new LastOutline(state).defaults()) === "after";
   const peers = [...channels.all()].map(({ peer, incarnation, sent, executed, outbox }) => {
     const later = archived?.peers.get(peer);
     // If the channel was reset in the meantime, its sequence numbers began again at zero.
@@ -56,6 +61,7 @@ export function whatIsLost(kernel: KernelView, archived: ArchivedMoment | undefi
       calls:
         [...state.calls.values()].filter(({ node, outcome }) => node === peer && outcome === null).length +
         kernel.keys.asleep.countCallsTo(peer),
+      ...(keepsCalls && { keepsCalls }),
       messages: outbox.length,
       ...(later && {
         since: { sent: later.sent - (isSame ? sent : 0), received: later.received - (isSame ? executed : 0) },
@@ -119,14 +125,12 @@ interface OldParts {
 }
 
 /** What the command says before it writes. Empty for a restore of a node that has no peers. */
-export function formatOpenCalls(
-  name: string,
-  { peers, keepsIncarnation }: Pick<Restored, "peers" | "keepsIncarnation">,
-): string {
+export function formatOpenCalls(name: string, forPeers: Pick<Restored, "peers" | "keepsIncarnation">): string {
+  const { peers, keepsIncarnation } = forPeers;
   if (keepsIncarnation === true) return `Moving ${name}: open calls between it and other nodes will go on.\n`;
   if (peers.length === 0) return "";
   const calls = peers.map((peer) => `${peer.calls} to ${peer.name}`).join(", ");
-  return `Restoring ${name}: its open calls (${calls}) and those of its peers to it will fail with MK_PEER_LOST. To move a node that was stopped cleanly and keep its calls, use --retire instead.\n`;
+  return `Restoring ${name}: its open calls (${calls}) and those of its peers to it will ${fateOfCalls(forPeers)}. To move a node that was stopped cleanly and keep all its calls, use --retire instead.\n`;
 }
 
 export function formatRestored(restored: Restored): string {
@@ -155,9 +159,7 @@ export function formatRestored(restored: Restored): string {
   lines.push(...formatLosses(restored.lost), ...formatParts(restored));
   if (restored.pausesEffects === true) lines.push("All effects are paused until `maceken effects resume DIR --all`.");
   if (peers.length > 0)
-    lines.push(
-      "These peers notice it at the next contact. Calls without an answer fail with MK_PEER_LOST on both sides:",
-    );
+    lines.push(`These peers notice it at the next contact. Calls without an answer ${fateOfCalls(restored)}:`);
   for (const { name: peer, calls, messages, since } of peers) {
     const later =
       since === undefined ? "" : `; messages after that turn: ${since.sent} sent, ${since.received} received`;
@@ -179,6 +181,13 @@ export function formatRestored(restored: Restored): string {
       "Before you let clients in, compare with what has happened since, and see that no number is given twice: node_modules/maceken/docs/guide/data.md#restore-a-system",
     );
   return `${lines.join("\n")}\n`;
+}
+
+/** `keepsIncarnation` is false only for a restore that adds parts. */
+function fateOfCalls({ peers, keepsIncarnation }: Pick<Restored, "peers" | "keepsIncarnation">): string {
+  if (!peers.some(({ keepsCalls }) => keepsCalls)) return "fail with MK_PEER_LOST on both sides";
+  if (keepsIncarnation === false) return "mostly fail with MK_PEER_LOST, because the node gets more parts";
+  return 'go on if both nodes still have them and have `defaults` "0.9" or later, and otherwise fail with MK_PEER_LOST';
 }
 
 function formatParts({ name, parts, before, copiedObjects = 0 }: Restored): string[] {

@@ -40,7 +40,7 @@ export function incarnationTowards(state: PeerTables, peer: string): string {
 }
 
 /** The incarnations from which a node's data descend, each with the last number that these data share with it. */
-export type Past = readonly (readonly [incarnation: string, lastId: number])[];
+export type Lineage = readonly (readonly [incarnation: string, lastId: number])[];
 
 /** The calls of a peer that have come over one channel. Their numbers have no final mark. */
 export interface ChannelCalls {
@@ -62,7 +62,7 @@ export interface CallCounts {
 }
 
 /** The question to which the peer owes a reply. */
-export interface Question {
+export interface OpenQuestion {
   readonly call: number;
   /** What each call that it asks about was, by number. */
   readonly asked: ReadonlyMap<number, string>;
@@ -79,10 +79,10 @@ export interface PeerCalls {
   holdsAnswers: boolean;
   /** The call number of the peer's last question. */
   lastAsked: number;
-  past: Past;
+  past: Lineage;
   /** This node's calls up to this number are older than the channel. */
   lastOldId: number;
-  question: Question | undefined;
+  question: OpenQuestion | undefined;
   /** By call of this node, the dead letter that has its request. */
   readonly requestLetters: Map<number, number>;
 }

@@ -24,9 +24,9 @@ import {
   getOrCreateCalls,
   getOrCreateChannelCalls,
   incarnationTowards,
-  type Past,
+  type Lineage,
   type PeerCalls,
-  type Question,
+  type OpenQuestion,
   resetsOf,
 } from "../state/peer-tables.ts";
 import { type CallerTables, failCalls, losePeer, lostByRestore, nextCalls } from "./lost-peer.ts";
@@ -120,12 +120,12 @@ export function settleOldCalls(turn: ActiveTurn, tables: CallerTables, peer: str
   ask(turn, peer, { asked: new Map(), upTo: 0, counts: { kept: 0, resent: 0, failed: 0 } });
 }
 
-function ask(turn: ActiveTurn, peer: string, question: Omit<Question, "call">): void {
+function ask(turn: ActiveTurn, peer: string, question: Omit<OpenQuestion, "call">): void {
   const { state } = turn;
   const calls = state.peerCalls!.get(peer)!;
   const call = turn.nextId();
   touch(calls).question = { ...question, call };
-  const past: Past = [...calls.past, [incarnationTowards(state, peer), calls.lastOldId]];
+  const past: Lineage = [...calls.past, [incarnationTowards(state, peer), calls.lastOldId]];
   turn.sends.addAnswer(peer, requestPayload(call, questionService, "compare", [past, [...question.asked.keys()]]));
 }
 
@@ -151,14 +151,20 @@ export function answerQuestion(turn: ActiveTurn, { sleepers }: CallerTables, req
   return true;
 }
 
-function isQuestion(args: readonly unknown[]): args is [Past, number[]] {
+function isQuestion(args: readonly unknown[]): args is [Lineage, number[]] {
   const [past, numbers] = args;
   const isEntry = (entry: unknown): boolean => Array.isArray(entry) && Number.isSafeInteger(entry[1]);
   return Array.isArray(past) && past.every(isEntry) && Array.isArray(numbers) && numbers.every(Number.isSafeInteger);
 }
 
 /** Sends the answers that dead letters have. They precede the reply, so the caller has them before it fails any call. */
-function confirm({ state, sends }: ActiveTurn, peer: string, calls: PeerCalls, past: Past, numbers: number[]): Reply {
+function confirm(
+  { state, sends }: ActiveTurn,
+  peer: string,
+  calls: PeerCalls,
+  past: Lineage,
+  numbers: number[],
+): Reply {
   const kept = new Set<number>();
   let resent = 0;
   for (const channel of calls.channels.values()) {
@@ -227,7 +233,7 @@ function continueComparing(
   turn: ActiveTurn,
   tables: CallerTables,
   peer: string,
-  question: Question,
+  question: OpenQuestion,
   reply: Reply,
 ): void {
   const { state } = turn;

@@ -153,7 +153,10 @@ test("a restore says what becomes of open calls before it writes, and a refused 
     site.folder.write("killer.mjs", killer);
     const env = { NODE_OPTIONS: "--import ./killer.mjs", KILL_AT: "0" };
     const { stdout } = await site.folder.start(["restore", "data", "restored"], env).ended;
-    assert.match(stdout, /its open calls \([1-9]\d to peer\) .* will fail with MK_PEER_LOST.* --retire/);
+    assert.match(
+      stdout,
+      /its open calls \([1-9]\d to peer\) .* will go on if .* otherwise fail with MK_PEER_LOST.* --retire/,
+    );
     for (const flag of ["--pause-effects", "--skip-damaged"])
       assert.match(await site.refusal("restore", "data", "new", "--retire", "data", flag), /as they are/);
     assert.equal((await site.json("restore", "data", "new", "--retire", "data", "--dry-run")).keepsIncarnation, true);

@@ -7,7 +7,7 @@ import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { releasesSince, releasesToRun } from "../../fixtures/releases.ts";
-import { newestDefaults } from "../../lib/defaults.ts";
+import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import { freePorts } from "../../lib/free-ports.ts";
 import { eventually, Installation, type RunningNode } from "../../lib/installation.ts";
 import { scratchDirectory } from "../../lib/scratch.ts";
@@ -205,7 +205,7 @@ test("no call waits for an answer that the callee has given while it ran 0.8.0",
   assert.deepEqual(await pair.outcomes(["o0"]), ["MK_PEER_LOST"]);
 });
 
-const deskProgram = (options: string): string => `
+const deskProgram = (defaults: string | undefined): string => `
 import { app, ref, Service } from "maceken";
 export class Desk extends Service {
   static messages = { call: true, serve: true, look: true };
@@ -218,14 +218,14 @@ export class Desk extends Service {
   serve() { this.owed.push(this.turn.deferReply()); return this.owed.at(-1); }
   look() { return this.status + " " + this.owed.length; }
 }
-export default app({ version: 1${options} }).service("desk", () => new Desk());
+export default app({ version: 1, defaults: ${JSON.stringify(defaults)} }).service("desk", () => new Desk());
 `;
 
 for (const release of releasesToRun("0.1.0"))
   test(`with a peer of ${release.version}, a restore fails the calls of both nodes, and leaves that peer no dead letter`, async () => {
     const old = new Installation(release, "0.1.0");
-    writeFileSync(join(old.directory, "desk.ts"), deskProgram(""));
-    writeFileSync(join(newest.directory, "desk.ts"), deskProgram(`, defaults: "${newestDefaults}"`));
+    writeFileSync(join(old.directory, "desk.ts"), deskProgram(noDefaults));
+    writeFileSync(join(newest.directory, "desk.ts"), deskProgram(newestDefaults));
     await using pair = new Pair(await freePorts(2));
     await Promise.all([pair.start("shop", 1, newest, "desk.ts"), pair.start("depot", 1, old, "desk.ts")]);
     const bothShow = (text: string): Promise<void> =>

@@ -29,7 +29,7 @@ export class Order extends Service {
     void this.work(peer, way, afterMs);
   }
 
-  async work(peer: string, way: Way, afterMs: number): Promise<void> {
+  private async work(peer: string, way: Way, afterMs: number): Promise<void> {
     const parcel = (peerKeys(peer) as any).parcels(this.id);
     try {
       const token = await (way === "final"
