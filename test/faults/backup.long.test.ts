@@ -109,7 +109,7 @@ const refused = (ended: Ended, code: string): void => {
   assert.match(ended.stderr, new RegExp(`^${code}: `, "m"));
 };
 
-test("F12: a backup of a node under load is whole; restored, both sides begin anew, who waits is told, nothing is doubled within an incarnation", async () => {
+test("F12: a backup of a node under load is whole; restored, both sides begin anew, open calls go on, nothing is doubled within an incarnation", async () => {
   const pair = new Pair(await freePorts(2));
   const { folder } = pair;
   await pair.start("b");
@@ -190,9 +190,8 @@ test("F12: a backup of a node under load is whole; restored, both sides begin an
   await pair.until("a says so", () =>
     /this node was restored from a backup and continues from turn \d+/.test(pair.stderr("a")),
   );
-  await pair.until(
-    "who waits is told on both sides",
-    async () => (await pair.facts("a")).lost >= 1 && (await pair.facts("b")).lost === 1,
+  await pair.until("the call that each side has kept waiting goes on", () =>
+    [pair.stderr("a"), pair.stderr("b")].every((text) => /are compared: [1-9]\d* go on/.test(text)),
   );
   await pair.flows();
   const got = (await pair.facts("b")).heard.slice(gotBefore.length);
@@ -208,7 +207,7 @@ test("F12: a backup of a node under load is whole; restored, both sides begin an
   await pair.start("a");
   await pair.flows();
   assert.equal([...pair.stderr("b").matchAll(/restarted with new or restored data/g)].length, 1);
-  assert.equal((await pair.facts("b")).lost, 1);
+  assert.equal((await pair.facts("b")).lost, 0);
   for (const each of ["a", "b"] as const) await pair.end(each, "SIGTERM");
   // The second backup of a node that does not run holds its lock.
   sound(await folder.run("backup", "a", "stopped"));
@@ -339,7 +338,7 @@ test("F12: a backup has the messages that wait for peers, in memory or on disk; 
   refused(await folder.run("restore", "harmed", "new"), "MK_LOG_DAMAGED");
   const restored = await folder.run("restore", "backup", "new", "--json");
   sound(restored);
-  assert.deepEqual(json(restored).peers, [{ name: "b", calls: 0, messages: 300 }]);
+  assert.deepEqual(json(restored).peers, [{ name: "b", calls: 0, keepsCalls: true, messages: 300 }]);
   const again = folder.start(run("new"));
   await again.url();
   const letters = async (): Promise<number> => json(await folder.run("dead", "ls", "new", "--json")).length;

@@ -180,9 +180,11 @@ for (const forgets of [false, true])
     writeFileSync(join(pair.data("depot"), file), bytes);
     const backup = join(pair.root, "damaged");
     assert.match(await succeed("backup", pair.data("depot"), backup, "--skip-damaged"), /^LOST: /m);
+    await pair.stop("shop");
     await pair.restore("depot", backup);
-    if (forgets) await succeed("forget", pair.data("depot"), "--all");
     await pair.start("depot");
+    if (forgets) await succeed("forget", pair.data("depot"), "--all");
+    await pair.start("shop");
     assert.deepEqual(await pair.outcomes(["o0"]), ["MK_PEER_LOST"]);
   });
 
