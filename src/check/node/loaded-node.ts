@@ -152,6 +152,7 @@ export class LoadedNode {
       },
       maxDeferred,
       maxSuspended,
+      maxOpenCalls: 0,
       maxDeadLetters,
       maxDeadLetterBytes,
       maxMessageBytesTo: () => maxMessageBytes,

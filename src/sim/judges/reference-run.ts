@@ -176,7 +176,6 @@ class ReferenceNode {
       random: () => this.#random(),
       maxDeferred,
       maxSuspended,
-      maxOpenCalls: defaultLimits.maxOpenCalls,
       maxDeadLetters,
       maxDeadLetterBytes,
       maxMessageBytesTo: () => maxMessageBytes,

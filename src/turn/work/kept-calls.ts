@@ -49,10 +49,11 @@ export function noteOpenCall({ host, ports, state, sends, request }: ActiveTurn,
   if (indexOfPart(ports.part, node) !== undefined) return;
   if (sends.outgoing.some((sent) => sent.node === node && answeredCallOf(sent.payload) === call)) return;
   const { open } = getOrCreateChannelCalls(getOrCreateCalls(state, node), begun);
-  if ((open.size + 1) % countEvery !== 0 || countOpen(state) < ports.maxOpenCalls!) open.add(withoutFinalMark(call));
+  const { maxOpenCalls = Infinity } = ports;
+  if ((open.size + 1) % countEvery !== 0 || countOpen(state) < maxOpenCalls) open.add(withoutFinalMark(call));
   else
     ports.warnOnce?.(
-      `peers wait for ${ports.maxOpenCalls} answers of this node. Further calls would not outlast a restore, unless it gets a larger heap`,
+      `peers wait for ${maxOpenCalls} answers of this node. Further calls would not outlast a restore, unless it gets a larger heap`,
     );
 }
 

@@ -8,6 +8,7 @@ import { newestDefaults } from "../../lib/defaults.ts";
 import { idsOf, open } from "./pair.ts";
 import { trade, ways } from "./trade.ts";
 import { partOf } from "maceken";
+import { WaitingReplies } from "#maceken/turn/running/waiting-replies.js";
 
 for (const parts of [1, 2])
   for (const restored of [["shop"], ["depot"], ["shop", "depot"]] as const)
@@ -176,3 +177,26 @@ test("a request that was on its way through part 0 in the backup is not sent aga
   await pair.deliver(later);
   pair.expect(later, "delivered");
 });
+
+for (const [failures, status] of [
+  [1, "waiting"],
+  [Infinity, "MK_PEER_LOST"],
+] as const)
+  test(`if the turn of a reply fails ${failures === 1 ? "once, the calls go on" : "at each try, the calls fail"}`, async (t) => {
+    await using pair = await open();
+    await pair.place(["o"]);
+    const { nextOf } = WaitingReplies.prototype;
+    const tries = t.mock.fn();
+    WaitingReplies.prototype.nextOf = function (this: WaitingReplies, ...args) {
+      tries();
+      // The last argument tells a question from the batch that fails the calls.
+      if (args[3] === 250 && tries.mock.callCount() <= failures) throw new Error("a planted failure");
+      return nextOf.apply(this, args);
+    };
+    t.after(() => void (WaitingReplies.prototype.nextOf = nextOf));
+    await pair.restore("shop", pair.system.backup("shop"));
+    assert.ok(tries.mock.callCount() > 1);
+    assert.equal(pair.question(), undefined);
+    pair.expect(["o"], status);
+    assert.equal(pair.letters("shop").length, failures === 1 ? 0 : 1);
+  });
