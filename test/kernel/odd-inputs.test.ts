@@ -162,9 +162,13 @@ test("of two connections between nodes that prove no keys, both keep the one tha
     assert.ok(kinds(step({ kind: "durable", turn: kernel.executed })).includes("admit"));
     // A ping, so that the session is touched and then gone within one step.
     step({ kind: "opened", connection: 2, key: "" });
-    const closed = greet(2).flatMap((effect) => (effect.kind === "close" ? [effect.connection] : []));
+    const effects = [
+      ...greet(2),
+      // The newer connection is closed only when the older one has shown that it is alive.
+      ...step({ kind: "frames", connection: keepsOwn ? 1 : 2, frames: [Uint8Array.of(frameType.ping)] }),
+    ];
+    const closed = effects.flatMap((effect) => (effect.kind === "close" ? [effect.connection] : []));
     assert.deepEqual(closed, [keepsOwn ? 2 : 1]);
-    step({ kind: "frames", connection: 3 - closed[0]!, frames: [Uint8Array.of(frameType.ping)] });
     // Dialled although one stands: it ends at once.
     step({ kind: "opened", connection: 3, peer: "x", key: "" });
     assert.ok(kinds(step({ kind: "dialFailed", peer: "nobody", reason: "refused" })).length === 0);

@@ -152,12 +152,12 @@ test("F24: a connection that lives at this end only does not keep the peer's new
     hand.meet(1, "x");
     hand.after(60_000);
     hand.opened(7);
-    assert.deepEqual(hand.hello(7), ["close 7", "transmit 1"], "the connection of the lower key is kept, and asked");
-    if (isAnswered) assert.deepEqual(hand.frame(1, frameType.pong), []);
+    assert.deepEqual(hand.hello(7), ["transmit 1"], "the connection of the lower key is kept, and asked");
+    if (isAnswered) assert.deepEqual(hand.frame(1, frameType.pong), ["close 7"]);
     assert.deepEqual(hand.after(1_900), []);
-    assert.deepEqual(hand.after(200), isAnswered ? [] : ["close 1", "dial x"]);
+    assert.deepEqual(hand.after(200), isAnswered ? [] : ["close 1", "close 7", "dial x"]);
     hand.opened(8);
-    assert.deepEqual(hand.hello(8), isAnswered ? ["close 8", "transmit 1"] : ["admit 8", "transmit 8"]);
+    assert.deepEqual(hand.hello(8), isAnswered ? ["transmit 1"] : ["admit 8", "transmit 8"]);
   }
 });
 

@@ -188,6 +188,7 @@ for (const [failures, status] of [
     const { nextOf } = WaitingReplies.prototype;
     const tries = t.mock.fn();
     WaitingReplies.prototype.nextOf = function (this: WaitingReplies, ...args) {
+      if (args[0] !== "depot") return nextOf.apply(this, args);
       tries();
       // The last argument tells a question from the batch that fails the calls.
       if (args[3] === 250 && tries.mock.callCount() <= failures) throw new Error("a planted failure");
