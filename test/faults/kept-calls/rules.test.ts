@@ -199,5 +199,6 @@ for (const [failures, status] of [
     assert.ok(tries.mock.callCount() > 1);
     assert.equal(pair.question(), undefined);
     pair.expect(["o"], status);
-    assert.equal(pair.letters("shop").length, failures === 1 ? 0 : 1);
+    const parked = pair.system.deadLetters("shop").filter(({ error }: { error: string }) => error.includes("planted"));
+    assert.equal(parked.length, failures === 1 ? 0 : 1);
   });
