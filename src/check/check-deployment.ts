@@ -2,7 +2,6 @@
  * Searches a world while it is deployed. If that finds a violation, further searches find out what is to blame: the new
  * code by itself, the old code by itself, the order of the deployments, or the deployment as such.
  */
-import type { DeploymentSummary } from "./verdict/deployment-plan.ts";
 import type { DurationLike } from "../base/duration.ts";
 import { MaceKenError } from "../base/error.ts";
 import { withTraps } from "../sim/time/turn-traps.ts";
@@ -14,8 +13,10 @@ import { SearchWatch, type WatchOptions } from "./search/search-watch.ts";
 import { walkActions, walkChoosing } from "./search/trace-walk.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
 import { AppModel } from "./world/app-model.ts";
-import { adviceFor, formatOrder, ordersOf, summaryOf, withoutCopy } from "./deploy/advice.ts";
-import { afterRollback, type Deployment, withDeployment } from "./world/deployed-world.ts";
+import { adviceFor, formatOrder, ordersOf } from "./deploy/advice.ts";
+import type { Deployment } from "./deploy/deployment.ts";
+import type { DeploymentSummary } from "./verdict/deployment-plan.ts";
+import { afterRollback } from "./world/deployed-world.ts";
 
 /** The limit for each further search. */
 const maxStates = 100_000;
@@ -23,89 +24,59 @@ const maxStates = 100_000;
 const maxFurtherSteps = 100;
 const maxShownValues = 6;
 
-type Search = (world: WorldDefinition) => Promise<CheckResult>;
-
-/** Errors: MK_USAGE, and those of `check`. */
+/** Throws the same errors as `check`. */
 export async function checkDeployment(
   present: WorldDefinition,
   deployment: Deployment,
   options: CheckOptions<DurationLike> & WatchOptions,
 ): Promise<CheckResult> {
-  if (options.persistence === "none" || [...(options.faults ?? []), ...(options.from ?? [])].length > 0)
-    throw new MaceKenError(
-      "MK_USAGE",
-      "a deployment cannot be checked together with stored data or with faults that lose data",
-      {
-        remedy:
-          "Check without --from, --faults and --without-durability. `maceken upgrade --dry-run` tries stored data.",
-      },
-    );
   const watch = new SearchWatch(options);
-  const world = withDeployment(present, deployment);
+  const world = deployment.worldOf(present);
   const result = await explore(world, options);
-  const summary = summaryOf(deployment);
   const { violation } = result;
+  const { summary, copy } = deployment;
   if (violation === undefined) return { ...result, deployment: summary };
 
-  const blaming = (
+  const blame = (
+    cause: Required<DeploymentSummary>["cause"],
     found: CheckResult,
-    cause: NonNullable<DeploymentSummary["cause"]>,
-    advice: string[],
+    ...advice: string[]
   ): CheckResult => ({
     ...found,
-    violation: { ...found.violation!, what: withoutCopy(found.violation!.what, deployment), advice },
+    violation: { ...found.violation!, what: copy.withoutFolder(found.violation!.what), advice },
     deployment: { ...summary, cause },
   });
-  const search: Search = (other) =>
+  const search = (other: WorldDefinition): Promise<CheckResult> =>
     explore(other, { ...options, maxStates: Math.max(maxStates, result.states), maxSeconds: watch.secondsLeft });
   const alone = await search(present);
   if (alone.violation !== undefined)
-    return blaming(alone, "new code", [
+    return blame(
+      "new code",
+      alone,
       "The new code violates this by itself, without any deployment. Correct that first.",
-    ]);
-  const hasStart = violation.trace.length === 0 || violation.trace.some(({ isStart }) => isStart);
-  const ofOld = hasStart ? await searchOld(present, deployment, search) : result;
-  if (ofOld?.violation?.property === violation.property.replace(afterRollback, ""))
-    return blaming(result, "old code", [
-      `The old code, of ${deployment.release}, violates this by itself. The deployment is not to blame, but it does not repair the damage either.`,
-    ]);
-  const undecided = [alone, ofOld].some((each) => each === undefined || !["complete", "walked"].includes(each.end));
-  return blaming(result, "deployment", [
-    undecided
-      ? "It was not shown that the old and the new code are right by themselves: check each of them without --deployed."
-      : "The old and the new code are each right by themselves.",
-    ...adviceFor(violation, [
-      ...withTraps(() => differingValues(world, violation)),
-      ...(await adviceOnOrder(present, deployment, search)),
-    ]),
-  ]);
-}
-
-/** Returns undefined if the world does not fit the old code, as may happen if it is the present one. */
-async function searchOld(
-  present: WorldDefinition,
-  deployment: Deployment,
-  search: Search,
-): Promise<CheckResult | undefined> {
-  const { before } = deployment;
-  const { clients, nextCall } = before.clients.size > 0 ? before : present;
-  const world = withDeployment(before, { ...deployment, changed: new Map() });
-  try {
-    return await search(
-      Object.assign(world, { clients, nextCall: nextCall.bind(before.clients.size > 0 ? before : present) }),
     );
-  } catch (error) {
-    if (error instanceof MaceKenError && error.code === "MK_WORLD_INVALID") return undefined;
-    throw error;
+  const hasStart = violation.trace.length === 0 || violation.trace.some(({ isStart }) => isStart);
+  const ofOld = hasStart ? await search(deployment.before).catch(unlessWorldIsInvalid) : result;
+  if (ofOld?.violation?.property === violation.property.replace(afterRollback, "")) {
+    const advice = `The old code, of ${summary.release}, violates this by itself. The deployment is not to blame, but it does not repair the damage either.`;
+    return blame("old code", result, advice);
   }
+  const findings = withTraps(() => differingValues(world, violation));
+  for (const order of ordersOf(deployment.changed)) {
+    const ordered = await search(deployment.worldOf(present, { order }));
+    if (ordered.violation !== undefined) continue;
+    findings.push(formatOrder(order, ordered.end === "complete" ? "avoids this" : "may avoid this"));
+    break;
+  }
+  const ofCode = [alone, ofOld].every((each) => each?.end === "complete" || each?.end === "walked")
+    ? "The old and the new code are each right by themselves."
+    : "It was not shown that the old and the new code are right by themselves: check each of them without --deployed.";
+  return blame("deployment", result, ofCode, ...adviceFor(violation, findings));
 }
 
-async function adviceOnOrder(present: WorldDefinition, deployment: Deployment, search: Search): Promise<string[]> {
-  for (const order of ordersOf(deployment.changed)) {
-    const { violation, end } = await search(withDeployment(present, { ...deployment, order }));
-    if (violation === undefined) return [formatOrder(order, end === "complete" ? "avoids this" : "may avoid this")];
-  }
-  return [];
+/** The present world, which stands in if the earlier release has none, may not fit the old code. */
+function unlessWorldIsInvalid(error: unknown): undefined {
+  if (!(error instanceof MaceKenError && error.code === "MK_WORLD_INVALID")) throw error;
 }
 
 /** Takes the turns of the trace again, as far as they are possible after deploying first, and compares the two ends. */

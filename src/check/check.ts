@@ -8,7 +8,6 @@ import type { Widened } from "../service/widened.ts";
 import type { CheckGap, Verdict } from "./verdict/gaps.ts";
 import type { WorldDefinition } from "../sim/world/world-definition.ts";
 import type { SearchEnd, SearchFigures } from "./search/breadth-first.ts";
-import { checkDeployment } from "./check-deployment.ts";
 import { explore } from "./explore.ts";
 import type { PropertyViolation } from "./trace/counterexample.ts";
 import type { WalkOptions } from "./search/random-walk.ts";
@@ -220,8 +219,9 @@ export async function check<Read = never, Use extends unknown = null>(
   const screened = screenOptions("the check", options, laterOptionTypes);
   const { deployed } = screened;
   if (deployed === undefined) return explore(definition, screened);
-  const { deploymentOfWorld } = await import("./deploy/load-release.ts");
-  return checkDeployment(definition, await deploymentOfWorld(deployed, deployed.file, definition), screened);
+  const { checkDeployment } = await import("./check-deployment.ts");
+  const { Deployment } = await import("./deploy/deployment.ts");
+  return checkDeployment(definition, await Deployment.load(deployed, deployed.file, definition), screened);
 }
 
 const laterOptionTypes: Readonly<Record<string, OptionType>> = {

@@ -1,28 +1,12 @@
-/** Says for people what the check of a deployment has covered, and what to do about a violation. Prints nothing. */
-import type { DeploymentSummary } from "../verdict/deployment-plan.ts";
-import { pathToFileURL } from "node:url";
+/** Says for people what to do about a violation in a deployment. Prints nothing. */
 import type { PropertyViolation } from "../trace/counterexample.ts";
 import { underWayMark } from "../trace/trace.ts";
-import type { Deployment } from "../world/deployed-world.ts";
-import { startIsAccepted } from "../world/model-deployments.ts";
+import { startIsAccepted } from "../verdict/deployment-plan.ts";
 
 const maxOrderedNodes = 5;
 
-export function summaryOf(deployment: Deployment): DeploymentSummary {
-  const refusals = Array.from(deployment.refusals, (each) => withoutCopy(each, deployment));
-  return { release: deployment.release, nodes: [...deployment.changed.keys()], refusals };
-}
-
-/** Names the files of the earlier release by that release, and not by their temporary folder. */
-export function withoutCopy(text: string, { folder, release }: Deployment): string {
-  return [pathToFileURL(folder).href, folder].reduce(
-    (each, path) => each.replaceAll(`${path}/`, () => `${release}:`),
-    text,
-  );
-}
-
 /** The orders that are tried for the report. There are none for a single node, and for more than `maxOrderedNodes`. */
-export function ordersOf(changed: Deployment["changed"]): string[][] {
+export function ordersOf(changed: ReadonlyMap<string, unknown>): string[][] {
   const permutations = (names: readonly string[]): string[][] =>
     names.length === 0
       ? [[]]

@@ -6,6 +6,7 @@ import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, isAbsolute, join, relative } from "node:path";
+import { pathToFileURL } from "node:url";
 import { MaceKenError, messageOf } from "../../base/error.ts";
 import { programFiles } from "../../compile/loader/reachable-modules.ts";
 import { nearestPackage } from "../../compile/text/class-path.ts";
@@ -19,10 +20,12 @@ const gitSettings = ["core.splitIndex", "core.fsmonitor", "core.sparseCheckout",
   `${name}=false`,
 ]);
 
-const temporaries: string[] = [];
+let allCopies: string | undefined;
 
-function removeTemporaries(): void {
-  for (const folder of temporaries) fs.rmSync(folder, { recursive: true, force: true });
+function temporaryFolder(): string {
+  const folder = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "maceken-release-")));
+  process.once("exit", () => fs.rmSync(folder, { recursive: true, force: true }));
+  return folder;
 }
 
 export class ReleaseCopy {
@@ -34,12 +37,13 @@ export class ReleaseCopy {
   /** The files of the copy that were taken from the present project, because the release lacks them. */
   readonly borrowed = new Set<string>();
   readonly changedLockFiles: readonly string[];
+  readonly #release: string;
 
   /** `entries`: the real paths of the present world or apps. The copy is removed when the process ends. Errors: MK_USAGE. */
   constructor(release: string, entries: readonly string[]) {
-    const temporary = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "maceken-release-")));
-    if (temporaries.length === 0) process.once("exit", removeTemporaries);
-    temporaries.push(temporary);
+    this.#release = release;
+    allCopies ??= temporaryFolder();
+    const temporary = fs.mkdtempSync(join(allCopies, "copy-"));
     this.folder = join(temporary, "release");
     fs.mkdirSync(this.folder);
     const files = entries.flatMap((entry) => [...programFiles(entry)]).filter((file) => fs.existsSync(file));
@@ -66,6 +70,16 @@ export class ReleaseCopy {
   /** The path in the copy for a path of the present project. */
   pathOf(present: string): string {
     return join(this.folder, relative(this.root, present));
+  }
+
+  lacks(present: string): boolean {
+    return this.borrowed.has(this.pathOf(present)) || !isWithin(this.root, present);
+  }
+
+  /** Names the files of the copy in a text by their release, and not by their temporary folder. */
+  withoutFolder(text: string): string {
+    const paths = [pathToFileURL(this.folder).href, relative(".", this.folder), this.folder];
+    return paths.reduce((each, path) => each.replaceAll(`${path}/`, () => `${this.#release}:`), text);
   }
 
   /** Links the installed packages into the copy. The link to a package of the same monorepo leads to its copy. */
@@ -135,7 +149,7 @@ function copyFolder(given: string, entry: string, files: readonly string[], to: 
     );
   const isWanted = (path: string): boolean => {
     if (path === folder) return true;
-    if (["node_modules", ".git"].includes(basename(path)) || isWithin(dirname(to), path)) return false;
+    if (["node_modules", ".git"].includes(basename(path)) || path === allCopies) return false;
     const found = fs.lstatSync(path);
     return found.isFile() || found.isDirectory() || found.isSymbolicLink();
   };

@@ -10,7 +10,7 @@
 import { type ClientCall, everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
 import { leavesOf, promiseFact } from "./facts.ts";
 import { type LeftOut, type ModelOperation, type Operations, refusedArguments } from "./operations.ts";
-import { type Reached, type Runs, runsFrom } from "./runs.ts";
+import { maxTimersPerRun, type Reached, type Runs, runsFrom } from "./runs.ts";
 import type { Finding, Scenario } from "./scenario.ts";
 import { SeedStates } from "./seed-states.ts";
 import { asIfOneAtATime, formatClientCall, isRefusal, SerialOracle } from "./serializability.ts";
@@ -30,6 +30,7 @@ export class PairSearch {
   typical: Scenario | undefined;
   seedCount = 0;
   scenarioCount = 0;
+  readonly maxTimers: number = maxTimersPerRun;
   protected readonly operations: Operations;
   readonly #effectsFail: boolean;
   protected readonly trials: Trials;
@@ -255,6 +256,10 @@ export class PairSearch {
   }
 
   // ---- for the report
+
+  get hasCalled(): boolean {
+    return this.scenarioCount > 0;
+  }
 
   get hasCutRuns(): boolean {
     return this.cutPairs.size > 0;

@@ -15,14 +15,10 @@ import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { SearchWatch, type WatchOptions } from "../search/search-watch.ts";
 import { type CheckGap, isFatal } from "../verdict/gaps.ts";
 import { SearchNotes } from "../verdict/search-notes.ts";
-import { summaryOf } from "../deploy/advice.ts";
-import type { Deployment, GivenApp } from "../world/deployed-world.ts";
+import type { Deployment, GivenApp } from "../deploy/deployment.ts";
 import { PairSearch } from "./call-pairs.ts";
-import { DeploymentSearch } from "./deployed-calls.ts";
-import { maxTimers } from "./deployed-runs.ts";
 import { type LeftOut, Operations } from "./operations.ts";
-import { maxTimersPerRun } from "./runs.ts";
-import { type Finding, type Scenario, withEffects } from "./scenario.ts";
+import type { Finding, Scenario } from "./scenario.ts";
 import { Workbench } from "./workbench.ts";
 
 export interface RaceSearch {
@@ -59,36 +55,29 @@ interface PassResult {
   readonly singleFailure: Finding | undefined;
 }
 
-/** The search of a deployment plans for this much work (AppModel) in each second of its time. A slow machine does three times as much. */
-const workPerSecond = 5_000;
-
-const boundsOf = (timers: number): string =>
-  `not tried: other values and states, three calls at once, and more than ${timers} timers in a run`;
-
 /** With `deployment`, the calls race with that instead of each other. Errors: MK_START_FAILED, MK_NONDETERMINISTIC. */
 export async function findRaces(
   apps: readonly GivenApp[],
   { maxStates = Infinity, ...options }: WatchOptions & { readonly maxStates?: number | undefined },
   deployment?: Deployment,
 ): Promise<RaceSearch> {
+  const deploying = deployment && (await import("./deployed-calls.ts"));
   const removeTraps = installTraps();
   try {
     const watch = new SearchWatch(options);
     const operations = new Operations(apps);
-    const old = deployment && new Operations(deployment.earlierApps!, deployment);
-    const maxWork = (workPerSecond * Number(options.maxSeconds ?? Infinity)) / (operations.results.size > 0 ? 2 : 1);
     const passes: PairSearch[] = [];
     const countStates = (): number => passes.reduce((sum, { bench }) => sum + bench.states, 0);
     const search = (effectsFail: boolean): Promise<PassResult> => {
-      const bench = new Workbench(
-        apps,
-        operations.effects(effectsFail),
-        old && withEffects(deployment, old, effectsFail),
-      );
-      const pass =
-        old === undefined
-          ? new PairSearch(bench, operations, effectsFail)
-          : new DeploymentSearch(bench, old, operations, effectsFail, maxWork);
+      const pass = deployment
+        ? new deploying!.DeploymentSearch(
+            apps,
+            operations,
+            effectsFail,
+            deployment,
+            Number(options.maxSeconds ?? Infinity),
+          )
+        : new PairSearch(new Workbench(apps, operations.effects(effectsFail)), operations, effectsFail);
       passes.push(pass);
       return runPass(pass, watch, () => countStates() >= maxStates, !effectsFail);
     };
@@ -104,14 +93,12 @@ export async function findRaces(
     const notes = new SearchNotes();
     for (const { bench } of passes) notes.add(bench.model.notes, true);
     const isPartial = passes.some(({ hasCutRuns }) => hasCutRuns) || notes.gaps.some(isFatal);
-    const hasCalled =
-      deployment === undefined ? first.scenarioCount > 0 : deployment.changed.size === 0 || first.calls().size > 0;
     return {
       end: verdict,
-      isWhole: verdict === "complete" && hasCalled && !isPartial,
+      isWhole: verdict === "complete" && first.hasCalled && !isPartial,
       alwaysFailed: notes.failedCalls.alwaysFailed,
       stoppedIn,
-      bounds: boundsOf(deployment === undefined ? maxTimersPerRun : maxTimers.oneShot),
+      bounds: `not tried: other values and states, three calls at once, and more than ${first.maxTimers} timers in a run`,
       // Effects that never fail are no gap, because the second pass lets them fail.
       gaps: notes.gaps.filter(({ kind }) => kind !== "effect"),
       finding,
@@ -120,7 +107,7 @@ export async function findRaces(
       calls: first.calls(),
       leftOut: first.leftOut(verdict === "complete"),
       missingValues: first.missingValues(),
-      deployment: deployment && summaryOf(deployment),
+      deployment: deployment?.summary,
       seedStates: first.seedCount,
       scenarios: passes.reduce((sum, { scenarioCount }) => sum + scenarioCount, 0),
       states: countStates(),

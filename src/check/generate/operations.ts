@@ -7,7 +7,7 @@ import { entryOf } from "../../service/message-table.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { isYielding } from "../../service/effect.ts";
-import type { Deployment, GivenApp } from "../world/deployed-world.ts";
+import type { GivenApp } from "../deploy/deployment.ts";
 import { type Parameter, parameterWithSchema, usersOf, valuesOfParameter } from "./parameters.ts";
 import { hasChoice, isKnown, unknownShape, unsupportedIn, type ValueShape } from "./shapes.ts";
 import { Sources } from "./sources.ts";
@@ -56,12 +56,12 @@ export class Operations {
   readonly #missingValues = new Map<string, string>();
   readonly #uncallable: { readonly method: string; readonly isForPeers: boolean }[] = [];
 
-  /** `earlier` is given if the apps are those of its earlier release. Errors: MK_START_FAILED. */
-  constructor(apps: readonly GivenApp[], earlier?: Deployment) {
+  /** Errors: MK_START_FAILED. */
+  constructor(apps: readonly GivenApp[]) {
     const called: { readonly caller: ServiceClass; readonly method: string }[] = [];
     for (const { name: node, file, app } of apps) {
       const sources = new Sources(file);
-      for (const target of targetsOf(node, app, earlier)) {
+      for (const target of targetsOf(node, app)) {
         for (const method of sources.calledMethods(target.type.name)) called.push({ caller: target.type, method });
         for (const method of Object.keys(target.type.messages ?? {})) this.#addMessage(target, method, sources);
       }

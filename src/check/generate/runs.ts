@@ -39,44 +39,71 @@ interface SearchNode extends Reached {
   readonly olderTimers: readonly string[];
 }
 
+/**
+ * Follows runs breadth-first. `next` looks at a run, and returns those that go on from it by one move. Runs with the same
+ * state and key are followed only once. Returns false if `visited` would grow beyond `max`.
+ */
+export function followRuns<Run extends Reached>(
+  first: readonly Run[],
+  { visited, max, keyOf }: { readonly visited: Set<string>; readonly max: number; keyOf(run: Run): string },
+  next: (at: Run) => readonly Run[],
+): boolean {
+  const queue: Run[] = [];
+  const add = (run: Run): boolean => {
+    const key = `${run.state.join()} ${keyOf(run)}`;
+    if (visited.has(key)) return true;
+    visited.add(key);
+    queue.push(run);
+    return visited.size <= max;
+  };
+  if (!first.every(add)) return false;
+  for (const at of queue) if (!next(at).every(add)) return false;
+  return true;
+}
+
+export function afterMove({ path, effects }: Reached, move: Move): Reached {
+  return {
+    state: move.to,
+    path: [...path, move],
+    effects: move.effects.length === 0 ? effects : [...effects, ...move.effects],
+  };
+}
+
 /** "until answered" is like "one at a time", but timers fire only while a client waits. */
 export function runsFrom(
   bench: Workbench,
   start: Int32Array,
   order: "overlapping" | "one at a time" | "until answered",
 ): Runs {
-  const runs: Runs = { settled: [], stuck: [], failed: [], isCut: false };
+  const runs: Omit<Runs, "isCut"> = { settled: [], stuck: [], failed: [] };
   const isSerial = order !== "overlapping";
   const maxTimers = isSerial ? maxTimersPerSerialRun : maxTimersPerRun;
-  const queue: SearchNode[] = [{ state: start, path: [], effects: [], firedTimers: 0, olderTimers: [] }];
-  const visited = new Set<string>();
-  for (const at of queue) {
+  const first: SearchNode = { state: start, path: [], effects: [], firedTimers: 0, olderTimers: [] };
+  const keyOf = ({ firedTimers, olderTimers, effects }: SearchNode): string =>
+    `${firedTimers} ${olderTimers} ${effects.map(({ name }) => name).sort()}`;
+  const isWhole = followRuns([first], { visited: new Set(), max: maxStates + 1, keyOf }, (at) => {
     if (bench.model.failureIn(at.state) !== undefined) {
       runs.failed.push(at);
-      continue;
+      return [];
     }
     const all = bench.moves(at.state);
     const isWaiting = bench.waitingClients(at.state).length > 0;
     if (!isWaiting && !all.some(isWorkInProgress)) runs.settled.push(at);
     if (isWaiting && (all.length === 0 || (bench.model.isQuiet(at.state) && staysWaiting(bench, at.state)))) {
       runs.stuck.push(at);
-      continue;
+      return [];
     }
     const { moves, olderTimers } = isSerial ? serialMoves(all, at, isWaiting) : { moves: all, olderTimers: [] };
-    for (const move of moves) {
-      if (order === "until answered" && move.kind === "timer" && !isWaiting) continue;
-      const firedTimers = at.firedTimers + (move.kind === "timer" ? 1 : 0);
-      if (firedTimers > maxTimers) continue;
-      const effects = move.effects.length === 0 ? at.effects : [...at.effects, ...move.effects];
-      const effectNames = effects.map(({ name }) => name).sort();
-      const key = `${move.to.join()} ${firedTimers} ${olderTimers.join()} ${effectNames.join()}`;
-      if (visited.has(key)) continue;
-      if (visited.size >= maxStates) return { ...runs, isCut: true };
-      visited.add(key);
-      queue.push({ state: move.to, path: [...at.path, move], effects, firedTimers, olderTimers });
-    }
-  }
-  return runs;
+    const mayFire = at.firedTimers < maxTimers && (order !== "until answered" || isWaiting);
+    return moves
+      .filter(({ kind }) => kind !== "timer" || mayFire)
+      .map((move) => ({
+        ...afterMove(at, move),
+        firedTimers: at.firedTimers + Number(move.kind === "timer"),
+        olderTimers,
+      }));
+  });
+  return { ...runs, isCut: !isWhole };
 }
 
 export function isWorkInProgress({ kind }: Move): boolean {

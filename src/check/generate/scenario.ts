@@ -7,9 +7,8 @@ import { assert } from "../../base/assert.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { withTraps } from "../../sim/time/turn-traps.ts";
 import { bytesOf, valuesOf } from "../../sim/world/message-copies.ts";
-import { always, type ClientCall, WorldDefinition, type WorldOptions } from "../../sim/world/world-definition.ts";
-import { adviceFor, withoutCopy } from "../deploy/advice.ts";
-import { type Deployment, type GivenApp, withDeployment } from "../world/deployed-world.ts";
+import { always, type AnyProperty, type ClientCall, WorldDefinition } from "../../sim/world/world-definition.ts";
+import type { Deployment, GivenApp } from "../deploy/deployment.ts";
 import { walkActions } from "../search/trace-walk.ts";
 import { Successors } from "../tables/model.ts";
 import type { Counterexample, TraceFile } from "../trace/counterexample.ts";
@@ -46,48 +45,31 @@ export interface Finding {
   readonly advice?: readonly string[];
 }
 
-/** A world whose calls are not validated, because they may be for services that only an earlier release has. */
-class ScenarioWorld extends WorldDefinition {
-  override readonly clients: ReadonlyMap<string, readonly ClientCall[]>;
-
-  constructor({ clients, ...options }: WorldOptions) {
-    super(options);
-    this.clients = new Map(Object.entries(clients as Record<string, ClientCall[]>));
-  }
-}
-
-/** The old code's effects return values of the types that it declares. */
-export function withEffects(deployment: Deployment, old: Operations, effectsFail: boolean): Deployment {
-  const before = new WorldDefinition(worldOptions(deployment.earlierApps!, {}, old.effects(effectsFail)));
-  return { ...deployment, before };
-}
-
-function deployedIn(
+/** Adds the deployment to a generated world. The old code's effects return values of the types that it declares. */
+export function deployedIn(
   world: WorldDefinition,
-  deployment: Deployment | undefined,
-  { effectsFail }: Scenario,
+  deployment: Deployment,
+  old: Operations,
+  effectsFail: boolean,
 ): WorldDefinition {
-  if (deployment === undefined) return world;
-  return withDeployment(
-    world,
-    withEffects(
-      deployment,
-      withTraps(() => new Operations(deployment.earlierApps!, deployment)),
-      effectsFail,
-    ),
-  );
+  const before = new WorldDefinition(worldOptions(deployment.earlierApps, {}, old.effects(effectsFail)));
+  return deployment.worldOf(world, { before });
 }
 
-function optionsOf(
+function worldOfScenario(
   apps: NodeApps,
   operations: Operations,
   { setup, calls, effectsFail }: Scenario,
-): ReturnType<typeof worldOptions> {
-  const clients = [
-    ...calls.map((call, client) => [clientNames[client], [call]]),
-    ...(setup.length === 0 ? [] : [[clientNames[setupClient], setup]]),
-  ];
-  return worldOptions(apps, Object.fromEntries(clients), operations.effects(effectsFail));
+  deployment: Deployment | undefined,
+  properties: readonly AnyProperty[] = [],
+): WorldDefinition {
+  const clients = new Map<string, readonly ClientCall[]>(calls.map((call, client) => [clientNames[client]!, [call]]));
+  if (setup.length > 0) clients.set(clientNames[setupClient], setup);
+  const options = { ...worldOptions(apps, {}, operations.effects(effectsFail)), properties };
+  if (deployment === undefined) return new WorldDefinition({ ...options, clients: Object.fromEntries(clients) });
+  // The calls are not validated, because they may be for services that only the earlier release has.
+  const world = Object.assign(new WorldDefinition(options), { clients });
+  return deployedIn(world, deployment, new Operations(deployment.earlierApps), effectsFail);
 }
 
 /** Takes the turns of a finding again in the world of its scenario, and returns them as a trace. */
@@ -98,7 +80,7 @@ export function counterexampleOf(
   deployment?: Deployment,
 ): Counterexample {
   return withTraps(() => {
-    const definition = deployedIn(new ScenarioWorld(optionsOf(apps, operations, scenario)), deployment, scenario);
+    const definition = worldOfScenario(apps, operations, scenario, deployment);
     const model = new AppModel(definition, { refined });
     const successors = new Successors(model.width);
     const actions = [0];
@@ -117,10 +99,10 @@ export function counterexampleOf(
       nodes: [...definition.nodes.keys()],
       clients: [...definition.clients.keys()],
       property,
-      what: deployment === undefined ? what : withoutCopy(what, deployment),
+      what: deployment?.copy.withoutFolder(what) ?? what,
       steps,
       refined,
-      ...(deployment && { advice: adviceFor({ property, trace: steps }, advice) }),
+      ...(deployment && { advice: deployment.adviceFor({ property, trace: steps }, advice) }),
     };
   });
 }
@@ -140,15 +122,10 @@ export function worldOfTrace(
   deployment?: Deployment,
 ): WorldDefinition {
   const scenario = readScenario(text);
-  const options = optionsOf(
-    apps,
-    withTraps(() => new Operations(apps)),
-    scenario,
-  );
   const names = clientNames.slice(0, scenario.calls.length);
   const ended = always(asIfOneAtATime, (view) => names.some((name) => view.answers(name).length === 0) || what);
-  const world = new ScenarioWorld({ ...options, properties: property === asIfOneAtATime ? [ended] : [] });
-  return deployedIn(world, deployment, scenario);
+  const properties = property === asIfOneAtATime ? [ended] : [];
+  return withTraps(() => worldOfScenario(apps, new Operations(apps), scenario, deployment, properties));
 }
 
 function readScenario(text: string): Scenario {

@@ -9,12 +9,11 @@ import { entryOf } from "../../service/message-table.ts";
 import type { ServiceClass } from "../../service/messages.ts";
 import { classOfService } from "../../service/service-class.ts";
 import { servicesCalled } from "../../sim/world/keys-of-kinds.ts";
-import { type ClientCall, WorldDefinition } from "../../sim/world/world-definition.ts";
+import type { ClientCall } from "../../sim/world/world-definition.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
-import type { Deployment } from "../world/deployed-world.ts";
 import { firstParameterName } from "./sources.ts";
 import { type Hints, noHints, type SeenValue, stringsFor } from "./values.ts";
-import { Workbench, worldOptions } from "./workbench.ts";
+import { Workbench } from "./workbench.ts";
 
 export interface CallTarget {
   readonly node: string;
@@ -35,32 +34,29 @@ const maxKeys = 3;
 const maxExistingKeys = 2;
 
 /** Owners come before the kinds below them, so that seed states are filled in that order. Errors: MK_START_FAILED. */
-export function targetsOf(node: string, app: AppDefinition, earlier?: Deployment): CallTarget[] {
+export function targetsOf(node: string, app: AppDefinition): CallTarget[] {
   const ofKinds = Array.from(app.kinds.all.values(), (kind): CallTarget => {
     const label = kind.path.replaceAll(/:[^/]+/g, "*");
     return { node, app, label, type: kind.type, parameter: kind.params.at(-1)!, kind };
   });
-  return [...targetsWithoutKind(node, app, earlier), ...ofKinds];
+  return [...targetsWithoutKind(node, app), ...ofKinds];
 }
 
-function targetsWithoutKind(node: string, app: AppDefinition, earlier?: Deployment): CallTarget[] {
+function targetsWithoutKind(node: string, app: AppDefinition): CallTarget[] {
   const { perKey, factories, effects } = app;
-  if (perKey === undefined) return classesOf(node, app, earlier).map(([label, type]) => ({ node, app, label, type }));
+  if (perKey === undefined) return classesOf(node, app).map(([label, type]) => ({ node, app, label, type }));
   // A keyed service does not exist before its first call. To learn its class, one is created as a named service.
   let key = "a";
   while (factories.has(key)) key += "a";
   const withExample = new AppDefinition(app, new Map([...factories, [key, () => perKey(key)]]), effects);
   const parameter = firstParameterName(perKey);
-  return classesOf(node, withExample, earlier).map(([name, type]) =>
+  return classesOf(node, withExample).map(([name, type]) =>
     factories.has(name) ? { node, app, label: name, type } : { node, app, label: "*", type, parameter },
   );
 }
 
-function classesOf(node: string, app: AppDefinition, earlier?: Deployment): [service: string, type: ServiceClass][] {
-  const apps = [{ name: node, app }];
-  // A node that is the same in both releases runs the earlier code if it has that release's app.
-  const before = new WorldDefinition(worldOptions(apps, {}, {}));
-  const bench = new Workbench(apps, {}, earlier && { ...earlier, before, changed: new Map() });
+function classesOf(node: string, app: AppDefinition): [service: string, type: ServiceClass][] {
+  const bench = new Workbench([{ name: node, app }], {});
   const services = [...bench.nodeStates(bench.first)[0]!.state.services];
   bench.model.release();
   return services.map(([name, service]) => [name, classOfService(service)]);

@@ -10,7 +10,6 @@ import type { NodeState } from "../../turn/state/node-state.ts";
 import { bytesKey } from "../node/messages.ts";
 import { type EventSubject, type NodeEvent, subjectOfEvent } from "../node/node-events.ts";
 import { Successors } from "../tables/model.ts";
-import { type Deployment, withDeployment } from "../world/deployed-world.ts";
 import type { Action } from "../world/actions.ts";
 import { AppModel } from "../world/app-model.ts";
 
@@ -80,20 +79,20 @@ export function describeActions(
   return [...actions].map(({ node, event, from, client, effect }) => {
     if (event === undefined || event.kind === "restart" || event.kind === "lost") return undefined;
     const { number, states } = model.nodes.find(({ name }) => name === node)!;
-    const subject = subjectOfEvent(event, states.view(state[number]!));
+    const viewed = states.view(state[number]!);
+    const subject = subjectOfEvent(event, viewed);
     const key = JSON.stringify([node, event.kind, subject, from, client, effect.drawn]);
     // Several actions may have the same description, such as two timers of one method, so they are numbered.
     const earlier = counts.get(key) ?? 0;
     counts.set(key, earlier + 1);
-    const { state: stored, runsEarlierRelease } = states.view(state[number]!);
     return {
       ...subject,
       kind: event.kind,
       node,
       client,
       id: `${key} ${earlier}`,
-      isPeriodic: event.kind === "timer" && [...stored.timers.values()][event.place]!.periodMs !== 0,
-      isRollback: event.kind === "start" && !runsEarlierRelease,
+      isPeriodic: event.kind === "timer" && [...viewed.state.timers.values()][event.place]!.periodMs !== 0,
+      isRollback: event.kind === "start" && !viewed.runsEarlierRelease,
       endedPlace: event.kind === "effect" ? event.place : -1,
       hasFailed: event.kind === "effect" && !event.outcome.ok,
     };
@@ -121,12 +120,10 @@ export class Workbench {
   readonly #starts = new Map<string, readonly Move[]>();
   readonly #successors: Successors;
 
-  /** The caller must release the model. Errors: MK_START_FAILED, MK_WORLD_INVALID. */
-  constructor(apps: NodeApps, effects: WorldOptions["effects"], deployment?: Deployment) {
+  /** `deploy` adds a deployment to a world. The caller must release the model. Errors: MK_START_FAILED, MK_WORLD_INVALID. */
+  constructor(apps: NodeApps, effects: WorldOptions["effects"], deploy = (world: WorldDefinition) => world) {
     this.#world = new OpenWorld(worldOptions(apps, Object.fromEntries(clientNames.map((name) => [name, []])), effects));
-    this.model = new AppModel(deployment === undefined ? this.#world : withDeployment(this.#world, deployment), {
-      refined,
-    });
+    this.model = new AppModel(deploy(this.#world), { refined });
     this.first = this.model.initial()[0]!;
     this.#successors = new Successors(this.model.width);
   }
@@ -232,7 +229,8 @@ export class Workbench {
         key: `${name} ${bytesKey(bytesOf(args, name))}`,
       }));
     const earlier = pendingIn(from).map(({ key }) => key);
-    // A call that repeats a step after a deployment may start an effect again in the turn that ends it.
+    // A call that repeats a step after a deployment may start an effect again in the turn that ends it. Other searches take
+    // that for the same effect, so that a loop of retries comes back to a state that they know.
     const ended = [...states.view(from[number]!).state.effects.values()][endedPlace];
     if (this.model.deployments !== undefined && ended !== undefined && ended.yielded === undefined)
       earlier.splice(endedPlace, 1);

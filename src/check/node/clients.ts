@@ -11,7 +11,7 @@ import { PayloadTable } from "./messages.ts";
 interface ClientState {
   readonly made: number;
   readonly answers: readonly number[];
-  /** Whether the client follows the world of an earlier release (world/deployed-clients.ts). */
+  /** Whether the client follows the world of an earlier release (world/model-deployments.ts). */
   readonly isOld?: boolean;
 }
 

@@ -23,7 +23,7 @@ import { HeapSnapshot } from "../../heap/images/heap-snapshot.ts";
 import { Heap } from "../../heap/heap.ts";
 import { unmark } from "../../heap/objects/mark.ts";
 import { defaultLimits } from "../../kernel/contract/kernel-options.ts";
-import { parkingOf, parkingOfMismatch } from "../../executor/parked-inputs.ts";
+import { parkingOf } from "../../executor/parked-inputs.ts";
 import { withoutFinalMark } from "../../turn/state/final-calls.ts";
 import {
   declareTables,
@@ -39,7 +39,7 @@ import { methodOf } from "../../service/service-class.ts";
 import { setRunningTurn } from "../../service/turn-context.ts";
 import { listedHandler } from "../../sim/world/handlers.ts";
 import { TurnExecutor } from "../../executor/executor.ts";
-import { callOfInput, requestOf, type TurnInput } from "../../turn/contract/turn-input.ts";
+import { callOfInput, type TurnInput } from "../../turn/contract/turn-input.ts";
 import { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import { nameOfService } from "../../turn/state/service-table.ts";
 import { locationOfField } from "../verdict/source-location.ts";
@@ -55,11 +55,7 @@ import type { TurnResult } from "../../turn/contract/turn-result.ts";
 import { isBehindSetAside } from "./postponed-inputs.ts";
 import { formatTarget } from "../../sim/world/format-values.ts";
 import { useRelease } from "../../heap/classes/module-instances.ts";
-import { retryDeadLetter } from "../../executor/operator-turns.ts";
-import { activeTurn } from "../../turn/running/active-turn.ts";
-import { isHeldLetter } from "../../turn/work/letter-view.ts";
-import { isMismatch } from "../../turn/state/mismatches.ts";
-import { encodeState, hasSent, moveState, loadForStart } from "./start-release.ts";
+import type { RestartWork } from "../../executor/start/birth-and-restart.ts";
 import { getOrCreateHistory } from "../../turn/state/peer-tables.ts";
 
 /** The node time at birth, in milliseconds. */
@@ -68,10 +64,16 @@ const standingTimeMs = 1_700_000_000_000;
 const writer = new Writer(64 * 1024);
 const none: readonly never[] = [];
 
+export type TurnEnd = Pick<RanTurn, "outputs" | "error">;
+
 export class LoadedNode {
-  readonly #heap: Heap;
-  readonly #executor: TurnExecutor;
-  readonly #ports: NodePorts;
+  protected readonly heap: Heap;
+  protected readonly executor: TurnExecutor;
+  protected readonly ports: NodePorts;
+  /** The error with which the last call has ended, if any. */
+  protected callError: unknown;
+  /** Whether a turn has called a key directly or has used a list. */
+  protected hasReachedOut = false;
   readonly #ofProgram: ProgramObjects;
   #images: ObjectImages | undefined;
   #first: NodeMoment | undefined;
@@ -98,30 +100,26 @@ export class LoadedNode {
   #asleep: readonly string[] = none;
   /** The collections that suspended loops iterate over, as found by the last `#makeVolatiles`. */
   readonly #looped = new Set<object>();
-  /** The error with which the declarations of the receiver have refused the running input. */
-  #mismatch: MaceKenError | undefined;
-  /** Whether a turn has called a key directly or has used a list. */
-  #hasReachedOut = false;
   /** Undefined unless the app is `fair`. */
   readonly #ownerOfTimer: ((timer: TimerState) => string) | undefined;
 
-  private constructor(ports: NodePorts) {
+  constructor(ports: NodePorts) {
     const { name, app, part, chance, turn, orders, release } = ports;
-    this.#ports = ports;
-    useRelease(release?.code);
-    this.#heap = new Heap(labelsOfRoot);
+    this.ports = ports;
+    useRelease(app.madeAt.release);
+    this.heap = new Heap(labelsOfRoot);
     if (app.fair)
-      this.#ownerOfTimer = ({ id }) => topOfName(this.#executor.facts.receiverOf({ kind: "timer", id }) ?? "");
-    const commit = this.#heap.commit.bind(this.#heap);
-    this.#heap.commit = (writer) => {
+      this.#ownerOfTimer = ({ id }) => topOfName(this.executor.facts.receiverOf({ kind: "timer", id }) ?? "");
+    const commit = this.heap.commit.bind(this.heap);
+    this.heap.commit = (writer) => {
       turn.releaseTimers();
       commit(writer);
     };
-    this.#ofProgram = new ProgramObjects(this.#heap, name, turn);
+    this.#ofProgram = new ProgramObjects(this.heap, name, turn);
     this.#extra = { floor: 0, timers: orders.none, restarts: 0, phase: release?.phase ?? phases.old, asleep: none };
     const { maxDeferred, maxSuspended, maxDeadLetters, maxDeadLetterBytes, maxMessageBytes } = defaultLimits;
     const nameOf = (service: object): string => nameOfService(this.state, service) ?? "";
-    this.#executor = new TurnExecutor(this.#heap, app, {
+    this.executor = new TurnExecutor(this.heap, app, {
       nodeName: name,
       part,
       random: () => turn.random(),
@@ -129,14 +127,14 @@ export class LoadedNode {
       watchMember: (facade, key) => turn.readMember(facade, key),
       callWatch: {
         calledDirectly: (handler) => {
-          this.#hasReachedOut = true;
+          this.hasReachedOut = true;
           ports.notes.ran.add(listedHandler(handler, app));
         },
         usedList: () => {
-          this.#hasReachedOut = true;
+          this.hasReachedOut = true;
         },
         callEnded: (handler, error) => {
-          this.#mismatch = isMismatch(error) ? (error as MaceKenError) : undefined;
+          this.callError = error;
           ports.notes.failedCalls.note(handler, error, app);
         },
         threwBeforeHandler: (error) => turn.refused(error),
@@ -167,14 +165,14 @@ export class LoadedNode {
 
   /** Makes a new node by its first turn. Throws MK_START_FAILED as production does. */
   static born(ports: NodePorts): RanTurn {
-    const node = new LoadedNode(ports);
+    const node = new (ports.release?.Node ?? LoadedNode)(ports);
     ports.turn.mistake = undefined;
     const root = new NodeState(ports.app.version, ports.name);
     if (ports.refined.time === true) root.clock = newClock();
     // As in production, a start compares its app with the outline of the code before.
     if (ports.release?.isReplaced === true) root.outline = new Map();
     const result = node.#runTrapped("born", standingTimeMs, () =>
-      node.#executor.birth(root, writer, { now: standingTimeMs, turnNumber: 1, lastId: 0 }),
+      node.executor.birth(root, writer, { now: standingTimeMs, turnNumber: 1, lastId: 0 }),
     );
     assert(result.kind === "committed", "a birth writes");
     return { outputs: result.outputs, error: ports.turn.mistake, to: node.#begin(), endsOldestTimer: false };
@@ -183,7 +181,7 @@ export class LoadedNode {
   /** Makes a node with a copy of a heap. `nowMs`: the time of that heap's last turn. */
   static stored(ports: NodePorts, heap: Heap, nowMs: number): NodeMoment {
     const node = new LoadedNode(ports);
-    const loader = new HeapLoader(node.#heap);
+    const loader = new HeapLoader(node.heap);
     const snapshot = new HeapSnapshot(heap);
     while (!snapshot.done) loader.snapshotChunk(new Reader(snapshot.slice(1, Infinity).slice()));
     snapshot.end();
@@ -197,62 +195,52 @@ export class LoadedNode {
     return node.#begin();
   }
 
-  /** Starts this node's app on a state of the node under another release, whose node must be open in that state. */
-  takeOver(moment: NodeMoment): RanTurn {
+  /** Runs the first turn of a process that goes on from a state of another node, which must be open. `load` fills the heap. */
+  protected startFrom(moment: NodeMoment, load: () => RestartWork): TurnOutputs {
     const from = moment.node;
-    const { name, app, part, notes, turn } = this.#ports;
-    const bytes = encodeState(from.state);
-    const started = new LoadedNode(this.#ports);
-    started.#extra = moment;
-    for (const call of from.#calls) started.#calls.add(call);
+    this.#extra = moment;
+    for (const call of from.#calls) this.#calls.add(call);
     const clock = { now: from.#now, turnNumber: from.#freeTurnNumber(), lastId: from.#lastId };
-    const takesBack = moment.phase === phases.new ? from.app.version : undefined;
-    let result: Pick<RanTurn, "outputs" | "fates">;
-    try {
-      result = started.#runTrapped("upgraded", clock.now, () => {
-        const { work, fates } = loadForStart(bytes, started.#heap, started.#executor, { name, app, part, takesBack });
-        started.#asleep = keysWithRestartHook(started.state);
-        return { outputs: started.#executor.restart(writer, clock, work).outputs, fates };
-      });
-    } catch (error) {
-      if (!(error instanceof MaceKenError)) throw error;
-      const refusal = `${error.code}: ${error.message}`;
-      return { outputs: new TurnOutputs(), error: turn.mistake, to: moment, endsOldestTimer: false, refusal };
-    }
-    const maySleep = [...(started.state.keyed?.keys() ?? [])].some((key) => app.maySleep(key));
-    if (maySleep && (started.#hasReachedOut || hasSent(result.outputs, started.state)))
-      notes.gap("sleeping", part?.node ?? name, undefined);
+    return this.#runTrapped("upgraded", clock.now, () => {
+      const work = load();
+      this.#asleep = keysWithRestartHook(this.state);
+      return this.executor.restart(writer, clock, work).outputs;
+    });
+  }
+
+  /** Captures the result of `started.startFrom(moment)` as a state of this node. `move` puts its objects into this heap. */
+  protected adopt(started: LoadedNode, moment: NodeMoment, outputs: TurnOutputs, move: () => void): RanTurn {
     this.open(this.#first!);
     this.#images!.leave();
-    moveState(started.#heap, this.#heap);
+    move();
     this.#extra = { ...moment, phase: moment.phase + 1 };
-    this.#timerIds = from.#timerIds;
-    this.#elsewhere = from.#elsewhere;
+    this.#timerIds = moment.node.#timerIds;
+    this.#elsewhere = moment.node.#elsewhere;
     this.#asleep = started.#asleep;
-    return { ...result, ...this.#resultOf(result.outputs, undefined, -1, 0) };
+    return this.#resultOf(outputs, undefined, -1, 0);
   }
 
   #begin(): NodeMoment {
-    declareTables(this.#heap, this.state);
-    this.#images = new ObjectImages(this.state, this.#ports.forms, this.#ports.refined.order === true, this.#ofProgram);
+    declareTables(this.heap, this.state);
+    this.#images = new ObjectImages(this.state, this.ports.forms, this.ports.refined.order === true, this.#ofProgram);
     this.#first = this.#capture(-1, 0);
     return this.#first;
   }
 
   get state(): NodeState {
-    return this.#heap.root as NodeState;
+    return this.heap.root as NodeState;
   }
 
   get app(): AppDefinition {
-    return this.#ports.app;
+    return this.ports.app;
   }
 
   get runsEarlierRelease(): boolean {
-    return this.#ports.release?.code !== undefined;
+    return this.app.madeAt.release !== undefined;
   }
 
   get part(): NodePart | undefined {
-    return this.#ports.part;
+    return this.ports.part;
   }
 
   get work(): number {
@@ -261,11 +249,11 @@ export class LoadedNode {
 
   /** The node time in milliseconds. */
   get #now(): number {
-    return (this.#ports.refined.time === true ? this.state.clock?.now : undefined) ?? standingTimeMs;
+    return (this.ports.refined.time === true ? this.state.clock?.now : undefined) ?? standingTimeMs;
   }
 
   show(moment: NodeMoment): void {
-    useRelease(this.#ports.release?.code);
+    useRelease(this.app.madeAt.release);
     this.#images!.show(moment.images);
   }
 
@@ -283,8 +271,8 @@ export class LoadedNode {
 
   /** Cleans up after a turn that may have been interrupted. */
   endTurn(): void {
-    this.#ports.turn.releaseTimers();
-    if (isTurnOpen() && this.#heap.isOpen) this.#heap.undo();
+    this.ports.turn.releaseTimers();
+    if (isTurnOpen() && this.heap.isOpen) this.heap.undo();
     setRunningTurn(undefined);
     useRelease(undefined);
     this.#images!.leave();
@@ -299,16 +287,16 @@ export class LoadedNode {
 
   /** Puts the node into a state for a turn. */
   open(moment: NodeMoment): void {
-    useRelease(this.#ports.release?.code);
+    useRelease(this.app.madeAt.release);
     // Properties and guards may have filled volatile caches, so the objects may differ from their images.
     this.#images!.show(moment.images, this.#hasVolatiles);
     this.#ofProgram.beforeTurn(moment.images);
     this.#extra = moment;
     this.#opened = moment;
-    this.#ports.turn.mistake = undefined;
+    this.ports.turn.mistake = undefined;
     this.#asleep = moment.asleep;
     const { state } = this;
-    const { replies } = this.#executor;
+    const { replies } = this.executor;
     const calls = this.#calls;
     if (calls.size > 0) calls.clear();
     replies.forget();
@@ -316,7 +304,6 @@ export class LoadedNode {
     this.#elsewhere = [];
     this.#heldTimers = [];
     this.#unanswered = undefined;
-    this.#mismatch = undefined;
     this.#lastId = 0;
     this.#yielding = none;
     let hasOpaque = false;
@@ -348,17 +335,17 @@ export class LoadedNode {
     for (const table of [state.local, state.deferred, state.dead])
       if (table.size > 0) for (const id of table.keys()) this.#lastId = Math.max(this.#lastId, id);
     // The retry of a held call takes the next ID as the number of a call.
-    if (state.dead.size > 0 && this.#ports.release !== undefined)
+    if (state.dead.size > 0 && this.ports.release !== undefined)
       this.#lastId = Math.max(this.#lastId, moment.floor, ...calls);
     if (hasOpaque) this.#makeVolatiles(moment, "opaque");
-    this.#executor.indexKeys();
-    this.#executor.watchFromHere();
+    this.executor.indexKeys();
+    this.executor.watchFromHere();
   }
 
   /** For each message of the node to itself, the service that it is for, if that is known. */
   receiversOfLocal(moment: NodeMoment): (string | undefined)[] {
     this.open(moment);
-    return Array.from(this.state.local.keys(), (id) => this.#executor.facts.receiverOf({ kind: "local", id }));
+    return Array.from(this.state.local.keys(), (id) => this.executor.facts.receiverOf({ kind: "local", id }));
   }
 
   /** Runs the guards of deferred messages between two turns. Errors: MK_NONDETERMINISTIC. */
@@ -372,14 +359,14 @@ export class LoadedNode {
     if (refusal === undefined) return answer;
     throw new MaceKenError(
       "MK_NONDETERMINISTIC",
-      `${this.#ports.name}: the guard of a deferred message: ${refusal.message}`,
+      `${this.ports.name}: the guard of a deferred message: ${refusal.message}`,
     );
   }
 
   /** Describes the first key whose rows differ from the function of a list in this state. */
   findListDrift(moment: NodeMoment): string | undefined {
     this.open(moment);
-    return findDrift(this.#executor, this.#now);
+    return findDrift(this.executor, this.#now);
   }
 
   /**
@@ -389,9 +376,9 @@ export class LoadedNode {
   #makeVolatiles({ images }: NodeMoment, which: "opaque" | "volatiles"): void {
     for (const collection of this.#looped) forgetLoops(collection);
     this.#looped.clear();
-    const { notes } = this.#ports;
+    const { notes } = this.ports;
     this.#runTrapped("volatile", this.#now, () =>
-      this.#heap.uncounted(() => {
+      this.heap.uncounted(() => {
         for (const image of images)
           for (const field of image[which]) {
             const { object } = image.cell;
@@ -417,7 +404,7 @@ export class LoadedNode {
    * called, so that calls to nodes that are swapped have numbers that are swapped (symmetry.ts).
    */
   #freeCall(node: string): number {
-    const { nodes, turn } = this.#ports;
+    const { nodes, turn } = this.ports;
     const { length } = nodes;
     if (!nodes.includes(node)) turn.sendsToAbsent(node);
     const first = 1 + Math.max(0, nodes.indexOf(node));
@@ -436,14 +423,7 @@ export class LoadedNode {
    */
   losePeer(peer: string): void {
     touch(getOrCreateHistory(this.state, peer)).begun++;
-    this.#executor.losePeer(peer);
-  }
-
-  /** Sends the message of a held call again, or gives it up if nobody waits any more. It may only be called inside a system turn. */
-  resend(letter: number): void {
-    // The node itself would not retry the call of a client without an idempotency key (`#hold`).
-    const by = isHeldLetter(this.state.dead.get(letter)!) ? "operator" : "node";
-    retryDeadLetter(activeTurn("sending a message again"), this.#executor.sleepers, letter, by);
+    this.executor.losePeer(peer);
   }
 
   /**
@@ -460,11 +440,9 @@ export class LoadedNode {
     const settled = callOfInput(input, state);
     if (!this.#yielding.some(({ call }) => call === settled)) this.#calls.delete(settled);
     this.#freeUnanswered(input);
-    const isDeployed = this.#ports.release !== undefined;
-    const isOneWay = isDeployed && this.#isOneWay(input);
     const clock = { now: this.#now, turnNumber: this.#freeTurnNumber(), lastId: this.#lastId };
-    let result: TurnResult = this.#runTrapped(handler, clock.now, () =>
-      this.#executor.run(input, writer, clock, { mustRecord: false }),
+    const result = this.#runTrapped(handler, clock.now, () =>
+      this.executor.run(input, writer, clock, { mustRecord: false }),
     );
     if (result.kind === "waiting") {
       if (peer !== undefined) return this.#setAside(input, handler);
@@ -476,42 +454,24 @@ export class LoadedNode {
         isPostponed: true,
       };
     }
-    let error = result.kind === "failed" ? result.error : result.kind === "committed" ? result.threw : undefined;
-    if (result.kind === "committed" && this.#ports.release?.mustCatch && isMismatch(result.callFailure))
-      error ??= `a call ends with a mismatch that it does not catch: ${result.callFailure}`;
-    if (isOneWay && this.#mismatch !== undefined) error = `a one-way message is refused: ${this.#mismatch}`;
-    if (result.kind === "failed") {
-      if (isDeployed && this.#executor.facts.isHeldMismatch(input, error))
-        return this.#resultOf(this.#hold(input, error, clock), undefined, fired, settled);
-      const rule = { retries: isRetried, attempts: defaultLimits.retryAttempts };
-      const { outcome, options } = parkingOf(rule, error, this.#executor.facts.holdsFailure(input), true);
-      writer.reset();
-      result = this.#executor.park(input, outcome, writer, clock, options);
-    }
-    return this.#resultOf(result.outputs, error, fired, settled);
+    const { outputs, error } = this.finish(input, result, isRetried, clock);
+    return this.#resultOf(outputs, error, fired, settled);
   }
 
-  #isOneWay(input: TurnInput): boolean {
-    const origin = requestOf(input, this.state)?.origin;
-    if (origin?.kind === "local") return !this.#waiting.some(({ call }) => call === origin.call);
-    return origin?.kind === "node" && origin.call === 0;
-  }
-
-  /** Holds a call whose message was refused. Its clients go on waiting, as those do that repeat a request with its idempotency key. */
-  #hold(input: TurnInput, error: unknown, clock: TurnClock): TurnOutputs {
-    const origins = Array.from(this.state.suspended ?? [], (call) => [call, call.origin] as const);
-    const { outcome, options } = parkingOfMismatch(error);
+  /** Parks the input of a turn that has failed. */
+  protected finish(input: TurnInput, result: TurnResult, isRetried: boolean, clock: TurnClock): TurnEnd {
+    if (result.kind !== "failed")
+      return { outputs: result.outputs, error: result.kind === "committed" ? result.threw : undefined };
+    const { error } = result;
+    const rule = { retries: isRetried, attempts: defaultLimits.retryAttempts };
+    const { outcome, options } = parkingOf(rule, error, this.executor.facts.holdsFailure(input), true);
     writer.reset();
-    const { outputs } = this.#executor.park(input, outcome, writer, clock, options);
-    // As in `#setAgain`, the heap does not notice these writes.
-    for (const [call, origin] of origins) if (call.origin !== origin) call.origin = origin;
-    outputs.answers = none;
-    return outputs;
+    return { outputs: this.executor.park(input, outcome, writer, clock, options).outputs, error };
   }
 
   /** Moves a peer's message that has to wait out of its channel, so that the messages for other services go on. */
   #setAside(input: TurnInput, handler: string): RanTurn {
-    this.#ports.notes.gap("postponed", formatTarget(handler), undefined);
+    this.ports.notes.gap("postponed", formatTarget(handler), undefined);
     this.open(this.#opened!);
     return this.run(setAside(input), handler, true, 0, undefined);
   }
@@ -528,7 +488,7 @@ export class LoadedNode {
     let error: unknown;
     try {
       this.#makeVolatiles(moment, "volatiles");
-      ({ outputs } = this.#runTrapped("restarted", clock.now, () => this.#executor.restart(writer, clock, work)));
+      ({ outputs } = this.#runTrapped("restarted", clock.now, () => this.executor.restart(writer, clock, work)));
     } catch (thrown) {
       this.endTurn();
       error = thrown;
@@ -543,7 +503,7 @@ export class LoadedNode {
 
   /** Runs code of the program with the search's clock and random numbers (sim/time/turn-traps.ts). */
   #runTrapped<T>(handler: string, now: number, run: () => T): T {
-    const { turn } = this.#ports;
+    const { turn } = this.ports;
     turn.handler = handler;
     turn.now = now;
     writer.reset();
@@ -559,13 +519,7 @@ export class LoadedNode {
     const [oldest] = this.#timerIds;
     const endsOldestTimer = oldest !== undefined && (fired === 0 || !this.state.timers.has(oldest));
     const to = this.#capture(fired, settled, restarts);
-    return {
-      outputs,
-      error: this.#ports.turn.mistake ?? error,
-      to,
-      endsOldestTimer,
-      isMismatch: this.#mismatch !== undefined,
-    };
+    return { outputs, error: this.ports.turn.mistake ?? error, to, endsOldestTimer };
   }
 
   /**
@@ -584,13 +538,13 @@ export class LoadedNode {
         !images.some(({ cell: { object } }) => object instanceof ReplyState && object.call === call && object.isOpen)
       )
         floor = Math.max(floor, withoutFinalMark(call));
-    const { nodes, isSymmetric } = this.#ports;
+    const { nodes, isSymmetric } = this.ports;
     // The floor is rounded up, because it must not separate the call numbers of two nodes that are swapped.
     if (isSymmetric) floor = Math.ceil(floor / nodes.length) * nodes.length;
     const { timers: table } = this.state;
     if (table.size > 0 || this.#timerIds.length > 0) {
       const changes = timerChanges(this.#timerIds, [...table.values()], this.#now, this.#ownerOfTimer);
-      timers = this.#ports.orders.after(timers, fired, changes);
+      timers = this.ports.orders.after(timers, fired, changes);
     }
     restarts += moreRestarts;
     const { phase } = this.#extra;
@@ -601,7 +555,7 @@ export class LoadedNode {
 
   /** Calls `see` before a turn first writes to an object, until the returned function is called. */
   watchWrites(see: (object: object) => void): () => void {
-    const { dirty } = this.#heap;
+    const { dirty } = this.heap;
     const { add } = dirty;
     dirty.add = (object, before, shape) => {
       see(object);
@@ -614,7 +568,7 @@ export class LoadedNode {
 
   /** Returns the path to an object, such as `auction.bids`. */
   pathTo(object: object): string {
-    return this.#heap.pathTo(this.state, (value) => value === object)?.path ?? "a message to the node itself";
+    return this.heap.pathTo(this.state, (value) => value === object)?.path ?? "a message to the node itself";
   }
 
   /**
@@ -635,7 +589,7 @@ export class LoadedNode {
    * that the turn, which adds a period, leaves it due at the same time as when it was first set.
    */
   #passTime(timer: TimerState | undefined, laterMs: number): void {
-    const clock: { now: number } | undefined = this.#ports.refined.time === true ? this.state.clock : undefined;
+    const clock: { now: number } | undefined = this.ports.refined.time === true ? this.state.clock : undefined;
     // As in `#setAgain`, the heap does not notice these writes.
     if (clock !== undefined) clock.now = Math.max(clock.now, timer?.dueAt ?? 0) + laterMs;
     if (timer !== undefined && timer.periodMs !== 0)

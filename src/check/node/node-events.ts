@@ -13,6 +13,7 @@ import type { EffectState } from "../../turn/state/node-state.ts";
 import { mismatchOf } from "../../turn/state/letter-inputs.ts";
 import type { Batch } from "../../turn/state/yielded-values.ts";
 import { readPayload } from "../../turn/state/payload.ts";
+import type { DeployedNode } from "./deployed-node.ts";
 import type { LoadedNode } from "./loaded-node.ts";
 import { valuesOf, bytesOf, copyOfOutcome } from "../../sim/world/message-copies.ts";
 
@@ -103,11 +104,10 @@ export function inputOf(event: NodeEvent, node: LoadedNode): TurnInput {
     case "timer":
       return { kind: "timer", id: [...state.timers.keys()][event.place]! };
     case "restart":
-      return { kind: "system", what: "a restart", run() {} };
     case "start":
-      return { kind: "system", what: "a start", run() {} };
+      return { kind: "system", what: `a ${event.kind}`, run() {} };
     case "resend":
-      return { kind: "system", what: "a retry", run: () => node.resend([...state.dead.keys()][event.place]!) };
+      return { kind: "system", what: "a retry", run: () => (node as DeployedNode).resend(event.place) };
     case "effect":
       return {
         kind: "effect",

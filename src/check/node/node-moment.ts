@@ -1,6 +1,5 @@
 /** The data with which a search describes one node (loaded-node.ts): its ports, its states and the results of its turns. */
 import type { NodePart } from "../../base/part.ts";
-import type { EarlierCode } from "../../heap/classes/module-instances.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import type { TurnOutputs } from "../../turn/contract/turn-outputs.ts";
 import type { Refinements } from "../tables/refinements.ts";
@@ -14,10 +13,10 @@ import type { TimerOrder, TimerOrders } from "./timer-order.ts";
 /** How many starts of another release a node has had. A node that is not deployed stays in the first phase. */
 export const phases = { old: 0, new: 1, back: 2 } as const;
 
-/** Which code a node runs, in a search with deployments. */
+/** How a node runs its app in a search with deployments. */
 export interface NodeRelease {
-  /** Undefined for the present release. */
-  readonly code: EarlierCode | undefined;
+  /** The class in deployed-node.ts, which no other search loads. */
+  readonly Node: typeof LoadedNode;
   /** The phase in which the node is born with this release. */
   readonly phase: number;
   /** Whether another release may take over the node's suspended calls. */

@@ -5,6 +5,7 @@
  */
 import { ownCopy } from "../../heap/own-copy.ts";
 import type { NodeState } from "../../turn/state/node-state.ts";
+import type { DeployedNode } from "./deployed-node.ts";
 import type { LoadedNode } from "./loaded-node.ts";
 import type { NodeMoment, NodePorts } from "./node-moment.ts";
 
@@ -16,7 +17,7 @@ export class NodeStates {
    */
   reordered = -1;
   /** For a node that is deployed: the live objects of the old release, and those of the new one. */
-  releases: readonly LoadedNode[] = [];
+  releases: readonly DeployedNode[] = [];
   readonly #numbers = new Map<string, number>();
   readonly #moments: NodeMoment[] = [];
 

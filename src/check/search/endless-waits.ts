@@ -4,7 +4,8 @@
  * afterwards from the memoized turns, and only if runs can have cycles at all.
  */
 import { everythingEnds } from "../../sim/world/world-definition.ts";
-import { type NodeStart, startIsAccepted } from "../world/model-deployments.ts";
+import { startIsAccepted } from "../verdict/deployment-plan.ts";
+import type { NodeStart } from "../world/model-deployments.ts";
 import { StateGraph } from "../tables/state-graph.ts";
 import { strongComponents } from "../tables/strong-components.ts";
 import type { AppModel } from "../world/app-model.ts";

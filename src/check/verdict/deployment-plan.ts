@@ -1,4 +1,7 @@
-/** The public types of the check of a deployment: what it is given, and what it reports. */
+/** What the check of a deployment is given, and what it reports. */
+
+export const startIsAccepted = "a refused start is accepted in the end";
+export const asIfDeployedAtRest = "calls end as if no work was under way at the deployment";
 
 /**
  * Which release is running, and how the present code replaces it.

@@ -11,6 +11,7 @@
  * if the search stops it after a few firings, because it would make the world endless. A *free step* is a random step
  * that ignores these bounds.
  */
+import { MaceKenError } from "../../base/error.ts";
 import { splitHandler } from "../../base/service-key.ts";
 import { isOfStates } from "../../sim/world/world-definition.ts";
 import { invalidWorld } from "../../sim/world/world-mistakes.ts";
@@ -39,9 +40,8 @@ import { ModelLists } from "./model-lists.ts";
 import { formatTarget } from "../../sim/world/format-values.ts";
 import type { Action, FreeStep, StepFilter } from "./actions.ts";
 import type { LossKind } from "./loss-kind.ts";
-import { possibleCalls } from "./deployed-clients.ts";
-import { type DeployedWorld, releasesOf, worldOfEffect } from "./deployed-world.ts";
-import { ModelDeployments } from "./model-deployments.ts";
+import type { DeployedWorld } from "./deployed-world.ts";
+import type { ModelDeployments } from "./model-deployments.ts";
 
 /** A world with more initial states than this is refused. */
 const maxInitialStates = 100_000;
@@ -113,6 +113,14 @@ export class AppModel implements Model {
   constructor(definition: DeployedWorld, options: ModelOptions = {}) {
     const { persistence, faults = [], crashes = 1, from = new Map<string, StoredNode>(), refined = {} } = options;
     const { properties, symmetric, deployment } = definition;
+    if (deployment !== undefined && (persistence === "none" || [...faults, ...from].length > 0))
+      throw new MaceKenError(
+        "MK_USAGE",
+        "--deployed cannot be combined with --faults, --from or --without-durability",
+        {
+          remedy: "Check without them. `maceken upgrade --dry-run` tries stored data.",
+        },
+      );
     this.members = membersOf(definition.nodes);
     const names = [...this.members.keys()];
     const { bounded = [] } = refined;
@@ -170,18 +178,17 @@ export class AppModel implements Model {
       events: this.events,
       chance,
       nodeNumber: (name) => names.indexOf(name),
-      outcomesOf: (effect, isOld) => nextOutcomes(worldOfEffect(definition, effect.name, isOld), effect),
-      isDeclared: (name) => Object.hasOwn(worldOfEffect(definition, name, false).effects, name),
+      outcomesOf: (effect, isOld) => nextOutcomes((isOld && deployment?.before) || definition, effect),
+      isDeclared: (name) => Object.hasOwn(definition.effects, name),
       maxRestarts: crashes,
     };
     this.nodes = Array.from(this.members.values(), ({ name, node, app, part }) => {
       const orders = new TimerOrders(refined.exactTimers === true);
       const ports = { name, nodes: names, isSymmetric, part, chance, turn, notes, refined, forms: new Map(), orders };
-      const [first, next] = releasesOf(deployment, node, app);
+      const [first, next] = deployment?.codeOf(node) ?? [{ app }];
       return new ModelNode({ ...ports, ...first }, shared, next && { ...ports, ...next });
     });
-    this.deployments =
-      deployment && new ModelDeployments(this, deployment, this.events.numberOf({ kind: "start" }, "start"));
+    this.deployments = deployment?.addTo(this);
     this.clients = new ModelClients(definition, this.layout, shared, notes);
     this.lists = new ModelLists(this.nodes, this.layout);
     this.#messageEvents = names.map(() => []);
@@ -348,8 +355,8 @@ export class AppModel implements Model {
         else this.#stop(periodic!);
       }
       if (agenda.isUrgent) for (const source of agenda.blocked) block(this.#sourceOf(number, source));
-      else if (agenda.held.length > 0)
-        for (const { event } of deployments!.retries(agenda, state))
+      else if (deployments !== undefined)
+        for (const event of deployments.retries(node, state))
           add(number, event, this.#sourceOf(number, ownSource.resend), -1, -1);
       for (const from of node.senders) {
         const position = layout.queue(from, number);
@@ -365,7 +372,7 @@ export class AppModel implements Model {
       const source = this.#sourceOf(nodes.length, client);
       if (call === null) this.hasWaited ||= clients.states.isWaiting(state[position]!);
       if (deployments !== undefined)
-        for (const { node, event, isOptional } of possibleCalls(this, deployments, state, client)) {
+        for (const { node, event, isOptional } of deployments.calls(state, client)) {
           if (nodes[node]!.agenda(state[node]!).isUrgent) block(source);
           else add(node, event, isOptional ? source | sourceFlag.optional : source, position, -1);
         }
@@ -503,15 +510,13 @@ export class AppModel implements Model {
   /** Whether nothing is left but periodic timers. */
   isQuiet(state: Int32Array): boolean {
     const { nodes, clients, layout, deployments } = this;
-    for (const node of nodes) {
-      const agenda = node.agenda(state[node.number]!);
-      if (!agenda.isIdle || (agenda.held.length > 0 && deployments!.retries(agenda, state).length > 0)) return false;
-    }
+    for (const node of nodes) if (!node.agenda(state[node.number]!).isIdle) return false;
+    if (deployments !== undefined && nodes.some((node) => deployments.retries(node, state).length > 0)) return false;
     for (let position = nodes.length; position < layout.client(0); position++) if (state[position] !== 0) return false;
     const isQuiet = clients.names.every((_, client) =>
       deployments === undefined
         ? clients.next(client, state[layout.client(client)]!) === null
-        : possibleCalls(this, deployments, state, client).every(({ isOptional }) => isOptional),
+        : deployments.calls(state, client).every(({ isOptional }) => isOptional),
     );
     this.wasQuiet ||= isQuiet;
     return isQuiet;

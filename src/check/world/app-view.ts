@@ -7,7 +7,7 @@ import { nodeOfAddress, type Address } from "../../base/address.ts";
 import type { Outcome } from "../../base/rejection.ts";
 import { WorldNames, type MessageView, messageView } from "../../sim/world/world-definition.ts";
 import { memberWith } from "../../sim/world/members.ts";
-import type { Stage, StagedView } from "./deployed-world.ts";
+import type { StagedView } from "./deployed-world.ts";
 import type { AppModel } from "./app-model.ts";
 import { inOrderOfNames, type FoundService, servicesCalled, visibleService } from "../../sim/world/keys-of-kinds.ts";
 import { programLocation } from "../verdict/source-location.ts";
@@ -43,7 +43,7 @@ export class AppView implements StagedView {
   constructor(model: AppModel, state: Int32Array) {
     this.#model = model;
     this.#presentNames = new WorldNames(model.definition);
-    this.#oldNames = model.deployments && new WorldNames(model.deployments.deployment.before);
+    this.#oldNames = model.definition.deployment && new WorldNames(model.definition.deployment.before);
     this.#state = state;
     this.nodes = [...model.definition.nodes.keys()];
     this.#members = [...model.members.keys()];
@@ -57,7 +57,7 @@ export class AppView implements StagedView {
     };
   }
 
-  get stage(): Stage {
+  get stage(): StagedView["stage"] {
     return this.#model.deployments?.stage(this.#state) ?? "new";
   }
 

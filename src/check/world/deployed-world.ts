@@ -1,6 +1,4 @@
 /** Combines the present world with that of an earlier release into the one that a search of their deployment explores. */
-import type { DeploymentPlan } from "../verdict/deployment-plan.ts";
-import type { EarlierCode } from "../../heap/classes/module-instances.ts";
 import { wrongStep } from "../../sim/world/format-values.ts";
 import {
   type AnyProperty,
@@ -9,62 +7,37 @@ import {
   type WorldDefinition,
   type WorldView,
 } from "../../sim/world/world-definition.ts";
-import type { AppDefinition } from "../../service/app.ts";
+import { DeployedNode } from "../node/deployed-node.ts";
 import { type NodePorts, phases } from "../node/node-moment.ts";
-import type { GapKind } from "../verdict/gaps.ts";
-
-export interface GivenApp {
-  readonly name: string;
-  /** The path of the app's module. */
-  readonly file: string;
-  readonly app: AppDefinition;
-}
-
-export interface AppSource {
-  /** The text of all modules of the app, without packages. The hashes mean the same as in `TurnPorts`. */
-  readonly text: string;
-  readonly programHash: string;
-  readonly helpersHash: string;
-}
-
-/** A plan whose release is loaded. */
-export interface Deployment extends DeploymentPlan {
-  readonly order: readonly string[];
-  /** The commit or the real path of the release. The next field is the folder of its copy. */
-  readonly id: string;
-  readonly folder: string;
-  /** The world of the earlier release. */
-  readonly before: WorldDefinition;
-  /** Only given if the calls are generated. */
-  readonly earlierApps?: readonly GivenApp[];
-  readonly code: EarlierCode;
-  /** The nodes that are deployed, each with its old and its new source. */
-  readonly changed: ReadonlyMap<string, readonly [old: AppSource, present: AppSource]>;
-  readonly gaps: readonly (readonly [GapKind, string])[];
-  /** Searches add the reasons for which starts were refused. */
-  readonly refusals: Set<string>;
-}
-
-/** What the deployed nodes run: all the old code, all the new, some of each, or all the old code again after a rollback. */
-export type Stage = "old" | "new" | "mixed" | "back";
+import { type DeployingModel, ModelDeployments, type Releases, type Stage } from "./model-deployments.ts";
 
 export interface StagedView extends WorldView {
   readonly stage: Stage;
 }
 
-export type DeployedWorld = WorldDefinition & { readonly deployment?: Deployment };
+type NodeCode = Pick<NodePorts, "app" | "release">;
+
+/** A model gets all code for deployments through its world, so that other searches do not load it. */
+export interface DeployedWorld extends WorldDefinition {
+  readonly deployment?: {
+    /** The world of the earlier release. It also has the effects that only the present one declares. */
+    readonly before: WorldDefinition;
+    /** The code with which a node begins, and the code that is deployed on it, if any. */
+    codeOf(node: string): [NodeCode, NodeCode?];
+    addTo(model: DeployingModel): ModelDeployments;
+  };
+}
 
 /** The names of the old world's properties end with this text. */
 export const afterRollback = " (after the rollback)";
 
-/** The result has the nodes of both worlds, and the clients and effects of the present one. */
-export function withDeployment(present: WorldDefinition, deployment: Deployment): DeployedWorld {
-  const { before, rollback, changed } = deployment;
-  const gaps = [...deployment.gaps];
+/** The result has the nodes of both worlds, and the clients of the present one. */
+export function withDeployment(present: WorldDefinition, releases: Releases): DeployedWorld {
+  const { before, rollback, changed, isGenerated } = releases;
+  const gaps = [...releases.gaps];
   if (changed.size > 0)
     for (const { name } of present.properties.filter((each) => !isOfStates(each))) gaps.push(["runs", name]);
-  if (changed.size > 1 && deployment.earlierApps === undefined)
-    for (const name of changed.keys()) gaps.push(["mixed", name]);
+  if (changed.size > 1 && !isGenerated) for (const name of changed.keys()) gaps.push(["mixed", name]);
   const ofOld =
     rollback && changed.size > 0 ? before.properties.filter(({ kind }) => judgedAfterRollback.has(kind)) : [];
   const properties = [
@@ -75,45 +48,34 @@ export function withDeployment(present: WorldDefinition, deployment: Deployment)
     if (stageOf(view) === "new") return present.constraint!(view);
     return [present, before].every((world) => attempt(world.constraint, view) !== false);
   };
-  const fields = {
-    nodes: new Map([...present.nodes, ...[...before.nodes].filter(([name]) => !present.nodes.has(name))]),
+  const nodes = new Map([...present.nodes, ...[...before.nodes].filter(([name]) => !present.nodes.has(name))]);
+  const codeOf = (node: string): [NodeCode, NodeCode?] => {
+    const { app } = nodes.get(node)!;
+    const release = { Node: DeployedNode, mustCatch: isGenerated, phase: phases.old, isReplaced: false };
+    const sources = changed.get(node);
+    if (sources === undefined) return [{ app, release }];
+    return [
+      { app: before.nodes.get(node)!.app, release: { ...release, ...sources[0], isReplaced: true } },
+      { app, release: { ...release, ...sources[1], phase: phases.new, isReplaced: rollback } },
+    ];
+  };
+  return worldWith(present, {
+    nodes,
     properties,
+    effects: { ...before.effects, ...present.effects },
     constraint: present.constraint && constraint,
     symmetric: [],
-    nextCall: present.nextCall.bind(present),
-    deployment: { ...deployment, gaps },
-  };
-  return Object.assign(Object.create(present) as WorldDefinition, fields);
+    deployment: {
+      before: worldWith(before, { effects: { ...present.effects, ...before.effects } }),
+      codeOf,
+      addTo: (model) => new ModelDeployments(model, { ...releases, gaps }),
+    },
+  });
 }
 
-/** The release with which a node begins, and the one that is deployed on it, if there is one. `app` is that of the combined world. */
-export function releasesOf(
-  deployment: Deployment | undefined,
-  node: string,
-  app: AppDefinition,
-): [NodeCode, NodeCode?] {
-  if (deployment === undefined) return [{ app }];
-  const { before, changed, code, rollback = false } = deployment;
-  const earlier = before.nodes.get(node)?.app;
-  const mustCatch = deployment.earlierApps !== undefined;
-  const [old, present] = changed.get(node) ?? [];
-  if (old === undefined)
-    return [
-      { app, release: { code: app === earlier ? code : undefined, mustCatch, phase: phases.old, isReplaced: false } },
-    ];
-  return [
-    { app: earlier!, release: { ...old, code, mustCatch, phase: phases.old, isReplaced: true } },
-    { app, release: { ...present, code: undefined, mustCatch, phase: phases.new, isReplaced: rollback } },
-  ];
-}
-
-type NodeCode = Pick<NodePorts, "app" | "release">;
-
-/** The world that says how an effect ends: that of the code which runs it, unless only the other one declares it. */
-export function worldOfEffect(world: DeployedWorld, effect: string, isOld: boolean): WorldDefinition {
-  const before = world.deployment?.before;
-  if (before === undefined || !Object.hasOwn(before.effects, effect)) return world;
-  return isOld || !Object.hasOwn(world.effects, effect) ? before : world;
+/** A world that differs from another one in some fields, which are not validated. */
+export function worldWith(world: WorldDefinition, fields: Partial<DeployedWorld>): DeployedWorld {
+  return Object.assign(Object.create(world), { nextCall: world.nextCall.bind(world) }, fields);
 }
 
 /** The other kinds are about a run from its beginning, or need not hold in every run. */

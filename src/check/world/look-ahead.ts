@@ -4,7 +4,7 @@
  * a timer that sweeps every minute may be all that is needed.
  */
 import { seededChance } from "../../sim/time/choices.ts";
-import { startIsAccepted } from "./model-deployments.ts";
+import { startIsAccepted } from "../verdict/deployment-plan.ts";
 import type { AppModel } from "./app-model.ts";
 
 const walks = 3;
@@ -29,15 +29,8 @@ export function lookAhead(model: AppModel, from: Int32Array, isTrue: (state: Int
   return readsClock && model.refined.time !== true ? "unknown" : "never";
 }
 
-/** Describes a start that is refused in a quiet state, and that periodic timers do not make possible either. */
-export function refusedForEver(model: AppModel, state: Int32Array): string | undefined {
-  const { deployments } = model;
-  if (deployments === undefined || deployments.starts(state).length === 0 || !model.isQuiet(state)) return undefined;
-  return refusedAhead(model, state);
-}
-
 /** Describes a start that is refused in this state, and in all that random walks from there come to. */
-export function refusedAhead(model: AppModel, state: Int32Array): string | undefined {
+export function refusedForEver(model: AppModel, state: Int32Array): string | undefined {
   const deployments = model.deployments!;
   const start = deployments.stalled(state);
   if (start === undefined) return undefined;

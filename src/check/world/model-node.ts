@@ -8,8 +8,7 @@ import { ReplyState, type NodeState, type EffectState } from "../../turn/state/n
 import { allServices } from "../../turn/state/service-table.ts";
 import { hasRestartHook, LoadedNode } from "../node/loaded-node.ts";
 import type { NodePorts, RanTurn } from "../node/node-moment.ts";
-import { canRetry, isHeldLetter } from "../../turn/work/letter-view.ts";
-import { mismatchOf } from "../../turn/state/letter-inputs.ts";
+import type { DeployedNode } from "../node/deployed-node.ts";
 import { stateDifference } from "../node/state-difference.ts";
 import { NodeStates } from "../node/node-states.ts";
 import { noteRestartHooks, TurnTable, type SharedTables } from "../node/turn-table.ts";
@@ -57,8 +56,6 @@ export interface Agenda {
   readonly waitsForPeriodic: boolean;
   /** Whether an erasure or a rebuild is under way, so that some inputs may have no turn. */
   readonly postpones: boolean;
-  /** The calls that are held because of a mismatch: the event that retries each, and how often it was refused. */
-  readonly held: readonly { readonly event: number; readonly attempts: number }[];
 }
 
 export class ModelNode {
@@ -89,10 +86,6 @@ export class ModelNode {
     this.#shared = shared;
   }
 
-  get isDeployed(): boolean {
-    return this.#present !== undefined;
-  }
-
   /** The app that the node has in the end, unless it is rolled back. */
   get presentApp(): AppDefinition {
     return (this.#present ?? this.states.ports).app;
@@ -116,7 +109,7 @@ export class ModelNode {
     const births = this.#birthsWith(states.ports);
     if (this.#present === undefined) return births;
     this.presentBirth = this.#birthsWith(this.#present)[0]!;
-    states.releases = [this.loaded[0]!, this.loaded[births.length]!];
+    states.releases = [this.loaded[0]!, this.loaded[births.length]!] as DeployedNode[];
     return births;
   }
 
@@ -204,16 +197,6 @@ export class ModelNode {
     if (isUrgent) add({ kind: "deferred" }, "deferred", ownSource.deferred);
     const hasOneShot = timers.some(({ periodMs }) => periodMs === 0);
     const isIdle = !hasOneShot && events.every(({ periodic }) => periodic !== undefined);
-    const held = [...state.dead.values()].flatMap((letter, place) => {
-      const isGivenUp = !isHeldLetter(letter);
-      if (mismatchOf(letter) === undefined || !(isGivenUp || canRetry(state, letter))) return [];
-      return [
-        {
-          event: this.#shared.events.numberOf({ kind: "resend", place }, `r ${place}`),
-          attempts: isGivenUp ? 0 : letter.attempts,
-        },
-      ];
-    });
     if (this.#restarts(number)) add({ kind: "restart" }, "restart", ownSource.restart | sourceFlag.optional);
     return {
       events,
@@ -223,7 +206,6 @@ export class ModelNode {
       hasPeriodic: timers.some(({ periodMs }) => periodMs !== 0),
       waitsForPeriodic: hasOneShot && due.every((at) => timers[at]!.periodMs !== 0),
       postpones,
-      held,
     };
   }
 

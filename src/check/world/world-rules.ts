@@ -18,7 +18,7 @@ import {
   noHandlerThrows,
 } from "../../sim/world/world-definition.ts";
 import { lookAhead, refusedForEver, stepsAhead } from "./look-ahead.ts";
-import { startIsAccepted } from "./model-deployments.ts";
+import { startIsAccepted } from "../verdict/deployment-plan.ts";
 import { ownCopy } from "../../heap/own-copy.ts";
 import { locationOfUse } from "../verdict/source-location.ts";
 import { listsAreRight } from "../../sim/judges/list-rules.ts";
@@ -99,7 +99,8 @@ export class WorldRules implements SearchRules {
       const unexplained = linear[property]!.violation(state[this.#model.layout.linear(property)]!);
       if (unexplained !== undefined) return this.#broke(linear[property]!.name, unexplained);
     }
-    const refusal = refusedForEver(this.#model, state);
+    const isQuietInDeployment = this.#model.deployments !== undefined && this.#model.isQuiet(state);
+    const refusal = isQuietInDeployment ? refusedForEver(this.#model, state) : undefined;
     if (refusal !== undefined) return this.#broke(startIsAccepted, refusal);
     const what = this.#waitsForEver(state);
     if (what === undefined) return undefined;

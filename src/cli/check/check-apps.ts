@@ -49,7 +49,7 @@ export async function checkApps(
   if (json && flags["print-world"] === true) throw usage(command, "--print-world cannot be combined with --json");
 
   const [{ name, path }] = apps as [LoadedApp];
-  const deployment = await loadDeployment(plan, path, apps);
+  const deployment = plan && (await loadDeployment(plan, path, apps));
   const begun = performance.now();
   const seconds = (): number => (performance.now() - begun) / 1000;
   const search = await findRaces(apps, { maxStates, maxSeconds, signal, heedsInterrupt: true }, deployment);

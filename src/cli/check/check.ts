@@ -156,16 +156,15 @@ async function run(input: CommandInput): Promise<number> {
   // Import our own modules first: once the loader's hooks are installed, each import takes longer.
   const { explore } = await import("../../check/explore.ts");
   const { checkApps } = await import("./check-apps.ts");
-  const { checkDeployment } = await import("../../check/check-deployment.ts");
-  const { withDeployment } = await import("../../check/world/deployed-world.ts");
+  const deploying = plan && (await import("../../check/check-deployment.ts"));
   const apps = await loadApps(command, files);
   if (apps !== undefined) return checkApps(command, input, apps, { ...options, signal: interruptSignal() }, plan);
   if (input.flags["print-world"] === true) throw usage(command, `--print-world is for apps, and ${file} exports none`);
   const present = await loadWorld(file);
   // The copy of the earlier release is only removed if a signal lets the process exit by itself.
   const signal = plan === undefined || input.flags["explore"] === true ? undefined : interruptSignal();
-  const deployment = await loadDeployment(plan, file, present);
-  let definition = deployment === undefined ? present : withDeployment(present, deployment);
+  const deployment = plan && (await loadDeployment(plan, file, present));
+  let definition = deployment?.worldOf(present) ?? present;
   const directories = new Map<string, string>();
   const from = new Map<string, ReturnType<typeof readDirectory>>();
   for (const directory of input.lists["from"]!.flatMap(directoriesOfParts)) {
@@ -185,9 +184,9 @@ async function run(input: CommandInput): Promise<number> {
   const onProgress: CheckOptions["onProgress"] = (figures) =>
     progress.show(figures.seconds, inOneLine(figures, process.memoryUsage.rss()));
   const watched = { ...exploring, signal: signal ?? interruptSignal(), heedsInterrupt: true, onProgress };
-  const found = await (deployment === undefined
-    ? explore(present, watched)
-    : checkDeployment(present, deployment, watched));
+  const found = await (deployment
+    ? deploying!.checkDeployment(present, deployment, watched)
+    : explore(present, watched));
   progress.clear();
   if (found.deployment?.cause === "new code") definition = present;
   let result = found;
@@ -274,12 +273,8 @@ function planOf({ values, flags, lists }: CommandInput): DeploymentPlan | undefi
   if (release === "") throw usage(command, "--deployed needs a git revision or a folder");
   if (release === undefined && (plan.rollback || plan.order.length > 0))
     throw usage(command, "--rollback and --deploy-order need --deployed REV");
-  if (release === undefined) return undefined;
-  const other = ["from", "faults", "without-durability", "print-world"].find(
-    (name) => flags[name] || lists[name]?.length,
-  );
-  if (other !== undefined) throw usage(command, `--deployed cannot be combined with --${other}`);
-  return { release, ...plan };
+  if (release && flags["print-world"]) throw usage(command, "--deployed cannot be combined with --print-world");
+  return release === undefined ? undefined : { release, ...plan };
 }
 
 function optionsOf(input: CommandInput): CheckOptions {

@@ -6,8 +6,7 @@
  */
 import { formatName } from "../../base/service-key.ts";
 import { visibleText } from "../../base/visible-text.ts";
-import { startIsAccepted } from "../../check/world/model-deployments.ts";
-import { asIfDeployedAtRest } from "../../check/generate/deployed-calls.ts";
+import { asIfDeployedAtRest, startIsAccepted } from "../../check/verdict/deployment-plan.ts";
 import type { RaceSearch } from "../../check/generate/find-races.ts";
 import { asIfOneAtATime, formatClientCall } from "../../check/generate/serializability.ts";
 import type { Counterexample } from "../../check/trace/counterexample.ts";

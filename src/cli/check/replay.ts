@@ -8,7 +8,7 @@ import { readTrace } from "../../check/trace/counterexample.ts";
 import { traceTable } from "../../check/trace/trace-table.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
-import { requireFile } from "../command/load-app.ts";
+import { requireFile } from "../../node/running/load-default.ts";
 import { loadApps, loadDeployment, loadWorld } from "../command/load-world.ts";
 import { print, printJson } from "../command/output.ts";
 import { readDirectory } from "../../observe/log/read-directory.ts";
@@ -37,15 +37,15 @@ async function run(input: CommandInput): Promise<number> {
   const folder = dirname(resolve(file));
   const { replayTrace } = await import("../../check/trace/replay.ts");
   const { worldOfTrace } = await import("../../check/generate/scenario.ts");
-  const { withDeployment } = await import("../../check/world/deployed-world.ts");
   const named = Object.entries(trace.apps ?? {}).map(([name, path]) => `${name}=${join(folder, path)}`);
   const apps = named.length === 0 ? undefined : await loadApps(command, named);
   const present = apps ?? (await loadWorld(join(folder, trace.world)));
   const { deployed } = trace;
   const plan = deployed?.release.startsWith(".") ? { ...deployed, release: join(folder, deployed.release) } : deployed;
-  const deployment = await loadDeployment(plan, join(folder, trace.world), present);
-  let definition = Array.isArray(present) ? worldOfTrace(present, trace, deployment) : present;
-  if (deployment !== undefined && apps === undefined) definition = withDeployment(definition, deployment);
+  const deployment = plan && (await loadDeployment(plan, join(folder, trace.world), present));
+  const definition = Array.isArray(present)
+    ? worldOfTrace(present, trace, deployment)
+    : (deployment?.worldOf(present) ?? present);
   const from = new Map(
     Object.entries(trace.from ?? {}).map(([node, directory]) => [node, readDirectory(join(folder, directory))]),
   );

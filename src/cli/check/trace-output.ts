@@ -3,7 +3,7 @@ import { existsSync, statSync, writeFileSync } from "node:fs";
 import { dirname, isAbsolute, relative, resolve } from "node:path";
 import { MaceKenError } from "../../base/error.ts";
 import { type Counterexample, traceFormat, writeTrace, type TraceFile } from "../../check/trace/counterexample.ts";
-import type { Deployment } from "../../check/world/deployed-world.ts";
+import type { Deployment } from "../../check/deploy/deployment.ts";
 import type { OptionSpec } from "../command/command.ts";
 import { version } from "../command/package-files.ts";
 
@@ -49,7 +49,7 @@ export function writeTraceFile(
       ...rest,
       ...(deployment && {
         deployed: {
-          release: isAbsolute(deployment.id) ? `./${seenFrom(deployment.id)}` : deployment.id,
+          release: isAbsolute(deployment.copy.id) ? `./${seenFrom(deployment.copy.id)}` : deployment.copy.id,
           rollback: deployment.rollback,
           order: deployment.order,
         },

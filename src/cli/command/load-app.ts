@@ -1,30 +1,12 @@
-/**
- * Loads a module that the user wrote, usually an app, through the compiler and returns its default export. Errors in
- * the module are reported with the line in the user's file. Runs only the top level of the app.
- */
-import { existsSync, realpathSync, statSync } from "node:fs";
-import { basename, extname, relative, resolve } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
-import { installRuntime } from "../../async/install.ts";
+/** Loads the apps that a command names. Runs only their top level. */
+import { basename, extname } from "node:path";
 import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
-import { installLoader, type LoaderOptions } from "../../compile/loader/loader.ts";
+import type { LoaderOptions } from "../../compile/loader/loader.ts";
+import { loadDefault, requireFile } from "../../node/running/load-default.ts";
 import { AppDefinition, notAnApp } from "../../service/app.ts";
 import { isOfAnotherCopy } from "../../base/other-copy.ts";
-import { buildUrl } from "../../base/package-location-node.ts";
-import { missingModule } from "./missing-module.ts";
 import { usage } from "./parse.ts";
-
-/** The folder of this package's own code. The loader's errors are thrown there, but their cause is elsewhere. */
-const ownFiles = buildUrl.href;
-
-/** Checks that the file exists, before anything else is done, and returns its real path. Errors: MK_FILE_NOT_FOUND. */
-export function requireFile(file: string): string {
-  const path = resolve(file);
-  if (!existsSync(path)) throw new MaceKenError("MK_FILE_NOT_FOUND", `there is no file ${file}`);
-  if (!statSync(path).isFile()) throw new MaceKenError("MK_FILE_NOT_FOUND", `${file} is not a file`);
-  return realpathSync(path);
-}
 
 export interface NamedApp {
   readonly name: string;
@@ -60,65 +42,4 @@ export async function loadApp(file: string, options?: LoaderOptions): Promise<Ap
     });
   }
   throw notAnApp(found, `the default export of ${file}`);
-}
-
-/** The default export of a module, loaded through the compiler. Errors: MK_FILE_NOT_FOUND, MK_FILE_FAILED, MK_COMPILE_FAILED. */
-export async function loadDefault(file: string, options?: LoaderOptions): Promise<unknown> {
-  const path = requireFile(file);
-  // The loader must be installed before the module is imported.
-  installRuntime();
-  installLoader(options);
-  try {
-    return ((await import(pathToFileURL(path).href)) as { default?: unknown }).default;
-  } catch (error) {
-    throw asLoadError(file, path, error);
-  }
-}
-
-function asLoadError(file: string, path: string, error: unknown): MaceKenError {
-  if (error instanceof MaceKenError) return error;
-  const failure = error as {
-    code?: unknown;
-    message?: unknown;
-    remedy?: unknown;
-    stack?: unknown;
-    name?: unknown;
-  } | null;
-  const message = String(failure?.message ?? error);
-  // An error from the loader's own thread arrives as a copy, which has lost its class.
-  if (failure?.code === "MK_COMPILE_FAILED") {
-    return new MaceKenError("MK_COMPILE_FAILED", message.replace(/\n\s*remedy: .*$/s, ""), {
-      cause: error,
-      ...(typeof failure.remedy === "string" ? { remedy: failure.remedy } : {}),
-    });
-  }
-  const missing = missingModule(failure ?? {});
-  if (missing !== undefined)
-    return new MaceKenError("MK_FILE_FAILED", missing.message, { cause: error, remedy: missing.remedy });
-  const line = lineOf(String(failure?.stack ?? ""));
-  const name =
-    failure !== null && typeof failure === "object" && typeof failure.name === "string" ? `${failure.name}: ` : "";
-  return new MaceKenError(
-    "MK_FILE_FAILED",
-    `${line ?? relative(process.cwd(), path) ?? file}: ${name}${message.split("\n")[0]}`,
-    { cause: error },
-  );
-}
-
-/** The location of the first stack frame that is in a file of the user and not in the loader, such as `bank.ts:3:7`. */
-function lineOf(stack: string): string | undefined {
-  for (const frame of stack.split("\n")) {
-    const found = /((?:file:\/\/)?\/[^()]+?|\b[A-Za-z]:[\\/][^()]+?):(\d+):(\d+)\)?$/.exec(frame.trim());
-    if (
-      found === null ||
-      !frame.trimStart().startsWith("at ") ||
-      frame.includes("node:internal") ||
-      frame.includes(ownFiles)
-    )
-      continue;
-    const location = found[1]!;
-    const shown = relative(process.cwd(), location.startsWith("file:") ? fileURLToPath(location) : location);
-    return `${shown}:${found[2]}:${found[3]}`;
-  }
-  return undefined;
 }

@@ -2,14 +2,14 @@
  * Loads the file of a world (a model for the simulator and the checker) in the same way as an app, or the apps from
  * which a model is generated.
  */
-import type { DeploymentPlan } from "../../check/verdict/deployment-plan.ts";
 import { existsSync } from "node:fs";
 import { MaceKenError } from "../../base/error.ts";
-import type { Deployment } from "../../check/world/deployed-world.ts";
+import type { Deployment } from "../../check/deploy/deployment.ts";
+import { loadDefault } from "../../node/running/load-default.ts";
 import { WorldDefinition } from "../../sim/world/world-definition.ts";
 import { isOfAnotherCopy } from "../../base/other-copy.ts";
 import { AppDefinition } from "../../service/app.ts";
-import { loadApp, loadDefault, type NamedApp, namedApps } from "./load-app.ts";
+import { loadApp, type NamedApp, namedApps } from "./load-app.ts";
 
 const remedy = "Export the world as the module's default: export default world({ nodes, clients, properties }).";
 
@@ -26,18 +26,9 @@ export async function loadWorld(file: string): Promise<WorldDefinition> {
   throw new MaceKenError("MK_WORLD_INVALID", `the default export of ${file} is not a world`, { remedy });
 }
 
-/** Loads the earlier release of the world in `file`, or of these apps. Errors: MK_USAGE, MK_FILE_FAILED. */
-export async function loadDeployment(
-  plan: DeploymentPlan | undefined,
-  file: string,
-  present: WorldDefinition | readonly LoadedApp[],
-): Promise<Deployment | undefined> {
-  if (plan === undefined) return undefined;
-  const { deploymentOfApps, deploymentOfWorld } = await import("../../check/deploy/load-release.ts");
-  return present instanceof WorldDefinition
-    ? deploymentOfWorld(plan, file, present, loadDefault)
-    : deploymentOfApps(plan, present, loadDefault);
-}
+/** Loads the code for deployments, and then the earlier release. */
+export const loadDeployment: typeof Deployment.load = async (...args) =>
+  (await import("../../check/deploy/deployment.ts")).Deployment.load(...args);
 
 export interface LoadedApp extends NamedApp {
   readonly app: AppDefinition;

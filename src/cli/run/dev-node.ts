@@ -4,7 +4,8 @@
  */
 import type { DevAccess } from "../../node/http/admin-access.ts";
 import { exitCodeOf } from "../command/exit-codes.ts";
-import { requireFile, loadApp } from "../command/load-app.ts";
+import { requireFile } from "../../node/running/load-default.ts";
+import { loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
 import { parseCommand } from "../command/parse.ts";
 import { describeForDev } from "./dev-description.ts";

@@ -12,7 +12,7 @@ import { notesToStderr } from "../../observe/format/notes.ts";
 import { parseHostPort, parsePeerAddress, showHostPort } from "../../transport/addresses.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { exitCode } from "../command/exit-codes.ts";
-import { requireFile } from "../command/load-app.ts";
+import { requireFile } from "../../node/running/load-default.ts";
 import { usage } from "../command/parse.ts";
 import { printDrained, printReady } from "../command/ready-line.ts";
 import { runNode } from "./run-node.ts";

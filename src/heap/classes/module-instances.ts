@@ -67,6 +67,8 @@ export interface CodeMoment {
   readonly codeHash: number;
   /** A hash of the helper modules among them (base/hash.ts), with the versions of their packages. */
   readonly helpersHash: string;
+  /** Undefined unless the app is one of an earlier release. */
+  readonly release: EarlierCode | undefined;
 }
 
 /** Older instances of a file are forgotten when a node starts, so that a day of edits does not fill the memory. */
@@ -136,7 +138,7 @@ export function latestInstanceOfFile(file: string): ModuleInstance | undefined {
 export function takeMoment(before?: CodeMoment): CodeMoment {
   if (before?.count === count) return before;
   const hashes = { codeHash: hashOfLoadedCode(), helpersHash: hashOfLoadedHelpers() };
-  return { count, last, appsBefore: appsSinceLast++, files, ...hashes };
+  return { count, last, appsBefore: appsSinceLast++, files, ...hashes, release: usedRelease ?? before?.release };
 }
 
 /** Lets names mean the instances of this moment, until the returned function is called. */

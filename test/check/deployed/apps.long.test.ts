@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { asIfDeployedAtRest } from "#maceken/check/generate/deployed-calls.js";
+import { asIfDeployedAtRest } from "#maceken/check/verdict/deployment-plan.js";
 import { Commit, day, edit, plain, shop } from "./commit.ts";
 
 const effects = {

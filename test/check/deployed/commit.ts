@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { check, type CheckOptions, type CheckResult, type DeploymentPlan } from "#maceken/check/check.js";
-import { deploymentOfApps } from "#maceken/check/deploy/load-release.js";
+import { Deployment } from "#maceken/check/deploy/deployment.js";
 import { findRaces, type RaceSearch } from "#maceken/check/generate/find-races.js";
 import type { AppDefinition } from "#maceken/service/app.js";
 import { writeFiles } from "../../lib/consumer-project.ts";
@@ -100,7 +100,7 @@ export class Commit {
       const file = join(this.present, `${name}.ts`);
       apps.push({ name, file, app: (await load(file)) as AppDefinition });
     }
-    return findRaces(apps, {}, await deploymentOfApps({ release: this.old, ...plan }, apps, load));
+    return findRaces(apps, {}, await Deployment.load({ release: this.old, ...plan }, apps[0]!.file, apps));
   }
 }
 

@@ -1,24 +1,34 @@
 /**
- * Describes the end of a run by what both releases have: answers, the arguments of effects, and fields, which may be
- * renamed. Two ends count as equal if they have the same facts (facts.ts). So the facts leave out what may differ without
- * harm: the order of lists, the digits of IDs, times, statistics and caches.
+ * Compares the ends of runs with a deployment in what both releases have: answers, the arguments of effects, and fields,
+ * which may be renamed. Two ends count as equal if they have the same facts (facts.ts). So the facts leave out what may
+ * differ without harm: the order of lists, the digits of IDs, times, statistics and caches.
  */
 import { formatName } from "../../base/service-key.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
 import { allClasses, classOfInstance } from "../../heap/classes/class-registry.ts";
 import { constructedBy } from "../../heap/classes/constructed-fields.ts";
 import { type EarlierCode, useRelease } from "../../heap/classes/module-instances.ts";
+import type { ClientCall } from "../../sim/world/world-definition.ts";
 import { allServices } from "../../turn/state/service-table.ts";
 import { waitingCalls } from "../../turn/state/waiting-calls.ts";
-import { type Facts, factsOf, formatFact, withoutNumbers } from "./facts.ts";
+import type { Deployment } from "../deploy/deployment.ts";
+import { asIfDeployedAtRest } from "../verdict/deployment-plan.ts";
+import { differingColumns, type Facts, factsOf, formatFact, withoutNumbers } from "./facts.ts";
 import type { Reached } from "./runs.ts";
-import { cacheColumn, idColumn, statisticColumn } from "./serializability.ts";
+import { cacheColumn, formatClientCall, idColumn, statisticColumn } from "./serializability.ts";
 import { clientNames, setupClient, type Workbench } from "./workbench.ts";
 
 /** A time near that of the model's clock, in seconds, in milliseconds or as a date. */
 const time = /\b1[7-9]\d{8}(?:\d{3})?\b|\b20\d\d-\d\d-\d\d(?:T[\d:.]+Z)?/g;
 
-export class CommonFacts {
+const maxShownColumns = 6;
+
+export interface BrokenRun extends Reached {
+  readonly property: string;
+  readonly what: string;
+}
+
+export class EndComparison {
   readonly #bench: Workbench;
   /** Whether both releases have a field, by names such as `Order.status`. */
   readonly #fields = new Map<string, boolean>();
@@ -26,10 +36,9 @@ export class CommonFacts {
   readonly #words: readonly ReadonlySet<string>[];
   readonly #effects: ReadonlySet<string>;
 
-  constructor(bench: Workbench) {
+  constructor(bench: Workbench, { earlierApps, changed }: Deployment) {
     this.#bench = bench;
-    const { code, changed } = bench.model.deployments!.deployment;
-    const [old, present] = [declaredFields(code), declaredFields(undefined)];
+    const [old, present] = [declaredFields(earlierApps[0]!.app.madeAt.release), declaredFields(undefined)];
     for (const name of [...old.fields, ...present.fields])
       this.#fields.set(name, old.fields.has(name) && present.fields.has(name));
     for (const [from, to] of present.renames)
@@ -44,7 +53,43 @@ export class CommonFacts {
     );
   }
 
-  of({ state, effects }: Reached): Facts {
+  /** Finds a disturbed end that equals no undisturbed one, and describes how it differs from the closest ones. */
+  unexplained(
+    disturbed: readonly Reached[],
+    undisturbed: readonly Reached[],
+    calls: readonly ClientCall[],
+  ): BrokenRun | undefined {
+    if (disturbed.length === 0) return undefined;
+    const stageOf = ({ state }: Reached): string => this.#bench.model.deployments!.stage(state);
+    const allowed = undisturbed.map((end) => ({ end, facts: this.#factsAt(end), moment: formatMoment(end) }));
+    for (const end of disturbed) {
+      const facts = this.#factsAt(end);
+      const others = allowed
+        .filter((other) => stageOf(other.end) === stageOf(end))
+        .map((other) => ({ ...other, columns: differingColumns(facts, other.facts) }));
+      if (others.length === 0 || others.some(({ columns }) => columns.length === 0)) continue;
+      // The closest ends are those in which as many effects have failed, and of these, those with the fewest differences.
+      const differsInLuck = (other: Reached): number => Number(failuresIn(other) !== failuresIn(end));
+      others.sort((a, b) => differsInLuck(a.end) - differsInLuck(b.end) || a.columns.length - b.columns.length);
+      const closest = new Map(others.toReversed().map((other) => [other.moment, other]));
+      const columns = [...new Set([...closest.values()].flatMap((other) => other.columns))];
+      const section = (title: string, values: Facts): string[] => [
+        `${title}:`,
+        ...columns
+          .slice(0, maxShownColumns)
+          .map((column) => `  ${column}: ${values.get(column)?.join(", ") ?? "none"}`),
+      ];
+      const made = calls.map((call, client) => `${clientNames[client]} calls ${formatClientCall(call)}`);
+      const lines = [...closest].sort().flatMap(([moment, other]) => section(moment, other.facts));
+      const what = [made.join(" while ") || "nobody calls", ...section("deployed meanwhile", facts), ...lines].join(
+        "\n",
+      );
+      return { ...end, property: asIfDeployedAtRest, what };
+    }
+    return undefined;
+  }
+
+  #factsAt({ state, effects }: Reached): Facts {
     const bench = this.#bench;
     const roots: [string, unknown][] = [];
     for (const { name: node, state: stored } of bench.nodeStates(state)) {
@@ -90,6 +135,15 @@ export class CommonFacts {
       this.#words[0]!.has(name) === this.#words[1]!.has(name)
     );
   }
+}
+
+function failuresIn({ path }: Reached): number {
+  return path.filter(({ hasFailed }) => hasFailed).length;
+}
+
+function formatMoment({ path }: Reached): string {
+  const lastDeployment = path.findLastIndex(({ kind, isRollback }) => kind === "start" && !isRollback);
+  return lastDeployment < path.findIndex(({ kind }) => kind === "call") ? "deployed earlier" : "deployed later";
 }
 
 function declaredFields(release: EarlierCode | undefined): {
