@@ -15,7 +15,7 @@ import type { PropertyViolation } from "./trace/counterexample.ts";
 import { AppModel } from "./world/app-model.ts";
 import { adviceFor, formatOrder, ordersOf } from "./deploy/advice.ts";
 import type { Deployment } from "./deploy/deployment.ts";
-import type { DeploymentSummary } from "./verdict/deployment-plan.ts";
+import { type DeploymentSummary, startIsAccepted } from "./verdict/deployment-plan.ts";
 import { afterRollback } from "./world/deployed-world.ts";
 
 /** The limit for each further search. */
@@ -55,9 +55,10 @@ export async function checkDeployment(
       alone,
       "The new code violates this by itself, without any deployment. Correct that first.",
     );
-  const hasStart = violation.trace.length === 0 || violation.trace.some(({ isStart }) => isStart);
-  const ofOld = hasStart ? await search(deployment.before).catch(unlessWorldIsInvalid) : result;
-  if (ofOld?.violation?.property === violation.property.replace(afterRollback, "")) {
+  const { property, trace } = violation;
+  const isBeforeStart = property !== startIsAccepted && trace.length > 0 && !trace.some(({ isStart }) => isStart);
+  const ofOld = isBeforeStart ? result : await search(deployment.before).catch(unlessWorldIsInvalid);
+  if (ofOld?.violation?.property === property.replace(afterRollback, "")) {
     const advice = `The old code, of ${summary.release}, violates this by itself. The deployment is not to blame, but it does not repair the damage either.`;
     return blame("old code", result, advice);
   }

@@ -1,7 +1,7 @@
 /** Says for people what to do about a violation in a deployment. Prints nothing. */
 import type { PropertyViolation } from "../trace/counterexample.ts";
 import { underWayMark } from "../trace/trace.ts";
-import { startIsAccepted } from "../verdict/deployment-plan.ts";
+import { asIfDeployedAtRest, startIsAccepted } from "../verdict/deployment-plan.ts";
 
 const maxOrderedNodes = 5;
 
@@ -39,6 +39,8 @@ export function adviceFor(
           "  change a copy of the method, and keep the old one until no call waits in it;",
           "  or raise `version`, and convert the stored values in `upgraded`.",
         ];
+  if (property === asIfDeployedAtRest)
+    remedies.push("If this end does no harm, check a world instead, whose properties say which ends are right.");
   const isRolledBack = trace.some(({ isStart, what }) => isStart && what.startsWith("is rolled back"));
   const ofRollback =
     "A rollback undoes nothing that the new code has stored. First deploy a version that keeps both forms of the data.";

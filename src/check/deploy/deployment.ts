@@ -19,6 +19,10 @@ import type { AppSource, Releases } from "../world/model-deployments.ts";
 import { adviceFor } from "./advice.ts";
 import { isWithin, ReleaseCopy } from "./release-copy.ts";
 
+/** A program that imports `fs`, or computes the name of an import, may have changed in files that nothing names. */
+const usesOtherFiles = /["'](?:node:)?fs["'/]|\b(?:import|require)\((?!\s*["'][^"']*["']\s*[,)])/;
+const readsFiles = /\b(?:readFile|readdir|createReadStream)/;
+
 export interface GivenApp {
   readonly name: string;
   /** The path of the app's module. */
@@ -133,9 +137,9 @@ export class Deployment implements Releases {
       if (!isWithin(folder, each)) this.gaps.push(["borrowed", relative(".", each)]);
       else if (each !== entry && borrowed.has(each)) this.gaps.push(["borrowed", relative(folder, each)]);
     const sources = [sourceOf(files), sourceOf(filesOfApp(app, file))] as const;
-    // A program that reads files may have changed in these.
-    const readsFiles = /["'](?:node:)?fs["'/]/.test(sources[1].text);
-    if (readsFiles || sources[0].programHash !== sources[1].programHash) this.changed.set(name, sources);
+    const [old, present] = sources;
+    if (readsFiles.test(old.text)) this.gaps.push(["files", name]);
+    if (usesOtherFiles.test(present.text) || old.programHash !== present.programHash) this.changed.set(name, sources);
   }
 
   /** The world in which `present` is deployed over the earlier release. */

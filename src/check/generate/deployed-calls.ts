@@ -22,10 +22,11 @@ import { SeedStates } from "./seed-states.ts";
 import { type SeedState, type Trial, Trials } from "./trials.ts";
 import { callKey, type Move, type NodeApps, setupClient, Workbench } from "./workbench.ts";
 
-/** The search plans for this much `work` (AppModel) in each second of its time, so that it covers the same on every machine. */
-const workPerSecond = 5_000;
-/** No further seed state is prepared after this share of the planned work. */
-const shareOfSeeds = 0.4;
+/**
+ * For each second of its time, the search spends this much `work` (AppModel) on further seed states, and as much on pairs
+ * of calls. So it covers the same on every machine.
+ */
+const workPerSecond = 2_500;
 const maxStatesPerScenario = 10_000;
 
 interface DeployedRuns {
@@ -88,13 +89,15 @@ export class DeploymentSearch extends PairSearch {
           if ((one.isLong || other.isLong) && this.mayRace(one, other)) plan(seed, one, other);
       }
       yield undefined;
-      if (this.#hasDone(shareOfSeeds)) break;
+      if (this.#isSpent(0)) break;
     }
     // The search for seed states has also made calls in states for which there was no time.
     for (const { seed, trial } of trials.kept) plan(seed, trial);
     this.seedCount = new Set(trials.kept.map(({ seed }) => seed)).size;
-    for (const { seed, calls, rank } of planned.sort((a, b) => a.rank - b.rank))
-      if (rank === 0 || !this.#hasDone(1)) yield this.#explore(seed, calls);
+    for (const { seed, calls } of planned.filter(({ rank }) => rank === 0)) yield this.#explore(seed, calls);
+    const { work } = bench.model;
+    for (const { seed, calls } of planned.filter(({ rank }) => rank > 0).sort((a, b) => a.rank - b.rank))
+      if (!this.#isSpent(work)) yield this.#explore(seed, calls);
     this.#model.noteRest();
   }
 
@@ -116,11 +119,11 @@ export class DeploymentSearch extends PairSearch {
     return demerits.reduce((rank, each) => 2 * rank + Number(each), 1);
   }
 
-  /** Whether this share of the planned work is done. The caller then skips the rest of its part. */
-  #hasDone(share: number): boolean {
-    const hasDone = this.bench.model.work > share * this.#maxWork;
-    this.#hasSkipped ||= hasDone;
-    return hasDone;
+  /** Whether the work for one part of the search is spent, which began at `start`. The caller then skips the rest of it. */
+  #isSpent(start: number): boolean {
+    const isSpent = this.bench.model.work - start > this.#maxWork;
+    this.#hasSkipped ||= isSpent;
+    return isSpent;
   }
 
   /** A call that both releases have counts as long if it is so in one of them. */
@@ -190,7 +193,9 @@ export class DeploymentSearch extends PairSearch {
         if (code === undefined) return run;
         this.#byItself.set(name, `the ${code} code violates "${run.property}" by itself: ${line}`);
       }
-      if (runs.isCut || runs.undisturbed.length + runs.broken.length === 0) this.cutPairs.add(name);
+      // A pair that is searched in part counts no worse than one that is skipped.
+      if (runs.isCut && calls.length + Number(first !== undefined) > 1) this.#hasSkipped = true;
+      else if (runs.isCut) this.cutPairs.add(name);
       // Without all undisturbed ends, a correct end could be taken for a violation.
       return runs.isCut ? undefined : this.#ends.unexplained(runs.disturbed, runs.undisturbed, calls);
     };
@@ -222,6 +227,7 @@ export class DeploymentSearch extends PairSearch {
     const keyOf = ({ path, effects }: Reached): string => `${periodicIn(path)} ${effects.map(({ key }) => key).sort()}`;
     const bounds = { visited: new Set<string>(), max: maxStatesPerScenario, keyOf };
     const disturbances: Reached[] = [];
+    let hasStoppedTimer = false;
     const next = (at: Reached, isDisturbed: boolean): Reached[] => {
       const { state, path } = at;
       const broke = (property: string, what: string | undefined): void => {
@@ -255,11 +261,15 @@ export class DeploymentSearch extends PairSearch {
       const oneShot = path.filter(({ kind }) => kind === "timer").length - periodicIn(path);
       const isAllowed = ({ kind, isPeriodic }: Move): boolean =>
         kind !== "timer" || (isPeriodic ? periodicIn(path) < factor : oneShot < factor * this.maxTimers);
+      hasStoppedTimer ||= isDisturbed && moves.some((move) => !move.isPeriodic && !isAllowed(move));
       return [...moves.filter(isAllowed), ...(disturbs ? [] : starts)].map((move) => afterMove(at, move));
     };
-    runs.isCut =
-      !followRuns([{ state: from, path: [], effects: [] }], bounds, (at) => next(at, false)) ||
-      !followRuns(disturbances, bounds, (at) => next(at, true));
+    const isWhole =
+      followRuns([{ state: from, path: [], effects: [] }], bounds, (at) => next(at, false)) &&
+      followRuns(disturbances, bounds, (at) => next(at, true));
+    // A run that needs more timers has no end.
+    const hasEnds = runs.undisturbed.length > 0 && (runs.disturbed.length > 0 || !hasStoppedTimer);
+    runs.isCut = !isWhole || !(hasEnds || runs.broken.length > 0);
     return runs;
   }
 

@@ -3,6 +3,7 @@
  * which may be renamed. Two ends count as equal if they have the same facts (facts.ts). So the facts leave out what may
  * differ without harm: the order of lists, the digits of IDs, times, statistics and caches.
  */
+import { isDeepStrictEqual } from "node:util";
 import { formatName } from "../../base/service-key.ts";
 import { shortName } from "../../heap/classes/class-record.ts";
 import { allClasses, classOfInstance } from "../../heap/classes/class-registry.ts";
@@ -16,7 +17,7 @@ import { asIfDeployedAtRest } from "../verdict/deployment-plan.ts";
 import { differingColumns, type Facts, factsOf, formatFact, withoutNumbers } from "./facts.ts";
 import type { Reached } from "./runs.ts";
 import { cacheColumn, formatClientCall, idColumn, statisticColumn } from "./serializability.ts";
-import { clientNames, setupClient, type Workbench } from "./workbench.ts";
+import { clientNames, setupClient, type StartedEffect, type Workbench } from "./workbench.ts";
 
 /** A time near that of the model's clock, in seconds, in milliseconds or as a date. */
 const time = /\b1[7-9]\d{8}(?:\d{3})?\b|\b20\d\d-\d\d-\d\d(?:T[\d:.]+Z)?/g;
@@ -61,9 +62,10 @@ export class EndComparison {
   ): BrokenRun | undefined {
     if (disturbed.length === 0) return undefined;
     const stageOf = ({ state }: Reached): string => this.#bench.model.deployments!.stage(state);
-    const allowed = undisturbed.map((end) => ({ end, facts: this.#factsAt(end), moment: formatMoment(end) }));
+    const longer = this.#longerRuns(undisturbed);
+    const allowed = undisturbed.map((end) => ({ end, facts: this.#factsAt(end, longer), moment: formatMoment(end) }));
     for (const end of disturbed) {
-      const facts = this.#factsAt(end);
+      const facts = this.#factsAt(end, longer);
       const others = allowed
         .filter((other) => stageOf(other.end) === stageOf(end))
         .map((other) => ({ ...other, columns: differingColumns(facts, other.facts) }));
@@ -89,7 +91,27 @@ export class EndComparison {
     return undefined;
   }
 
-  #factsAt({ state, effects }: Reached): Facts {
+  /**
+   * An argument that only the new code passes is nothing that both releases have. So a run of an effect that only the old code
+   * starts stands for the new code's run with further arguments. That does not hold if several effects get further arguments,
+   * because one may then refer to what another has left out, as in `reserve(item, key)` and `release(item, key)`.
+   */
+  #longerRuns(ends: readonly Reached[]): ReadonlyMap<string, StartedEffect> {
+    const [old, present] = [new Map<string, StartedEffect>(), new Map<string, StartedEffect>()];
+    for (const { path } of ends.filter(({ path }) => !path.some(({ isRollback }) => isRollback))) {
+      const kinds = path.map(({ kind }) => kind);
+      for (const run of path.slice(0, kinds.indexOf("start")).flatMap(({ effects }) => effects)) old.set(run.key, run);
+      for (const run of path.slice(kinds.lastIndexOf("start")).flatMap(({ effects }) => effects))
+        present.set(run.key, run);
+    }
+    const longer = new Map<string, StartedEffect>();
+    for (const { key, name, args } of old.values())
+      for (const run of present.has(key) ? [] : present.values())
+        if (run.name === name && isDeepStrictEqual(run.args.slice(0, args.length), args)) longer.set(key, run);
+    return new Set(Array.from(longer.values(), ({ name }) => name)).size === 1 ? longer : new Map();
+  }
+
+  #factsAt({ state, effects }: Reached, longer: ReadonlyMap<string, StartedEffect>): Facts {
     const bench = this.#bench;
     const roots: [string, unknown][] = [];
     for (const { name: node, state: stored } of bench.nodeStates(state)) {
@@ -105,8 +127,8 @@ export class EndComparison {
       if (answer !== undefined)
         roots.push([`the answer to ${name}`, answer.ok ? answer.value : `the error ${answer.error.message}`]);
     }
-    for (const { name, args } of effects.filter((effect) => this.#effects.has(effect.name))) {
-      const texts = args.map((value) =>
+    for (const { name, args, key } of effects.filter((effect) => this.#effects.has(effect.name))) {
+      const texts = (longer.get(key)?.args ?? args).map((value) =>
         Array.from(this.#factsOf([["", value]]), ([column, values]) => `${column} ${values.join(" ")}`.trim()),
       );
       roots.push([`runs of the effect ${name}`, Symbol(`(${texts.map((each) => each.sort().join(" ")).join(", ")})`)]);

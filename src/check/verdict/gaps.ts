@@ -42,6 +42,7 @@ export type GapKind =
   | "sleeping"
   | "added"
   | "borrowed"
+  | "files"
   | "packages";
 
 /**
@@ -201,6 +202,10 @@ const rules: Readonly<Record<GapKind, GapRule>> = {
   borrowed: {
     what: (files) => `the old code ran with the present version of files that its release lacks: ${files}`,
     remedy: "Give --deployed a folder with the whole release, in which these files are built.",
+  },
+  files: {
+    what: (nodes) => `files that these nodes read from the current folder were the same in both releases: ${nodes}`,
+    remedy: "Import such a file, or find it through `import.meta.url`. Then each release has its own.",
   },
   packages: {
     what: (files) => `the old code ran with the installed packages, although its lock file differs: ${files}`,

@@ -35,7 +35,57 @@ const withHelper = (
 const charge = "await bank().charge(500);";
 const sixPlaces = Array.from("abcdefg", (name) => `async ${name}() { await this.step(); }`).join(" ");
 
+const withArguments = (first: string, second: string): string =>
+  `await this.turn.outside(${first}); ${day} await this.turn.outside(${second});`;
+const inThreeSteps = (price: number): string =>
+  shop(
+    `price = 0; go: any; place() { if (!this.price) void this.work(); } cancel() {} pay() { if (this.status === "new") this.go.resolve(); } ship() { if (this.status === "paid") this.go.resolve(); }
+    async work() { this.price = ${price}; await (this.go = this.turn.event()); this.status = "paid"; await (this.go = this.turn.event()); this.status = "sent"; await bank().charge(this.price * ${500 / price}); }`,
+    { messages: "pay: true, ship: true" },
+  );
+
 const harmful: Record<string, readonly [commit: () => Commit, shows: RegExp]> = {
+  "the third call of a workflow meets the first one's euros": [
+    () => edit(inThreeSteps(5), inThreeSteps(500)),
+    /cents: 5\n/,
+  ],
+  "two effects get a key that connects them": [
+    () => bodies(withArguments('"mail", 1', '"post", 1'), withArguments('"mail", 1, "key"', '"post", 1, "key"')),
+    /effect mail: \(1\)/,
+  ],
+  "a further argument comes from a field that the old code has not set": [
+    () =>
+      bodies(
+        withArguments('"mail", 1', '"mail", 2'),
+        `this.due = 5; ${withArguments('"mail", 1, 5', '"mail", 2, this.due')} this.due = 0;`,
+        "due = 0;",
+      ),
+    /\(2, 0\)/,
+  ],
+  "a step moves from a `durable` function to its caller": [
+    () =>
+      withHelper(
+        `await helpers.work(this.turn, bank()); await this.turn.sleep("2 d");`,
+        `await helpers.work(this.turn, bank()); await this.turn.sleep("2 d"); void bank().charge(500);`,
+        (step) =>
+          `import { durable } from "maceken"; export const work = durable(async (turn: any, bank: any) => { await turn.sleep("1 d"); ${step} });`,
+        ["void bank.charge(500);", ""],
+      ),
+    /cents: 1000/,
+  ],
+  "a module changes whose name is computed": [
+    () => {
+      const top = 'const name = "unit"; const { factor } = await import(`./${name}.ts`);';
+      const text = shop(`async place() { const price = 500 / factor; ${day} await bank().charge(price * factor); }`, {
+        top,
+      });
+      return new Commit(
+        { "shop.ts": text, "unit.ts": "export const factor = 100;" },
+        { "unit.ts": "export const factor = 1;" },
+      );
+    },
+    /cents: 5\n/,
+  ],
   "a moved step calls another message": [
     () =>
       bodies(`${charge} ${day}`, `${day} await bank().debit(500);`.replace("await", "await bank().reserve(); await")),
@@ -176,6 +226,8 @@ const harmful: Record<string, readonly [commit: () => Commit, shows: RegExp]> = 
 const racy = (more: string) => `n = 0; async place() { const { n } = this; ${day} this.n = n + 1; ${more} }`;
 const harmless: Record<string, () => Commit> = {
   "a further step": () => edit(shop(plain), shop(plain.replace("await", "await bank().reserve(); await"))),
+  "a further argument on both sides of a wait": () =>
+    bodies(withArguments('"mail", "hi"', '"mail", "bye"'), withArguments('"mail", "hi", 1', '"mail", "bye", 1')),
   "a race that both releases have": () => edit(shop(racy("")), shop(racy("await bank().reserve();"))),
   "a new log": () =>
     edit(
@@ -255,6 +307,15 @@ test("new code that throws on what the old one has stored is reported, unlike co
     alone.leftOut.map(({ why }) => why).join("\n"),
     /the new code violates "no handler throws" by itself: Error: bug/,
   );
+});
+
+test("a job with more timers than a run may fire leaves the search incomplete", async () => {
+  const job = (cents: number) =>
+    shop(
+      `place() { void this.work(); } async work() { for (let i = 0; i < 8; i++) ${day} await bank().charge(${cents}); }`,
+    );
+  const { finding, isWhole } = await edit(job(500), job(600)).withoutWorld();
+  assert.deepEqual([finding, isWhole], [undefined, false]);
 });
 
 test("an app that the old release lacks is a gap", async () => {

@@ -234,6 +234,12 @@ describe("a refused start", () => {
       assert.match(`${finding?.property}: ${finding?.what}`, expected);
     });
 
+  test("is not blamed on the old code", async () => {
+    const result = await edit(shop(plain), shop(plain).replaceAll("Order", "Purchase")).withWorld();
+    assert.match(wordsOf(result), /MK_CLASS_MISSING/);
+    assert.equal(result.deployment!.cause, "deployment");
+  });
+
   test("is a violation if it is a rollback that can never happen", async () => {
     const commit = edit(shop(`place() { this.status = "cancelled"; }`), shop(ticking("tick")));
     assertHolds(await commit.withWorld(), ["idle"]);
@@ -388,6 +394,11 @@ describe("the verdict", () => {
   test("names it if nothing has changed, or the lock file has", async () => {
     const files = { "shop.ts": shop(plain), "world.ts": world({ clients: twoOrders }), "package-lock.json": "1" };
     assertHolds(await new Commit(files, { "package-lock.json": "2" }).withWorld(), ["unchanged", "packages"]);
+  });
+
+  test("names it if the old code reads files", async () => {
+    const reading = shop(plain, { top: `import { readFileSync } from "node:fs"; readFileSync("package.json");` });
+    assertHolds(await edit(reading, reading).withWorld(), ["files"]);
   });
 
   test("is an error if the check cannot be made", async () => {
