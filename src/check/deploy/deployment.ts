@@ -41,7 +41,7 @@ export class Deployment implements Releases {
   readonly adviceFor = adviceFor;
   /** The apps of the earlier release, if the calls are generated. */
   readonly earlierApps: GivenApp[] = [];
-  isGenerated = false;
+  readonly isGenerated: boolean;
   before!: WorldDefinition;
 
   /** `present` is apps, or the world that `file` exports. Errors: MK_USAGE, MK_FILE_NOT_FOUND, MK_FILE_FAILED. */
@@ -51,10 +51,9 @@ export class Deployment implements Releases {
     present: WorldDefinition | readonly GivenApp[],
   ): Promise<Deployment> {
     const isWorld = present instanceof WorldDefinition;
-    const nodes = isWorld
-      ? Array.from(present.nodes, ([name, { app }]) => ({ name, app, file: requireFile(file) }))
-      : present;
-    const deployment = new Deployment(plan, nodes);
+    const entry = requireFile(file);
+    const nodes = isWorld ? Array.from(present.nodes, ([name, { app }]) => ({ name, app, file: entry })) : present;
+    const deployment = new Deployment(plan, nodes, !isWorld);
     const { copy } = deployment;
     if (!isWorld && nodes.every((node) => copy.lacks(node.file)))
       throw new MaceKenError("MK_USAGE", `${plan.release} has none of the apps' files`, {
@@ -66,9 +65,7 @@ export class Deployment implements Releases {
     );
     useRelease({ shares: (each) => each === "" || shared.has(each) || isDependency(each) });
     try {
-      deployment.before = await (isWorld
-        ? deployment.#loadWorld(nodes[0]!.file, present)
-        : deployment.#loadApps(nodes));
+      deployment.before = await (isWorld ? deployment.#loadWorld(entry, present) : deployment.#loadApps(nodes));
       for (const { app } of deployment.before.nodes.values()) await loadRetired(app);
     } catch (cause) {
       const why = copy.withoutFolder(messageOf(cause));
@@ -88,7 +85,8 @@ export class Deployment implements Releases {
     return deployment;
   }
 
-  private constructor({ release, rollback = false, order = [] }: DeploymentPlan, nodes: readonly GivenApp[]) {
+  private constructor(plan: DeploymentPlan, nodes: readonly GivenApp[], isGenerated: boolean) {
+    const { release, rollback = false, order = [] } = plan;
     const names = nodes.map(({ name }) => name);
     const wrong = order.find((name, at) => order.indexOf(name) !== at || !names.includes(name));
     if (wrong !== undefined)
@@ -98,6 +96,7 @@ export class Deployment implements Releases {
     this.release = release;
     this.rollback = rollback;
     this.order = order;
+    this.isGenerated = isGenerated;
     this.copy = new ReleaseCopy(release, [...new Set(nodes.map(({ file }) => file))]);
     for (const file of this.copy.changedLockFiles) this.gaps.push(["packages", relative(this.copy.root, file)]);
   }
@@ -112,7 +111,6 @@ export class Deployment implements Releases {
   }
 
   async #loadApps(apps: readonly GivenApp[]): Promise<WorldDefinition> {
-    this.isGenerated = true;
     for (const { name } of apps.filter(({ file }) => this.copy.lacks(file))) this.gaps.push(["added", name]);
     for (const { name, file } of apps.filter(({ file }) => !this.copy.lacks(file))) {
       const app = await loadDefault(this.copy.pathOf(file));

@@ -3,11 +3,18 @@
  * overlap with it. A run is *disturbed* if one of its starts came while work was under way, and it must end as one of the
  * other runs does (deployed-ends.ts). A race between two calls is on both sides, so it is not reported.
  *
+ * Jobs that wait for events may keep the nodes from ever coming to rest. So a start that meets only such jobs disturbs
+ * a run only once a later turn uses one of their services.
+ *
  * The seed states are those of the old code. The calls are those of both releases.
  */
 import { isDeepStrictEqual } from "node:util";
+import { framesBelow } from "../../async/suspended-calls.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import { listsAreRight } from "../../sim/judges/list-rules.ts";
 import { type ClientCall, everythingEnds, noHandlerThrows } from "../../sim/world/world-definition.ts";
+import { nameOfService } from "../../turn/state/service-table.ts";
+import { waitingCalls } from "../../turn/state/waiting-calls.ts";
 import { formatOrder, ordersOf } from "../deploy/advice.ts";
 import type { Deployment } from "../deploy/deployment.ts";
 import { startIsAccepted } from "../verdict/deployment-plan.ts";
@@ -28,6 +35,11 @@ import { callKey, type Move, type NodeApps, setupClient, Workbench } from "./wor
  */
 const workPerSecond = 2_500;
 const maxStatesPerScenario = 10_000;
+
+interface DeployedRun extends Reached {
+  /** In a run that is not disturbed yet, the services whose jobs a start has met, as `node/service`. */
+  readonly met: readonly string[];
+}
 
 interface DeployedRuns {
   readonly undisturbed: Reached[];
@@ -224,11 +236,12 @@ export class DeploymentSearch extends PairSearch {
     const { bench } = this;
     const { model } = bench;
     const runs: DeployedRuns = { undisturbed: [], disturbed: [], broken: [], isCut: false };
-    const keyOf = ({ path, effects }: Reached): string => `${periodicIn(path)} ${effects.map(({ key }) => key).sort()}`;
+    const keyOf = ({ path, met, effects }: DeployedRun): string =>
+      `${periodicIn(path)} ${met} ${effects.map(({ key }) => key).sort()}`;
     const bounds = { visited: new Set<string>(), max: maxStatesPerScenario, keyOf };
-    const disturbances: Reached[] = [];
+    const disturbances: DeployedRun[] = [];
     let hasStoppedTimer = false;
-    const next = (at: Reached, isDisturbed: boolean): Reached[] => {
+    const next = (at: DeployedRun, isDisturbed: boolean): DeployedRun[] => {
       const { state, path } = at;
       const broke = (property: string, what: string | undefined): void => {
         if (what !== undefined) runs.broken.push({ ...at, property, what });
@@ -237,10 +250,7 @@ export class DeploymentSearch extends PairSearch {
       if (model.failureIn(state) !== undefined) return [];
       const moves = bench.moves(state);
       const held = this.#model.heldIn(state);
-      const isAtRest = this.#model.isAtRest(state);
-      const isOver =
-        moves.every(({ isPeriodic }) => isPeriodic) &&
-        !model.nodes.some((node) => node.agenda(state[node.number]!).waitsForPeriodic);
+      const isOver = this.#isIdle(state) && moves.every(({ isPeriodic }) => isPeriodic);
       if (isOver && (order === undefined || !this.#model.isDue(state))) {
         (isDisturbed ? runs.disturbed : runs.undisturbed).push(at);
         const waiting = [...bench.waitingClients(state).map(() => "a client"), ...held];
@@ -249,28 +259,63 @@ export class DeploymentSearch extends PairSearch {
         broke(listsAreRight, model.lists.violation(state));
       }
       // A job that waits for a further call may end later, but one that only timers keep going does not.
-      const isStuck = (): boolean => (isOver ? isAtRest || held.length > 0 : this.#isKeptGoingByTimers(state, moves));
+      const isStuck = (): boolean =>
+        isOver ? this.#model.isAtRest(state) || held.length > 0 : this.#isKeptGoingByTimers(state, moves);
       if (order !== undefined && runs.broken.length === 0 && isStuck())
         broke(startIsAccepted, refusedForEver(model, state));
 
       const starts = order === undefined ? [] : bench.starts(state).filter((start) => isInOrder(start, path, order));
-      // Work that nothing ends, and that of the birth, is under way at every moment.
-      const disturbs = !isDisturbed && !isAtRest && !isOver && path.some(({ kind }) => kind !== "start");
-      if (disturbs) disturbances.push(...starts.map((start) => afterMove(at, start)));
       const factor = isDisturbed ? 1 : 2;
       const oneShot = path.filter(({ kind }) => kind === "timer").length - periodicIn(path);
       const isAllowed = ({ kind, isPeriodic }: Move): boolean =>
         kind !== "timer" || (isPeriodic ? periodicIn(path) < factor : oneShot < factor * this.maxTimers);
       hasStoppedTimer ||= isDisturbed && moves.some((move) => !move.isPeriodic && !isAllowed(move));
-      return [...moves.filter(isAllowed), ...(disturbs ? [] : starts)].map((move) => afterMove(at, move));
+      const runsOn: DeployedRun[] = [];
+      for (const move of [...moves.filter(isAllowed), ...starts]) {
+        const met = isDisturbed ? [] : this.#metAfter(at, move, isOver);
+        (met === "disturbed" ? disturbances : runsOn).push({
+          ...afterMove(at, move),
+          met: met === "disturbed" ? [] : met,
+        });
+      }
+      return runsOn;
     };
     const isWhole =
-      followRuns([{ state: from, path: [], effects: [] }], bounds, (at) => next(at, false)) &&
+      followRuns<DeployedRun>([{ state: from, path: [], effects: [], met: [] }], bounds, (at) => next(at, false)) &&
       followRuns(disturbances, bounds, (at) => next(at, true));
     // A run that needs more timers has no end.
     const hasEnds = runs.undisturbed.length > 0 && (runs.disturbed.length > 0 || !hasStoppedTimer);
     runs.isCut = !isWhole || !(hasEnds || runs.broken.length > 0);
     return runs;
+  }
+
+  /** Whether only calls of clients and periodic timers can happen. */
+  #isIdle(state: Int32Array): boolean {
+    const { bench } = this;
+    const waitsForPeriodic = bench.model.nodes.some((node) => node.agenda(state[node.number]!).waitsForPeriodic);
+    return !waitsForPeriodic && bench.moves(state).every(({ kind, isPeriodic }) => kind === "call" || isPeriodic);
+  }
+
+  /** What a move makes of a run that is not disturbed yet. */
+  #metAfter({ state, path, met }: DeployedRun, move: Move, isOver: boolean): readonly string[] | "disturbed" {
+    if (move.kind !== "start") {
+      const usesMet =
+        move.hasReachedOut ||
+        move.kind === "deferred" ||
+        met.includes(`${move.node}/${splitHandler(move.handler).service}`);
+      return met.length > 0 && usesMet && !move.isPeriodic ? "disturbed" : met;
+    }
+    // Work that nothing ends, and that of the birth, is under way at every moment.
+    if (isOver || this.#model.isAtRest(state) || path.every(({ kind }) => kind === "start")) return met;
+    if (!this.#isIdle(state) || this.bench.waitingClients(state).length > 0) return "disturbed";
+    const services = this.bench.nodeStates(state).flatMap((node) =>
+      Array.from(waitingCalls(node.state), ({ promise }) => {
+        const [outermost] = framesBelow(promise);
+        const name = nameOfService(node.state, Object(outermost?.$this));
+        return name && `${node.name}/${name}`;
+      }),
+    );
+    return services.length > 0 && services.every((each) => each !== undefined) ? services.sort() : "disturbed";
   }
 
   /** Whether a start is refused in this state, and the work that is under way seems never to end. */

@@ -62,6 +62,7 @@ export async function findRaces(
   deployment?: Deployment,
 ): Promise<RaceSearch> {
   const deploying = deployment && (await import("./deployed-calls.ts"));
+  const seconds = Number(options.maxSeconds ?? Infinity);
   const removeTraps = installTraps();
   try {
     const watch = new SearchWatch(options);
@@ -70,13 +71,7 @@ export async function findRaces(
     const countStates = (): number => passes.reduce((sum, { bench }) => sum + bench.states, 0);
     const search = (effectsFail: boolean): Promise<PassResult> => {
       const pass = deployment
-        ? new deploying!.DeploymentSearch(
-            apps,
-            operations,
-            effectsFail,
-            deployment,
-            Number(options.maxSeconds ?? Infinity),
-          )
+        ? new deploying!.DeploymentSearch(apps, operations, effectsFail, deployment, seconds)
         : new PairSearch(new Workbench(apps, operations.effects(effectsFail)), operations, effectsFail);
       passes.push(pass);
       return runPass(pass, watch, () => countStates() >= maxStates, !effectsFail);

@@ -36,6 +36,7 @@ export interface Move extends EventSubject {
   readonly id: string;
   readonly isPeriodic: boolean;
   readonly isRollback: boolean;
+  readonly hasReachedOut: boolean;
   /** The index of the effect whose outcome the turn consumes, or -1. */
   readonly endedPlace: number;
   /** Whether that outcome is a failure. */
@@ -93,6 +94,7 @@ export function describeActions(
       id: `${key} ${earlier}`,
       isPeriodic: event.kind === "timer" && [...viewed.state.timers.values()][event.place]!.periodMs !== 0,
       isRollback: event.kind === "start" && !viewed.runsEarlierRelease,
+      hasReachedOut: effect.hasReachedOut === true,
       endedPlace: event.kind === "effect" ? event.place : -1,
       hasFailed: event.kind === "effect" && !event.outcome.ok,
     };

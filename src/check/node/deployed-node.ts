@@ -88,7 +88,8 @@ export class DeployedNode extends LoadedNode {
         ? this.executor.replies.to(origin.call) === undefined
         : origin?.kind === "node" && origin.call === 0;
     this.callError = undefined;
-    const ran = super.run(...turn);
+    this.hasReachedOut = false;
+    const ran = { ...super.run(...turn), hasReachedOut: this.hasReachedOut };
     if (!isMismatch(this.callError)) return ran;
     const error = isOneWay ? `a one-way message is refused: ${this.callError}` : ran.error;
     return { ...ran, error, isMismatch: true };

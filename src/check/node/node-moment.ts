@@ -82,10 +82,11 @@ export interface RanTurn {
   readonly endsOldestTimer: boolean;
   /** The input has to wait for an erasure or a rebuild, so the turn has not happened. */
   readonly isPostponed?: true;
-  /** The declarations of the receiver have refused the input. */
-  readonly isMismatch?: boolean;
+  /** Only with deployments: whether the receiver's declarations have refused the input, and whether the turn has used other keys. */
+  readonly isMismatch?: boolean | undefined;
+  readonly hasReachedOut?: boolean | undefined;
   /** For a start, what becomes of each suspended call. The next field says why the start has not happened. */
-  readonly fates?: readonly string[];
+  readonly fates?: readonly string[] | undefined;
   readonly refusal?: string;
 }
 

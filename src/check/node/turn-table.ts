@@ -35,7 +35,7 @@ import { formatTarget } from "../../sim/world/format-values.ts";
 import { listedHandler } from "../../sim/world/handlers.ts";
 
 /** What one turn leads to. */
-export interface TurnEffect {
+export interface TurnEffect extends Pick<RanTurn, "isMismatch" | "hasReachedOut" | "fates"> {
   /** The node's next state. */
   readonly to: number;
   /** The sent messages as pairs (node, message), in the order in which they were sent. */
@@ -49,9 +49,6 @@ export interface TurnEffect {
   readonly readsClock: boolean;
   /** Whether the node's oldest timer has fired or was cancelled. */
   readonly endsOldestTimer: boolean;
-  /** These fields mean the same as in `RanTurn`. */
-  readonly isMismatch?: boolean | undefined;
-  readonly fates?: readonly string[] | undefined;
 }
 
 /** What all nodes of a model share. */
@@ -256,7 +253,10 @@ export class TurnTable {
     return ran;
   }
 
-  #effectOf({ outputs, error, to, endsOldestTimer, isMismatch, fates }: RanTurn, laterMs: number): TurnEffect {
+  #effectOf(
+    { outputs, error, to, endsOldestTimer, isMismatch, hasReachedOut, fates }: RanTurn,
+    laterMs: number,
+  ): TurnEffect {
     const { words } = this.#shared.chance;
     const { sent, answered } = this.outputs(outputs);
     return {
@@ -268,6 +268,7 @@ export class TurnTable {
       readsClock: this.#states.ports.turn.readsClock,
       endsOldestTimer,
       isMismatch,
+      hasReachedOut,
       fates,
     };
   }

@@ -86,7 +86,7 @@ export function traceOf(model: AppModel, steps: readonly StepTaken[]): TraceStep
       const { number, states } = model.nodes.find((each) => each.name === name)!;
       const [earlier, later] = [states.copy(before[number]!), states.copy(own.to)];
       if (event?.kind === "start")
-        changes.push(...pendingWorkOf(earlier).map((work) => underWayMark + work), ...own.fates!);
+        changes.push(...[...pendingWorkOf(earlier), ...own.fates!].map((work) => underWayMark + work));
       changes.push(...stateDifference(earlier, later, event?.kind === "start"));
     }
     const sentBy = from === undefined ? undefined : senders.get(`${from} ${node}`)!.shift()!;

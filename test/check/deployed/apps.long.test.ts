@@ -44,7 +44,25 @@ const inThreeSteps = (price: number): string =>
     { messages: "pay: true, ship: true" },
   );
 
+/** An order that is charged, and then waits for an event. */
+const waitingForEvent = (cents: number, { flag = "", cancel = "cancel() {}", ...options } = {}): string =>
+  shop(
+    `go: any; charged = false; ${cancel} place() { if (this.status === "new") { this.status = "open"; void this.work(); } }
+    async work() { this.go = this.turn.event(); void bank().charge(${cents}); ${flag} await this.go; }`,
+    options,
+  );
+const refunding = (condition: string): string =>
+  `cancel() { if (this.status === "open" && ${condition}) void bank().refund(500); this.status = "cancelled"; }`;
+
 const harmful: Record<string, readonly [commit: () => Commit, shows: RegExp]> = {
+  "the refund of an order that waits for an event depends on a new flag": [
+    () =>
+      edit(
+        waitingForEvent(500, { cancel: refunding("true") }),
+        waitingForEvent(500, { cancel: refunding("this.charged"), flag: "this.charged = true;" }),
+      ),
+    /charged: false/,
+  ],
   "the third call of a workflow meets the first one's euros": [
     () => edit(inThreeSteps(5), inThreeSteps(500)),
     /cents: 5\n/,
@@ -228,6 +246,7 @@ const harmless: Record<string, () => Commit> = {
   "a further step": () => edit(shop(plain), shop(plain.replace("await", "await bank().reserve(); await"))),
   "a further argument on both sides of a wait": () =>
     bodies(withArguments('"mail", "hi"', '"mail", "bye"'), withArguments('"mail", "hi", 1', '"mail", "bye", 1')),
+  "a new price while an earlier order waits for an event": () => edit(waitingForEvent(500), waitingForEvent(600)),
   "a race that both releases have": () => edit(shop(racy("")), shop(racy("await bank().reserve();"))),
   "a new log": () =>
     edit(
@@ -312,9 +331,9 @@ test("new code that throws on what the old one has stored is reported, unlike co
 test("a job with more timers than a run may fire leaves the search incomplete", async () => {
   const job = (cents: number) =>
     shop(
-      `place() { void this.work(); } async work() { for (let i = 0; i < 8; i++) ${day} await bank().charge(${cents}); }`,
+      `due = 0; place() { if (!this.due) void this.work(); } async work() { this.due = ${cents}; for (let i = 0; i < 6; i++) ${day} }`,
     );
-  const { finding, isWhole } = await edit(job(500), job(600)).withoutWorld();
+  const { finding, isWhole } = await edit(job(500), job(600)).withoutWorld({}, ["shop"]);
   assert.deepEqual([finding, isWhole], [undefined, false]);
 });
 
