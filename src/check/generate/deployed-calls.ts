@@ -105,6 +105,10 @@ export class DeploymentSearch extends PairSearch {
     }
     // The search for seed states has also made calls in states for which there was no time.
     for (const { seed, trial } of trials.kept) plan(seed, trial);
+    // What a call's timers do may depend on the rest of the state, so each long call is also made in the last state at rest.
+    const long = trials.kept.filter(({ seed, trial }) => trial.isLong && this.#model.isAtRest(seed.state));
+    for (const { seed, trial } of new Map(long.map((each) => [each.trial.behaviour, each])).values())
+      planned.push({ seed, calls: [trial], rank: 0 });
     this.seedCount = new Set(trials.kept.map(({ seed }) => seed)).size;
     for (const { seed, calls } of planned.filter(({ rank }) => rank === 0)) yield this.#explore(seed, calls);
     const { work } = bench.model;

@@ -96,11 +96,14 @@ export class SeedStates {
     const operations = this.#operations.all.filter((operation) => !this.#operations.isInternal(operation));
     const steps: SeedState[] = [];
     let seed = initial;
-    for (const operation of [...operations, ...operations]) {
+    for (const [at, operation] of [...operations, ...operations].entries()) {
+      // A deployment is tried from the last state at rest, which should be a full one. So the first round leaves no work.
+      const leavesWork = ({ after }: Trial): boolean => this.#bench.model.deployments?.isAtRest(after!.state) === false;
       const population = this.#population(seed.state);
       const [best] = this.#trials
         .of(operation, seed)
         .filter((trial) => trial.after !== undefined && this.#populationAfter(trial) > population)
+        .filter((trial) => at >= operations.length || !leavesWork(trial))
         .sort((a, b) => this.#populationAfter(b) - this.#populationAfter(a));
       if (best === undefined) continue;
       seed = this.#seedAfter(seed, best);

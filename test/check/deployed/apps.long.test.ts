@@ -63,6 +63,21 @@ const harmful: Record<string, readonly [commit: () => Commit, shows: RegExp]> = 
       ),
     /charged: false/,
   ],
+  "a reminder reads a new field, and goes only to an address that another service knows": [
+    () => {
+      const more = {
+        top: `${effects.top} class Contact extends Service { static messages = { set: true, mail: { from: "peers" } }; email: string | undefined;
+          set() { this.email = "ann"; } mail(text: string) { if (this.email) void this.turn.outside("mail", text); } }
+          class Desk extends Service { static messages = { lend: true }; due = ""; lent = false;
+            lend() { if (this.lent) return; this.lent = true; SET this.turn.schedule(this.remind, "7 d"); }
+            remind() { void ref<any>("shop/contact").mail("due " + TEXT); } }`,
+        chain: `.service("desk", () => new Desk()).service("contact", () => new Contact())${effects.chain}`,
+      };
+      const text = (set: string, due: string) => shop("place() {}", more).replace("SET", set).replace("TEXT", due);
+      return edit(text("", '"Monday"'), text('this.due = "Monday";', "this.due"));
+    },
+    /effect mail: \("due "\)/,
+  ],
   "the third call of a workflow meets the first one's euros": [
     () => edit(inThreeSteps(5), inThreeSteps(500)),
     /cents: 5\n/,
