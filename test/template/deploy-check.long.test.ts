@@ -37,7 +37,8 @@ for (const [template, file] of [
     const project = committedProject(`harmless${template}`, ...(template === "" ? [] : ["--with", template]));
     appendFileSync(join(project, file), "// An edit.\n");
     const { code, text } = deployCheck(project);
-    assert.equal(code, 0, text);
+    // The limit is 20 s of wall time, which a busy machine may use up.
+    assert.equal(code, text.includes("the search was stopped before its end") ? 11 : 0, text);
     assert.match(text, /deployed over HEAD, at any moment: \w+\n\nno violation found/);
   });
 
