@@ -91,8 +91,10 @@ export class WithSpare implements NodeProcesses {
       "--data",
       data,
     ];
+    // Each call has a client of its own, whose idle connection would fill the small heap.
+    const edge = ["--http", http, "--http-keep-alive-ms", "500"];
     const parent = spawnPiped(
-      [process.execPath, `--max-old-space-size=${heapMiB}`, ...run, "--http", http, "--spare", "--take-over", "--json"],
+      [process.execPath, `--max-old-space-size=${heapMiB}`, ...run, ...edge, "--spare", "--take-over", "--json"],
       { env: { BANK_VERSION: `${version}` } },
     );
     this.#parents.add(parent);
