@@ -372,8 +372,8 @@ const turns: readonly Mutant[] = [
     name: "held-call-not-dropped",
     file: "turn/work/held-calls.js",
     invariant: "liveness",
-    find: "turn.work.cancel(call, reason);",
-    replace: ";",
+    find: "const error = droppedCallError(what);",
+    replace: "return; const error = droppedCallError(what);",
     why: "the letter of a held call is dropped, and the call waits for ever",
   },
   {
