@@ -48,6 +48,7 @@ export function dataRows({ tpcc, orders, lists }: Results): Row[] {
     ofTpcc("TPC-C transactions a second, with 32 MB for awake keys", "asleep", "transactions a second"),
     ofTpcc("processor time to load TPC-C, all keys awake", "awake", "processor time of loading"),
     ofTpcc("processor time to restart TPC-C, all keys awake", "awake", "processor time of a restart"),
+    ofTpcc("the same with `--spare`, after a kill of the node's process", "spare", "processor time of a restart"),
     { title: "writes a second to 100,000 orders", cells: cellsOf(orders, "each second") },
     { title: "99th percentile of the writes to orders", cells: cellsOf(orders, "99th percentile") },
     ...["a page of 25", "a page of 25 with its count", "one write at a time"].map(ofLists),
@@ -76,7 +77,13 @@ export function scanRows({ select }: Results): Row[] {
 }
 
 export function pauseRows({ pause }: Results): Row[] {
-  return rowsOf(pause, ["keys that sleep", "requests a second", "take-over, same code", "`kill -9`"]);
+  return rowsOf(pause, [
+    "keys that sleep",
+    "requests a second",
+    "take-over, same code",
+    "`kill -9`",
+    "`kill -9` with `--spare`",
+  ]);
 }
 
 export function sleepRows({ sleep }: Results): Row[] {

@@ -18,12 +18,16 @@ const oneRound = "--rounds 1 --seconds 1";
 export const publishedRuns = {
   realistic: { args: "peers realistic", smoke: oneRound, minutes: 4 },
   empty: { args: "peers empty", smoke: oneRound, minutes: 3 },
-  tpcc: { args: "tpcc --systems awake,asleep,procedures", smoke: `${oneRound} --scale 0.01 --warm 50`, minutes: 3 },
+  tpcc: {
+    args: "tpcc --systems awake,asleep,spare,procedures",
+    smoke: `${oneRound} --scale 0.01 --warm 50`,
+    minutes: 3,
+  },
   start: { args: "start", smoke: "--rounds 1", minutes: 1 },
   pause: {
     args: "pause --awake-memory 16MB,64MB,1GB --rounds 3",
     smoke: "--keys 200 --requests 100 --rounds 1",
-    minutes: 2,
+    minutes: 6,
   },
   select: { args: "select --docs 20000,100000", smoke: "--docs 200,400", minutes: 2 },
   counter: { args: "peers counter --rounds 3 --seconds 3", smoke: oneRound, minutes: 2 },
