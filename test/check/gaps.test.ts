@@ -179,8 +179,9 @@ for (const [kind, mark, definition, options] of planted)
   });
 
 test("each kind of gap is planted, and each member of this.turn has its row", () => {
-  // These have tests of their own: symmetry.test.ts, all-code.test.ts, circles.long.test.ts, parts.long.test.ts, postponed.long.test.ts.
-  const others = ["symmetry", "failed", "circles", "parts", "backup", "postponed"];
+  // These have tests of their own: symmetry.test.ts, all-code.test.ts, circles.long.test.ts, parts.long.test.ts,
+  // postponed.long.test.ts, restored-backup.test.ts.
+  const others = ["symmetry", "failed", "circles", "parts", "backup", "postponed", "kept"];
   // So have those of a deployment, in deployed/.
   others.push("unchanged", "idle", "mixed", "runs", "sleeping", "added", "borrowed", "files", "packages");
   assert.deepEqual(new Set([...planted.map(([kind]) => kind), ...others]), new Set(gapKinds));
