@@ -107,8 +107,9 @@ export function withWorkOf(state: NodeState, name: string, index: WorkIndex | un
 
 /** Throws MK_CANCELLED at the `await` of the suspended function, which may catch the error and continue. */
 export function cancelWaiting(turn: ActiveTurn, found: WaitingCall | undefined): void {
-  if (found === undefined) return;
-  const { promise, call } = found;
+  const target = turn.work.targetOf(found);
+  if (target === undefined) return;
+  const { promise, call } = target;
   if (turn.keys?.resumeCall(turn, promise) === false) return;
   if (call !== undefined) turn.cleanCalls.continues(call);
   turn.work.cancel(promise, new MaceKenError("MK_CANCELLED", `${call?.what ?? "a call"} was cancelled by an operator`));

@@ -172,4 +172,16 @@ export const found: Readonly<Record<string, Program>> = {
     job(waitFor({ op: "allSettled", of: [{ op: "all", of: [leg(refused), leg(message(sleep(100)))] }] })),
     { op: "cancel", which: 0 },
   ),
+  "an operator's cancellation of a job outlasts a bug in the clean-up of an operand": programOf(
+    answering,
+    job({
+      op: "keep",
+      of: helper({
+        op: "try",
+        body: [waitFor({ op: "allSettled", of: [helper({ op: "try", body: [sleep(100)], catch: [bug] })] })],
+        catch: [bug],
+      }),
+    }),
+    { op: "cancel", which: 0 },
+  ),
 };

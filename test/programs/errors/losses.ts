@@ -65,6 +65,8 @@ function isAccountedFor(record: Record, id: string, error: ErrorFacts, failure: 
   if (isRejection(error) || isOwnCancellation(record, error, failure)) return true;
   if (record.every("lettered").some((letter) => names(letter) || isMember(letter)) || isDrop(record, error, failure))
     return true;
+  // An operator has seen the held effect, and has given it up.
+  if (record.every("dropped", id).some(({ at }) => at > failure.at)) return true;
   if (record.kindOf(id) === "job") return record.every("answered", id).some(names) || hasLostClient(record, id);
   // An ancestor that has seen the error has handled it, or has a failure of its own.
   const callers = error.tag === undefined ? [record.parentOf(id)] : record.ancestorsOf(id);

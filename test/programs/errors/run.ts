@@ -163,8 +163,16 @@ class Run {
 
   #stopsOf(app: DeployedApp): Choice[] {
     return app.flows.flatMap(({ level, promises }) =>
-      Array.from(promises.keys(), (id) => () => app.request(level, "stop", [id, 1_000 + this.#stops++])),
+      Array.from(promises.keys(), (id) => () => this.#requestStop(app, level, id)),
     );
+  }
+
+  /** The client of a stop gets the errors of the functions that begin and fail in its turn. */
+  #requestStop(app: DeployedApp, level: number, id: string): void {
+    const number = 1_000 + this.#stops++;
+    app.request(level, "stop", [id, number], undefined, ({ ok, error }) => {
+      if (!ok) this.#ledger.write("answered", `${id}!${number}`, { error: describeError(error) });
+    });
   }
 
   async #finish(): Promise<void> {
