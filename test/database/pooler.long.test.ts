@@ -73,10 +73,10 @@ describe("PgBouncer under load", { skip: !isHere && "PostgreSQL or PgBouncer is 
       for (const { name } of (await pool.query(changedSettings)).rows) changed.add(name);
     };
     let isOver = false;
-    const load = Array.from({ length: clients }, async () => {
+    const load = Array.from({ length: clients }, async (_, client) => {
       while (!isOver)
         await look().then(
-          () => delay(10 * Math.random()),
+          () => delay(1 + (client % 9)),
           () => delay(10),
         );
     });

@@ -281,7 +281,7 @@ const kernel: readonly Mutant[] = [
     name: "lost-peer-not-told",
     file: "kernel/peers/channel-restarts.js",
     invariant: "K3",
-    find: "executor.losePeer(peer);",
+    find: "executor.losePeer(peer, this.#kernel.lastId);",
     replace: "",
     why: "who waits for a peer that is gone waits for ever",
   },
