@@ -62,7 +62,15 @@ for (const [name, shapeOf] of Object.entries(shapes))
       await until("the node is stopping", () => isStopping(node));
       await delay(500);
       assert.equal(await node.isDone(id), false);
-      signalAll();
+      // The parent's order to hurry may overtake the signal to its children.
+      for (const pid of pids) {
+        try {
+          process.kill(pid, "SIGINT");
+        } catch (error) {
+          assert.equal((error as NodeJS.ErrnoException).code, "ESRCH");
+        }
+        await delay(3);
+      }
       const { code, stderr } = await node.process.ended;
       assert.deepEqual([code, stderr.match(/cut off 1 running effect/g)?.length], [0, 1], stderr);
     });

@@ -20,7 +20,7 @@ import { requireFile } from "../../node/running/load-default.ts";
 import { loadApp } from "../command/load-app.ts";
 import { printError } from "../command/output.ts";
 import { runNode } from "./run-node.ts";
-import { hurriedBySignal, stopRequested } from "./stop-request.ts";
+import { expectSecondSignal, hurriedBySignal, stopRequested } from "./stop-request.ts";
 import { warmUp } from "./warm-up.ts";
 
 /** `spareRole` is given if the start begins before its order has come. */
@@ -49,7 +49,10 @@ async function runPart(order: RunOrder, spareRole?: SpareOfParent): Promise<numb
       const { key, turn, address } = node;
       const { isNew, effectGrace, kernel } = nodeInternals(node);
       const spareFollows = isFollowed(kernel.view.options.app);
-      const cutShort = (): void => effectGrace.cutShort();
+      const cutShort = (): void => {
+        expectSecondSignal();
+        effectGrace.cutShort();
+      };
       parent.ready(
         { key, turn, isNew, address, spareFollows, description: describe?.(node, requireFile(file)) },
         { ms: effectGrace.ms, cutShort, settleForStop: () => hurriedBySignal(effectGrace.settleForStop(), cutShort) },

@@ -7,6 +7,12 @@ import { hasLostParent } from "../../system/processes.ts";
 const npmPollMs = 100;
 
 let hurry: (() => void) | undefined;
+let isSecondSignalExpected = false;
+
+/** Call it when the parent has ended the wait because of a second signal, which may still be on its way to this process. */
+export function expectSecondSignal(): void {
+  isSecondSignalExpected = true;
+}
 
 /** Until `wait` has resolved, the second signal calls `endWait` instead of ending the process, so that the stop stays clean. */
 export async function hurriedBySignal(wait: Promise<unknown>, endWait: () => void): Promise<void> {
@@ -25,7 +31,7 @@ export function stopRequested(): Promise<string | undefined> {
     ] as const) {
       process.on(signal, () => {
         count++;
-        if (count === 2 && hurry !== undefined) return hurry();
+        if (count === 2 && (hurry !== undefined || isSecondSignalExpected)) return hurry?.();
         if (count > 1) process.exit(128 + number);
         resolve(undefined);
       });
