@@ -84,11 +84,12 @@ function isOwnCancellation(record: Record, error: ErrorFacts, { key, at }: Entry
   return cancellationsOf(record, key).some((entry) => entry.what !== "cancelled" && entry.at <= at);
 }
 
-/** An operator has seen the call's letter, and has dropped it. */
-function isDrop(record: Record, { code }: ErrorFacts, { turn }: Entry): boolean {
-  return (
-    code === "MK_PARKED" && record.every("committed").some((entry) => entry.turn === turn && entry.command === "drop")
-  );
+/** An operator has seen the call's letter, and has dropped it. The call has ended in that turn, or has entered a block then. */
+function isDrop(record: Record, { code }: ErrorFacts, { turn, id }: Entry): boolean {
+  const blocks = record.committed("entered").filter(({ call, error }) => call === id && error?.code === code);
+  const turns = [turn, ...blocks.map((block) => block.turn)];
+  const drops = record.every("committed").filter(({ command }) => command === "drop");
+  return code === "MK_PARKED" && drops.some((drop) => turns.includes(drop.turn));
 }
 
 export function keyOfStop(record: Record, { tag }: ErrorFacts): string | undefined {
