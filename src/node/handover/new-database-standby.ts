@@ -41,7 +41,7 @@ const awayMs = 2_000;
 /** The owner is asked again only after this time, because it needs a while to stop. */
 const betweenAsksMs = 5_000;
 /** An owner that has not connected within this time cannot be asked to settle its effects. */
-const connectTimeoutMs = 2_000;
+const connectTimeoutMs = 5_000;
 /** How often the operator is told how much a long start has fetched. */
 const betweenNotesMs = 10_000;
 
@@ -86,6 +86,7 @@ export class Standby implements Predecessor {
   /** The owner that was last asked for the log. */
   #asked = { owner: "", atMs: 0 };
   #troubleSinceMs = Infinity;
+  #unconnectedSinceMs = Infinity;
   #wasAway = false;
   #hasNotedUnreadable = false;
   /** Answers messages that only read, if this process has been asked to and can. */
@@ -236,7 +237,7 @@ export class Standby implements Predecessor {
     line: OwnerLine | undefined,
     untilMs: number,
   ): Promise<boolean> {
-    const { found, followed, log, asks, gate } = this.#options;
+    const { found, followed, log, asks } = this.#options;
     const seen = this.#seen;
     // Another standby may have upgraded the data.
     follower.loader.checkVersion();
@@ -250,10 +251,22 @@ export class Standby implements Predecessor {
     if (this.#ports.nowMs() > untilMs && this.#owner !== undefined && line?.isWanted !== true)
       throw inUse(found.node, found.url, this.#owner);
     if (isOther && asks && seen?.hasStirred === true && line?.isOpen !== true) await this.#ask(seen, line);
-    const isConnecting = this.#ports.nowMs() - this.#asked.atMs < connectTimeoutMs && this.#asked.owner !== "";
-    if (gate?.maySettle === true && line?.isOpen !== true && !isConnecting && seen !== undefined) gate.settled();
+    if (seen !== undefined) this.#skipSettlingIfUnreachable(line, isOther && asks);
     await (line?.pause(pollMs) ?? this.#ports.delay(pollMs));
     return false;
+  }
+
+  /** An owner is asked only after its next heartbeat, so it gets time for that and for connecting. */
+  #skipSettlingIfUnreachable(line: OwnerLine | undefined, asksOwner: boolean): void {
+    const { gate } = this.#options;
+    if (gate?.maySettle !== true || line?.isOpen === true) {
+      this.#unconnectedSinceMs = Infinity;
+      return;
+    }
+    const nowMs = this.#ports.nowMs();
+    this.#unconnectedSinceMs = Math.min(this.#unconnectedSinceMs, nowMs);
+    const waitedMs = nowMs - Math.max(this.#unconnectedSinceMs, this.#asked.atMs);
+    if (!asksOwner || waitedMs >= connectTimeoutMs) gate.settled();
   }
 
   async #ask(seen: OwnerSeen, line: OwnerLine | undefined): Promise<void> {
