@@ -32,6 +32,16 @@ class Order extends Service<typeof effects> {
   }
 }
 
+class Parcel extends Service<typeof effects> {
+  static readonly messages: Messages<Parcel> = { send: true };
+  constructor(_id: string) {
+    super();
+  }
+  async send() {
+    await this.turn.outside("listen");
+  }
+}
+
 for (const sleeps of [false, true])
   test(`jobs of ${sleeps ? "sleeping" : "awake"} keys that have long waited for an answer share one notice`, async () => {
     const clinic = app({ version: 1, defaults: newestDefaults }).service("lab", () => new Lab());
@@ -45,5 +55,27 @@ for (const sleeps of [false, true])
     assert.deepEqual(await attentionOf(watched, kernel.clock.now), []);
     const [notice, ...others] = await attentionOf(watched, kernel.clock.now + 60_000);
     assert.deepEqual([notice!.what, notice!.timelineOf, others], ["orders.--0 waits", "orders.--0", []]);
-    assert.match(notice!.why, /^for reply of node\/lab.analyse \(Order.work, .*; 1 more of its calls waits too$/);
+    assert.match(
+      notice!.why,
+      /^for reply of node\/lab.analyse \(Order.work, .*; it is one of 2 calls of Order.work that wait$/,
+    );
+  });
+
+for (const sleeps of [false, true])
+  test(`of ${sleeps ? "sleeping" : "awake"} keys that wait, the notice names the one that fails`, async () => {
+    const depot = app({ version: 1, defaults: newestDefaults }).keyed("parcels/:id", Parcel).outside(effects);
+    const node = new KernelOnFiles(depot, { sleepsNow: () => sleeps });
+    node.ask("parcels.--slow.send");
+    node.settle();
+    node.hangEffects();
+    node.pass(1_000);
+    node.ask("parcels.--failing.send");
+    node.settle();
+    node.failEffect(3_600_000);
+    const { kernel } = node;
+    const watch = { lately: [], failing: new FailingHandlers() };
+    const watched = { kernel: kernel.view, watch, refuses: () => undefined, figures: () => ({}), directory: undefined };
+    const notice = (await attentionOf(watched, kernel.clock.now + 60_000)).find(({ see }) => see === "calls");
+    assert.equal(notice!.what, "parcels.--failing.send waits");
+    assert.match(notice!.why, /it is one of 2 calls of /);
   });

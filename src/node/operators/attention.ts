@@ -388,10 +388,33 @@ function awaitsAnswerSince(waiting: WaitingCall, state: NodeState): number | und
   return forAnswers.length === 0 ? undefined : (oldestWaitAt(forAnswers) ?? waiting.call?.since);
 }
 
-/** Calls of one handler are usually stuck for one reason, so the oldest stands for them. */
+interface StuckCall {
+  readonly waiting: WaitingCall;
+  readonly state: NodeState;
+  readonly sinceMs: number;
+  /** An effect that it awaits has failed. */
+  readonly isFailing: boolean;
+  /** Undefined for a job. */
+  readonly service: string | undefined;
+}
+
+interface StuckCalls extends StuckCall {
+  readonly handler: string;
+  readonly count: number;
+  readonly areOfOneService: boolean;
+}
+
+/** Calls of one handler are usually stuck for one reason, so one stands for them: the oldest that fails, or else the oldest. */
 async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[]> {
   const { name, part, app } = kernel.options;
-  const byHandler = new Map<string, { oldest: WaitingCall; state: NodeState; sinceMs: number; count: number }>();
+  const failing = new Set<number>();
+  await inSlices(kernel.state.effects.values(), ({ key, call }) => {
+    if (kernel.effects.progressOf(key)?.error !== undefined) failing.add(call);
+  });
+  const hasFailed = (id: number, state: NodeState): boolean =>
+    state === kernel.state ? failing.has(id) : kernel.effects.progressOf("", id)?.error !== undefined;
+  const worstFirst = (a: StuckCall, b: StuckCall): number => +b.isFailing - +a.isFailing || a.sinceMs - b.sinceMs;
+  const byHandler = new Map<string, StuckCalls>();
   let seen = 0;
   await inSlices(oldCalls(kernel, nowMs - stuckAfterMs), ([waiting, state]) => {
     if (waiting === undefined) return true;
@@ -400,32 +423,36 @@ async function stuckCalls(kernel: KernelView, nowMs: number): Promise<Attention[
     const sinceMs = awaitsAnswerSince(waiting, state);
     if (sinceMs === undefined || sinceMs > nowMs - stuckAfterMs) return true;
     const { call, promise } = waiting;
-    const group =
+    const handler =
       call === undefined ? titleOfFrame(framesBelow(promise).next().value!) : handlerLabelOf(app, call.what);
-    const known = byHandler.get(group);
-    if (known === undefined) byHandler.set(group, { oldest: waiting, state, sinceMs, count: 1 });
-    else {
-      known.count++;
-      if (sinceMs < known.sinceMs) Object.assign(known, { oldest: waiting, state, sinceMs });
-    }
+    const isFailing = [...presentWaits(waiting, state)].some(
+      ({ kind, id }) => kind === "effect" && hasFailed(id, state),
+    );
+    const stuck = { waiting, state, sinceMs, isFailing, service: call && splitHandler(call.what).service };
+    const known = byHandler.get(handler);
+    const worst = known === undefined || worstFirst(stuck, known) < 0 ? stuck : known;
+    const areOfOneService =
+      known === undefined ? call !== undefined : known.areOfOneService && known.service === stuck.service;
+    byHandler.set(handler, { ...worst, handler, count: (known?.count ?? 0) + 1, areOfOneService });
     return true;
   });
   const isPartial = seen > maxCalls || (kernel.state.sleep?.counts.get("calls") ?? 0) > maxSleepingCalls;
   const atLeast = isPartial ? "at least " : "";
-  const all = [...byHandler.values()].sort((a, b) => a.sinceMs - b.sinceMs);
+  const all = [...byHandler.values()].sort(worstFirst);
   const stuck = all
     .slice(0, maxOfKind)
-    .filter(({ oldest }) => oldest.promise.state === pending)
-    .map(({ oldest, state, sinceMs, count }): Attention => {
-      const { what, service, waitsFor, join, functions } = suspendedCallReport(oldest, state);
+    .filter(({ waiting }) => waiting.promise.state === pending)
+    .map(({ waiting, state, sinceMs, handler, count, areOfOneService }): Attention => {
+      const { what, service, waitsFor, join, functions } = suspendedCallReport(waiting, state);
       const { function: title, file, line } = functions.at(-1) ?? { function: "", file: "", line: 0 };
       const location = file === "" ? title : `${title}, ${file.slice(file.lastIndexOf("/") + 1)}:${line}`;
       const next = peerAsked(waitsFor, part?.node ?? name);
       const key = service ?? splitHandler(what).service;
       const hasTimeline = app.kinds.kindOf(key)?.history !== undefined;
       const advice = hasTimeline ? "Its timeline follows the wait to its cause." : whereToLook(waitsFor, next);
-      const others =
-        count === 1 ? "" : `; ${atLeast}${count - 1} more of its calls ${count === 2 ? "waits" : "wait"} too`;
+      const ofService = `; ${atLeast}${count - 1} more of its calls ${count === 2 ? "waits" : "wait"} too`;
+      const ofHandler = `; it is one of ${atLeast}${count} calls of ${handler} that wait`;
+      const others = count === 1 ? "" : areOfOneService ? ofService : ofHandler;
       return {
         level: "warn",
         what: `${what || service || title} waits`,

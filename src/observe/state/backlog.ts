@@ -8,6 +8,7 @@ import { formatName, topOfName } from "../../base/service-key.ts";
 import { wallMs } from "../../base/timers-node.ts";
 import type { DueTimers, InputWait, KernelView } from "../../kernel/kernel-view.ts";
 import { serviceName } from "../../turn/contract/turn-input.ts";
+import { mismatchOf } from "../../turn/state/letter-inputs.ts";
 import { type DeadLetter, isPausedFor } from "../../turn/state/node-state.ts";
 import { nameOfLetter, serviceOfWork } from "../../turn/work/key-of-work.ts";
 import { isHeldLetter, isRetriedByNode } from "../../turn/work/letter-view.ts";
@@ -78,7 +79,7 @@ export function queueFigures(kernel: KernelView, dueTimers: DueTimers | undefine
   for (const letter of state.dead.values()) {
     if (!isHeldLetter(letter)) continue;
     held.count++;
-    held.oldestAt = Math.min(held.oldestAt, letter.at);
+    held.oldestAt = Math.min(held.oldestAt, heldSince(letter));
   }
   return [
     ...effects.backlog().map(({ name, waiting, oldestAt }) => figures(effectQueue(name), waiting, oldestAt)),
@@ -128,11 +129,16 @@ export function waitingEntries(kernel: KernelView, moment: BacklogMoment): Itera
   return [...held, entriesInHeap(kernel, moment), timersOfSleepers(kernel, moment), effectsOfSleepers(kernel, moment)];
 }
 
+/** A refused call gets a new letter at each try. */
+function heldSince(letter: DeadLetter): number {
+  return mismatchOf(letter)?.since ?? letter.at;
+}
+
 function* heldEntries({ state }: KernelView, letters: Iterable<DeadLetter>): Iterable<WaitingEntry | undefined> {
   for (const letter of letters) {
     const service = nameOfLetter(letter) ?? "";
     const waitsFor = isRetriedByNode(state, letter) ? "resend" : "repair";
-    yield isHeldLetter(letter) ? { queue: "held", service, since: letter.at, waitsFor } : undefined;
+    yield isHeldLetter(letter) ? { queue: "held", service, since: heldSince(letter), waitsFor } : undefined;
   }
 }
 

@@ -193,7 +193,7 @@ describe("a node whose keys sleep", () => {
       ["orders.--1.rename is slow", "orders.--1.ask waits"],
     );
     assert.match(found[0]!.why, /^it ran for 900 ms .*; 4 times /);
-    assert.match(found[1]!.why, /; at least \d+ more of its calls wait too$/);
+    assert.match(found[1]!.why, /; it is one of at least \d+ calls of \S+ that wait$/);
     assert.match(found[0]!.remedy!, /^Look in its code/);
 
     const own = ["#keys.rebuild orders.all", "#keys.erase", "orders.--1.waking"];

@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { suspendedFates } from "#maceken/executor/start/suspended-fates.js";
 import { commandTable } from "#maceken/node/operators/command-table.js";
 import { storedReader } from "#maceken/node/operators/control-commands.js";
+import { queueFigures, timeOfBacklog } from "#maceken/observe/state/backlog.js";
 import { mismatchReports } from "#maceken/node/operators/mismatch-reports.js";
 import { countLetters } from "#maceken/turn/sorted/letter-entries.js";
 import { appOf, orderName, type Version, VersionedNode } from "./versions.ts";
@@ -64,6 +65,19 @@ test("a call whose stub is on disk is retried without a restart, also if its key
   const attempts = () => [...shop.state.dead.values()].map((letter) => letter.attempts);
   shop.node.pass(10_000);
   assert.deepEqual([attempts().length, Math.min(...attempts()) > 2, paid()], [10, true, []]);
+});
+
+test("the backlog dates a refused call from its first refusal", async () => {
+  const { shop, ask } = shopOf(idsOf(1));
+  shop.sleeps = false;
+  shop.call("100", "use");
+  const { view, clock } = shop.node.kernel;
+  const refusedAt = clock.now;
+  shop.node.pass(100_000);
+  assert.ok([...shop.state.dead.values()][0]!.at > refusedAt + 30_000);
+  const metric = queueFigures(view, undefined).find(({ queue }) => queue === "held")!;
+  for (const { oldestMs } of [metric, (await ask("backlog", { limit: 1 })).queues[0]])
+    assert.ok(Math.abs(timeOfBacklog(view) - oldestMs - refusedAt) < 10_000);
 });
 
 test("operators list, count, drop and erase the letters whose stubs are on disk", async () => {
