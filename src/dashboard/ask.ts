@@ -1,6 +1,7 @@
-/** The page's HTTP client, which sends commands to the node. Keeps the token for as long as the tab is open. */
+/** The page's HTTP client, which sends commands to the node. */
 import type { DashboardRequest } from "../node/operators/dashboard-data.ts";
 import type { WorkFilter } from "../observe/state/work-filter.ts";
+import { tokenAt } from "./tokens.ts";
 
 /** The commands of the command line that the page uses (node/operators/command-table.ts). */
 export type Command =
@@ -56,18 +57,13 @@ export class AnsweredError extends Error {
   }
 }
 
-const tokenKey = "maceken token";
 /** The page may be mounted below any path, with or without a slash at its end. */
 const address = location.origin + location.pathname.replace(/\/$/, "");
 
 /** The address and token of the node that serves this page. */
 export function ownDashboard(): { readonly address: string; readonly token?: string } {
-  const token = sessionStorage.getItem(tokenKey);
-  return { address, ...(token === null ? {} : { token }) };
-}
-
-export function rememberToken(token: string): void {
-  sessionStorage.setItem(tokenKey, token);
+  const token = tokenAt(address);
+  return { address, ...(token !== undefined && { token }) };
 }
 
 /** In a node with parts: the part that the current view shows. All requests are sent to it. */
@@ -87,11 +83,14 @@ export function linkToView(
 
 /** Errors: AnsweredError, or TypeError if the node cannot be reached. */
 export async function askNode<T>(question: Question): Promise<T> {
-  const token = sessionStorage.getItem(tokenKey);
+  const token = tokenAt(address);
   const route = question.command === "history" ? "/history?own" : "/ask";
   const response = await fetch(address + route, {
     method: "POST",
-    headers: { "content-type": "application/json", ...(token === null ? {} : { authorization: `Bearer ${token}` }) },
+    headers: {
+      "content-type": "application/json",
+      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+    },
     body: JSON.stringify({ part: viewed.part, ...question }),
   });
   const answer = (await response.json().catch(() => undefined)) as unknown;

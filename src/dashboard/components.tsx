@@ -183,3 +183,12 @@ export function ActionButton({ action, done }: { readonly action: OperatorAction
     </>
   );
 }
+
+/** For a form with a token. */
+export function RememberChoice({ isChosen }: { readonly isChosen: boolean }) {
+  return (
+    <label>
+      <input type="checkbox" name="remember" defaultChecked={isChosen} /> Remember it in this browser until I sign out
+    </label>
+  );
+}

@@ -20,16 +20,12 @@ import {
 import type { Hit, HitKind } from "../observe/state/hits.ts";
 import { announce } from "./announce.ts";
 import { linkToView, ownDashboard } from "./ask.ts";
-import { Button } from "./components.tsx";
+import { Button, RememberChoice } from "./components.tsx";
 import { addressOfPeer, keepAddressOfPeer } from "./peer-dashboard.tsx";
 import { linkTo } from "./state-view.tsx";
+import { isRemembered, keepToken, tokenAt } from "./tokens.ts";
 import { formatHitLine } from "../observe/format/format-names.ts";
 import { counted, shown, shownWithPaths } from "./format.ts";
-
-/** A token is kept for one address, and only while the tab is open. */
-function tokenKey(node: string, address: string): string {
-  return `maceken token of ${node} at ${address}`;
-}
 
 export type KnownNodes = Pick<Overview, "name" | "dashboards">;
 
@@ -37,8 +33,8 @@ export function dashboardOf(node: string, { name, dashboards = {} }: KnownNodes)
   if (node === name) return { node, ...ownDashboard() };
   const address = dashboardAddress(Object.hasOwn(dashboards, node) ? dashboards[node]! : addressOfPeer(node));
   if (address === undefined) return undefined;
-  const token = sessionStorage.getItem(tokenKey(node, address));
-  return { node, address, ...(token === null ? {} : { token }) };
+  const token = tokenAt(address);
+  return { node, address, ...(token !== undefined && { token }) };
 }
 
 export const noAddress = new NotSearched(
@@ -224,7 +220,7 @@ export function AddressForm({
     setMistake(wrong);
     if (wrong !== "") return announce(wrong);
     keepAddressOfPeer(node, given!);
-    if (token !== "") sessionStorage.setItem(tokenKey(node, given!), token!);
+    if (token !== "") keepToken(given!, token!, new FormData(form).has("remember"));
     form.querySelector<HTMLInputElement>("[name=token]")!.value = "";
     again();
   };
@@ -245,6 +241,7 @@ export function AddressForm({
         {/* A browser must not fill in the token that it has saved for this page. */}
         Token of {node} <input type="password" name="token" autocomplete="new-password" />
       </label>
+      <RememberChoice isChosen={isRemembered(ownDashboard().address)} />
       <button type="submit">Ask {node}</button>
       {mistake !== "" && <span class="error">{mistake}</span>}
     </form>

@@ -4,19 +4,24 @@ import type { Overview } from "../node/operators/dashboard-data.ts";
 import {
   CallFollower,
   type CallReader,
+  causeOf,
+  type FollowedWait,
+  isNotFound,
+  type JoinedHistory,
+  whyNotFound,
   readCallAt,
   withoutLaterEntries,
   type TimelineEntry,
 } from "../node/operators/history-client.ts";
 import { formatAwaited, formatElapsed } from "../observe/state/history-text.ts";
 import type { CalleeHistory } from "../observe/state/history-of-call.ts";
-import type { HistoryWait, KeyHistory } from "../observe/state/history.ts";
+import type { KeyHistory } from "../observe/state/history.ts";
 import { linkToView } from "./ask.ts";
 import { Button, ErrorMessage } from "./components.tsx";
 import { AddressForm, dashboardOf, type KnownNodes, noAddress } from "./find-view.tsx";
 import { shown, timeText } from "./format.ts";
 import { StepList } from "./timeline.tsx";
-import { allSteps, timeAxis, type TimelineStep, timelineSteps } from "./timeline-steps.ts";
+import { allSteps, timeAxis, timelineSteps } from "./timeline-steps.ts";
 import { useAnswer } from "./use-answer.ts";
 
 const everyMs = 1_000;
@@ -54,11 +59,13 @@ export function KeyTimeline({ service, dashboards }: HistoryProps) {
   const [before, setBefore] = useState<string>();
   const { answer, error, again } = useAnswer<KeyHistory>({ command: "history", key: service, before }, everyMs, true);
   const nodes = { name: answer?.entries[0]?.node ?? "", dashboards };
-  const { entries, unread } = useCallees(answer, nodes);
+  const { entries, waiting, unread } = useCallees(answer, nodes);
   if (answer === undefined) return error === undefined ? <p class="soft">Reading …</p> : <ErrorMessage error={error} />;
-  const { waiting, isWhole, next } = answer;
+  const { isWhole, next } = answer;
   const now = Date.now();
   const steps = timelineSteps({ entries, waiting });
+  const isFailing = (wait: FollowedWait): number => Number(causeOf(wait).error !== undefined);
+  const worstWaits = waiting.toSorted((a, b) => isFailing(b) - isFailing(a)).slice(0, maxWaits);
   const linkTo = (node: string, key: string): string | undefined => {
     const link = linkToView("history", { key }, null);
     const address = dashboardOf(node, nodes)?.address;
@@ -70,8 +77,8 @@ export function KeyTimeline({ service, dashboards }: HistoryProps) {
       {entries.length === 0 && <p>No entries. The key may be unknown or erased, or its history may have expired.</p>}
       {entries.length > 0 && waiting.length === 0 && <p class="soft">No step is open.</p>}
       <ul class="attention">
-        {waiting.slice(0, maxWaits).map((wait, i) => (
-          <PresentWait key={i} wait={wait} steps={steps} />
+        {worstWaits.map((wait, i) => (
+          <PresentWait key={i} wait={wait} />
         ))}
         {waiting.length > maxWaits && <li>And {waiting.length - maxWaits} more.</li>}
         {!isWhole && <li>Some turns are missing: they were not recorded, or have been deleted.</li>}
@@ -90,6 +97,7 @@ export function KeyTimeline({ service, dashboards }: HistoryProps) {
         <div class="timeline">
           <StepList steps={steps} layout={{ now, axis: timeAxis(allSteps(steps), now), linkTo }} />
           <p class="soft note">Times are local. Long pauses are drawn shorter. A step opens to its values and tries.</p>
+          {allSteps(steps).some(({ first }) => isNotFound(first.callee)) && <p class="soft note">{whyNotFound}</p>}
         </div>
       )}
       {[...unread].map(([node, { message, remedy }]) => (
@@ -107,33 +115,29 @@ export function KeyTimeline({ service, dashboards }: HistoryProps) {
 }
 
 /** Follows a wait through the callees to its cause, which is what a customer asks about. */
-function PresentWait({ wait, steps }: { readonly wait: HistoryWait; readonly steps: readonly TimelineStep[] }) {
-  const { name, since } = wait;
-  const chain = allSteps(steps.filter((step) => step.wait === wait)).filter((step) => step.wait !== undefined);
-  const last = chain.at(-1);
-  const error = (last?.failures.at(-1) ?? last?.first)?.error;
-  const to = chain[0]?.first.to;
+function PresentWait({ wait }: { readonly wait: FollowedWait }) {
+  const { name, since, to } = wait;
+  const { chain, error } = causeOf(wait);
   return (
     <li class={error !== undefined || name === "operator" ? "bad" : ""}>
       <b>Waiting for {shown(formatAwaited(name))}</b>
       {to !== undefined && ` at ${shown(to)}`}
       {since !== null && ` since ${timeText(since)} (${formatElapsed(Date.now() - Date.parse(since))})`}
-      {chain.slice(1, maxWaits).map(({ rowKey, first, wait }) => (
-        <p key={rowKey}>{shown(`${first.node}/${first.key} waits for ${formatAwaited(wait!.name)}.`)}</p>
+      {chain.map((sentence, i) => (
+        <p key={i}>{shown(sentence)}.</p>
       ))}
       {error !== undefined && <p>Last error: {shown(error)}</p>}
     </li>
   );
 }
 
-interface Followed {
-  readonly entries: readonly TimelineEntry[];
+interface Followed extends JoinedHistory {
   readonly unread: CallFollower["unread"];
 }
 
 /** Adds the callees to each new answer. The key's own entries never wait for a slow node. */
 function useCallees(answer: KeyHistory | undefined, nodes: KnownNodes): Followed {
-  const [followed, setFollowed] = useState<Followed>({ entries: [], unread: new Map() });
+  const [followed, setFollowed] = useState<Followed>({ entries: [], waiting: [], unread: new Map() });
   const isBusy = useRef(false);
   const idle = useRef(new Map<string, CalleeHistory>()).current;
   const read: CallReader = async (node, query) => {
@@ -142,7 +146,8 @@ function useCallees(answer: KeyHistory | undefined, nodes: KnownNodes): Followed
     const cacheKey = JSON.stringify([node, query]);
     if (idle.has(cacheKey)) return idle.get(cacheKey)!;
     const found = await readCallAt(dashboard, query);
-    const hasArrived = found.keepsNone || found.entries.length > 0 || query.call.answeredAt !== undefined;
+    const hasArrived =
+      found.keepsNone || found.isRead || found.entries.length > 0 || query.call.answeredAt !== undefined;
     if (hasArrived && found.waiting.length === 0) {
       idle.set(cacheKey, found);
       setTimeout(() => idle.delete(cacheKey), idleEveryMs);
@@ -154,12 +159,17 @@ function useCallees(answer: KeyHistory | undefined, nodes: KnownNodes): Followed
     isBusy.current = true;
     const follower = new CallFollower(read);
     void follower
-      .follow(answer.entries)
-      .then((entries) => setFollowed({ entries, unread: follower.unread }))
+      .follow(withoutLaterEntries(answer))
+      .then((joined) => setFollowed({ ...joined, unread: follower.unread }))
       .finally(() => (isBusy.current = false));
   }, [answer]);
   const idOf = ({ type, at, id }: TimelineEntry): string => `${type} ${at} ${id}`;
   const own = answer === undefined ? [] : withoutLaterEntries(answer).entries;
   const calls = new Map(followed.entries.filter(({ callee }) => callee).map((call) => [idOf(call), call]));
-  return { entries: own.map((entry) => calls.get(idOf(entry)) ?? entry), unread: followed.unread };
+  const waits = new Map(followed.waiting.map((wait) => [`${wait.name} ${wait.id}`, wait]));
+  return {
+    entries: own.map((entry) => calls.get(idOf(entry)) ?? entry),
+    waiting: answer?.waiting.map((wait) => ({ ...waits.get(`${wait.name} ${wait.id}`), ...wait })) ?? [],
+    unread: followed.unread,
+  };
 }

@@ -6,7 +6,7 @@ import { Fragment, render, type ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { formatName } from "../base/service-key.ts";
 import type { Overview } from "../node/operators/dashboard-data.ts";
-import { AnsweredError, linkToView, rememberToken, viewed } from "./ask.ts";
+import { AnsweredError, linkToView, ownDashboard, viewed } from "./ask.ts";
 import { focusTitle, announce, useKeptFocus } from "./announce.ts";
 import { BacklogView } from "./backlog-view.tsx";
 import { DataView } from "./data-view.tsx";
@@ -15,10 +15,11 @@ import { FindView } from "./find-view.tsx";
 import { HistoryView } from "./history-view.tsx";
 import { type CountOf, PartChoice, partForView } from "./node-parts.tsx";
 import { levels, OverviewView } from "./overview-view.tsx";
-import { Button, ErrorMessage } from "./components.tsx";
+import { Button, ErrorMessage, RememberChoice } from "./components.tsx";
 import { PeersView } from "./peers-view.tsx";
 import { withSample } from "./samples.ts";
 import { StateView } from "./state-view.tsx";
+import { forgetTokens, hasRememberedTokens, keepToken } from "./tokens.ts";
 import { TurnsView } from "./turns-view.tsx";
 import { updates, useAnswer, type Asked } from "./use-answer.ts";
 import { CallsView, DeadView, EffectsView, TimersView } from "./waiting-view.tsx";
@@ -76,7 +77,7 @@ function Page() {
   }, []);
   if (supportOf === undefined) return <OperatorPage {...address} onSupportToken={setSupportOf} />;
   const signOut = (): void => {
-    sessionStorage.clear();
+    forgetTokens();
     setSupportOf(undefined);
   };
   return (
@@ -118,6 +119,10 @@ function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToke
   if (error instanceof AnsweredError && error.standby !== undefined) return <Standby error={error} />;
   if (answer === undefined)
     return <main>{error === undefined ? <p class="soft">Asking the node …</p> : <ErrorMessage error={error} />}</main>;
+  const signOut = (): void => {
+    forgetTokens();
+    void again();
+  };
   const turn = query.get("turn");
   const key = query.get("key");
   const { parts } = answer;
@@ -170,6 +175,7 @@ function OperatorPage({ view, query, onSupportToken }: Address & { onSupportToke
         <h1>{shown(answer.name)}</h1>
         <p class={trouble === undefined ? "pill" : "pill bad"}>{trouble ?? state}</p>
         <Button onClick={() => setPaused(!arePaused)}>{arePaused ? "Resume updates" : "Pause updates"}</Button>
+        {hasRememberedTokens() && <Button onClick={signOut}>Sign out</Button>}
         <nav aria-label="Views">
           {titles.map(([name, text, countOf]) => {
             const count = (countOf?.(answer) ?? 0).toLocaleString("en");
@@ -280,7 +286,8 @@ function Login({ error, again }: { readonly error: AnsweredError; again(): Promi
   const enter = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
-    rememberToken(String(new FormData(form).get("token")));
+    const fields = new FormData(form);
+    keepToken(ownDashboard().address, String(fields.get("token")), fields.has("remember"));
     // Screen readers stay in focus mode if a field is removed while it has the focus.
     form.querySelector("button")!.focus();
     await again();
@@ -301,6 +308,7 @@ function Login({ error, again }: { readonly error: AnsweredError; again(): Promi
         <label>
           Token <input type="password" name="token" autocomplete="current-password" required />
         </label>
+        <RememberChoice isChosen={false} />
         <button type="submit">Enter</button>
       </form>
     </main>

@@ -1,6 +1,12 @@
 /** Draws the steps of a history: a row with a bar for each, which opens to its values and tries. */
-import { calleeOf } from "../node/operators/history-client.ts";
-import { formatElapsed, formatEntry, formatEntryArguments } from "../observe/state/history-text.ts";
+import { calleeOf, isNotFound } from "../node/operators/history-client.ts";
+import {
+  formatElapsed,
+  formatEntry,
+  formatEntryArguments,
+  formatEntryError,
+  formatRecorded,
+} from "../observe/state/history-text.ts";
 import { counted, shown, timeText } from "./format.ts";
 import { stepInterval, type TimelineStep } from "./timeline-steps.ts";
 
@@ -41,9 +47,9 @@ export function StepList({
 function StepSummary({ step, layout: { now, axis } }: StepProps) {
   const { first, end, failures, changes, isOpen } = step;
   const [from, to] = stepInterval(step, now);
-  const { error } = end ?? failures.at(-1) ?? first;
+  const error = formatEntryError(end ?? failures.at(-1) ?? first);
   const state = isOpen ? "open" : error !== undefined ? "failed" : first.type;
-  const result = end?.value === undefined ? "" : ` → ${JSON.stringify(end.value)}`;
+  const result = formatRecorded(end?.value);
   const left = axis.get(from)!;
   return (
     <summary>
@@ -51,13 +57,15 @@ function StepSummary({ step, layout: { now, axis } }: StepProps) {
         <span class="type">{shown(first.type === "dead" ? "dead letter" : first.type)}</span>
         <span hidden={first.type === "dead"}>
           <b>{shown(first.name ?? JSON.stringify(first.value) ?? "")}</b>
-          <code>{shown(formatEntryArguments(first) + result)}</code>
+          <code>{shown(formatEntryArguments(first))}</code>
           {first.from !== undefined && <span class="soft"> from {shown(first.from)}</span>}
         </span>
+        {result !== undefined && <code>→ {shown(result)}</code>}
         {first.to !== undefined && (
           <span class="soft">
             at {shown(first.to)}
             {first.callee?.isGuessed && " (its steps are a guess)"}
+            {isNotFound(first.callee) && " (its steps were not found)"}
           </span>
         )}
         {error !== undefined && <span class="error">{shown(error)}</span>}
@@ -104,12 +112,13 @@ function StepFacts({ step: { first, end, failures, changes }, layout }: StepProp
     ),
     ["Ended", end && exactTime(end.at)],
     ["Result", jsonLines(end?.value)],
-    ["Error", shown((end ?? first).error ?? "")],
+    ["Error", shown(formatEntryError(end ?? first) ?? "")],
     ["Changes", changes.map(({ name = "", value }) => `${shown(name)} = ${jsonLines(value)}`).join("\n")],
     ["Note", isCut ? "This step was too large, and is shortened." : undefined],
   ];
   const isFromKey = first.from?.includes("/") === true;
-  const other = first.callee !== undefined ? first.to : isFromKey ? `${first.node}/${first.from}` : undefined;
+  const other =
+    first.callee?.entries[0] !== undefined ? first.to : isFromKey ? `${first.node}/${first.from}` : undefined;
   const link = other && layout.linkTo(calleeOf(other).node, calleeOf(other).key);
   return (
     <dl class="facts">
@@ -129,5 +138,5 @@ function exactTime(at: string): string {
 }
 
 function jsonLines(value: unknown): string | undefined {
-  return value === undefined ? undefined : JSON.stringify(value, null, 2).split("\n").map(shown).join("\n");
+  return formatRecorded(value, 2)?.split("\n").map(shown).join("\n");
 }

@@ -3,11 +3,14 @@
  * (turn/history/) into the write buffer before the commit, so that an entry is in its turn's record.
  */
 import { DurablePromise, pending } from "../async/durable-promise.ts";
+import { describeFrame, isFrame } from "../async/suspended-calls.ts";
+import { waitersAbove } from "../async/wanted-outcomes.ts";
 import { MaceKenError } from "../base/error.ts";
 import { type Outcome, Rejection } from "../base/rejection.ts";
 import { splitHandler } from "../base/service-key.ts";
 import { touch } from "../heap/changes/barrier.ts";
 import { entryOf } from "../service/message-table.ts";
+import type { AppDefinition } from "../service/app.ts";
 import type { Kinds } from "../service/kinds.ts";
 import { handlerOf, requestOf, type SystemInput, taskOf, type TurnInput } from "../turn/contract/turn-input.ts";
 import type { ThrownTry, ParkOptions } from "../turn/contract/turn-options.ts";
@@ -29,6 +32,7 @@ import { isUpkeep, keyToWake } from "../turn/running/upkeep-messages.ts";
 import type { WaitingReplies } from "../turn/running/waiting-replies.ts";
 import { spaceOf } from "../turn/sorted/sleeper-format.ts";
 import type { Sleepers } from "../turn/sorted/sleepers.ts";
+import { historyOutlineOf } from "../turn/state/code-outline.ts";
 import { erasureOf } from "../turn/state/erasures.ts";
 import { raiseFormatForHistories } from "../turn/state/formats.ts";
 import { type EffectState, type NodeState, ReplyState, TimerState } from "../turn/state/node-state.ts";
@@ -53,12 +57,19 @@ export class HistoryRecorder {
   readonly keysToTrim = new Set<string>();
   readonly #node: RecordedNode;
   readonly #kinds: Kinds;
-  readonly #rules: HistoryRules;
+  readonly #app: AppDefinition;
+  #knownRules: HistoryRules | undefined;
 
-  constructor(node: RecordedNode, kinds: Kinds) {
+  constructor(node: RecordedNode, app: AppDefinition, kinds: Kinds = app.kinds) {
     this.#node = node;
+    this.#app = app;
     this.#kinds = kinds;
-    this.#rules = new HistoryRules(kinds);
+  }
+
+  /** They are made on first use, because the named services do not exist before the first turn. */
+  get #rules(): HistoryRules {
+    this.#knownRules ??= new HistoryRules(this.#kinds, historyOutlineOf(this.#node.state, this.#app));
+    return this.#knownRules;
   }
 
   /** Call it before the input is consumed. `lost` has the calls that have failed in an earlier run of this turn. */
@@ -100,8 +111,9 @@ export class HistoryRecorder {
     const addFailure = name === undefined ? undefined : this.#failureOf(input, failure);
     if (name === undefined || addFailure === undefined) return undefined;
     const isUnborn = this.#isUnborn(input, name);
-    return failureTurn(name, (key) => {
+    return failureTurn(name, (draft, key) => {
       key.isBirth = isUnborn;
+      this.#noteSecrets(draft, key, input);
       addFailure(key);
     });
   }
@@ -110,11 +122,12 @@ export class HistoryRecorder {
   failedEffect(effect: EffectState, { error, count }: ThrownTry): SystemInput | undefined {
     const { state } = this.#node;
     const name = keyOfWork(state, this.#kinds, effect);
-    if (name === undefined || this.#rules.of(name) === undefined || !isRecordedTry(count)) return undefined;
-    return failureTurn(name, (key) => {
+    if (name === undefined || !this.#rules.keepsHistory(name) || !isRecordedTry(count)) return undefined;
+    return failureTurn(name, (draft, key) => {
+      draft.noteEffect(key, effect);
       // The key may have been erased while this turn was queued.
       if (state.effects.has(effect.key) || this.#exists(name))
-        key.add("failure", [effect.name, count, effect.call, undefined], error);
+        key.addPlain("failure", [effect.name, count, effect.call, undefined], error);
     });
   }
 
@@ -133,7 +146,7 @@ export class HistoryRecorder {
       // Nothing else says whose a reply is while no code waits for it.
       for (const reply of key.replies) if (!reply.claimed || reply.forward !== null) touch(reply).recordedIn = entry;
       if (!store.isAvailable) continue;
-      key.addChanges(kept);
+      key.finish(kept);
       if (rows.length === 0 && !isNew) continue;
       const stored = state.keyHistories!.get(spaceOf(name))!;
       if (stored.trimmedAt === undefined) touch(stored).trimmedAt = now;
@@ -162,7 +175,9 @@ export class HistoryRecorder {
     if (input.kind === "system") {
       const name = input.action?.findKey();
       const isKnown =
-        name !== undefined && this.#rules.of(name) && (this.#exists(name) || this.#hasEntryIn(historyRange(name)));
+        name !== undefined &&
+        this.#rules.keepsHistory(name) &&
+        (this.#exists(name) || this.#hasEntryIn(historyRange(name)));
       return isKnown ? name : undefined;
     }
     if (input.kind === "effect" && state.effects.get(input.key)?.isLast === true) return undefined;
@@ -182,7 +197,7 @@ export class HistoryRecorder {
     const { sleepers, replies } = this.#node;
     const call = replies.callSettledBy(input);
     const name = this.#receiverOf(input) ?? (call === 0 ? undefined : sleepers.knownWaiterOf(call));
-    return name !== undefined && this.#rules.of(name) !== undefined ? name : undefined;
+    return name !== undefined && this.#rules.keepsHistory(name) ? name : undefined;
   }
 
   #exists(name: string): boolean {
@@ -211,16 +226,30 @@ export class HistoryRecorder {
     turn.recordIn(draft);
     const key = receiver === undefined || turn.onwardAddress(receiver) !== undefined ? undefined : draft.open(receiver);
     if (key === undefined) return undefined;
-    const { state, replies } = this.#node;
+    const { state } = this.#node;
     const task = taskOf(input, state);
     if (input.kind === "system") key.add("operator", [input.action!.name]);
     else if (task.kind === "request" && !isUpkeep(task.request)) draft.noteMessage(task.request);
     else if (task.kind === "timer") noteTimer(draft, key, state.timers.get(task.id)!);
     else if (task.kind === "outcome") this.#noteOutcome(draft, key, input, task.outcome);
-    const promise = replies.promiseSettledBy(input);
-    if (promise !== undefined && (state.suspended?.size ?? 0) > 0)
-      key.hidesChanges ||= callsAbove(promise).some(({ what }) => key.hides(splitHandler(what).method));
+    if (task.kind !== "request") this.#noteSecrets(draft, key, input);
     return key;
+  }
+
+  /** Looks for secrets in the arguments and variables that have led to this input, and that its own row lacks. */
+  #noteSecrets(draft: HistoryDraft, key: KeyDraft, input: TurnInput): void {
+    const { state, replies } = this.#node;
+    const request = requestOf(input, state);
+    if (request !== undefined) key.continues(request.method, request.args);
+    const effect = input.kind === "effect" ? state.effects.get(input.key) : undefined;
+    if (effect !== undefined) draft.noteEffect(key, effect);
+    const promise = replies.promiseSettledBy(input);
+    if (promise === undefined) return;
+    for (const waiter of waitersAbove(promise))
+      for (const [name, value] of Object.entries(isFrame(waiter) ? describeFrame(waiter).locals : {}))
+        key.secrets.copyValue(key.member(name), value);
+    if ((state.suspended?.size ?? 0) === 0) return;
+    for (const { what, args } of callsAbove(promise)) key.continues(splitHandler(what).method, args);
   }
 
   #noteOutcome(draft: HistoryDraft, key: KeyDraft, input: TurnInput, outcome: Outcome<unknown>): void {
@@ -244,8 +273,8 @@ export class HistoryRecorder {
     const count = (replies.to(replies.callSettledBy(input))!.held?.attempts ?? 0) + 1;
     const { id, name } = this.#stepEndedBy(input)!;
     key.rows.length = 0;
-    if (isRecordedTry(count)) key.add("failure", [name, count, id, undefined], error);
-    if (count === 1) key.add("dead", [], error);
+    if (isRecordedTry(count)) key.addPlain("failure", [name, count, id, undefined], error);
+    if (count === 1) key.addPlain("dead", [], error);
   }
 
   #stepEndedBy(input: TurnInput): HistoryStep | undefined {
@@ -268,13 +297,17 @@ export class HistoryRecorder {
     if (error instanceof Rejection || isErrorOfStep || !isRecordedTry(count)) return undefined;
     const call = task.kind === "request" ? callNumberOf(task.request.origin) : undefined;
     const fields = [splitHandler(handlerOf(input, state)).method, count, this.#stepEndedBy(input)?.id, call];
-    return (key) => key.add("failure", fields, text);
+    return (key) => key.addPlain("failure", fields, text);
   }
 }
 
-function failureTurn(name: string, addRow: (key: KeyDraft) => void): SystemInput {
+function failureTurn(name: string, addRow: (draft: HistoryDraft, key: KeyDraft) => void): SystemInput {
   const what = "a failed try is recorded";
-  return { kind: "system", what, run: () => addRow(activeTurn(what).history!.open(name)!) };
+  const run = (): void => {
+    const draft = activeTurn(what).history!;
+    addRow(draft, draft.open(name)!);
+  };
+  return { kind: "system", what, run };
 }
 
 /** The step whose outcome settles the promise. Undefined for a join or a call of a function. */

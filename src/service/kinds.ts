@@ -44,13 +44,18 @@ export interface KindOptions {
   readonly needsOwner?: boolean | undefined;
   /**
    * Records what happens to each key, for `maceken history`. A history is deleted once its last entry is older than this
-   * duration, or `keep`, and its key has no waiting work. `hide` names messages, effects and properties whose values are
-   * stored as "[hidden]". Names that contain `password`, `secret` or `token` are always hidden. Releases before 0.8.0
-   * cannot open data with histories.
+   * duration, or `keep`, and its key has no waiting work. `hide` names messages, effects, parameters and properties, or
+   * paths such as `card.number`, whose values appear as "[hidden]", also in older entries. The usual names of credentials,
+   * such as `password`, `token` or `apiKey`, are hidden unless `show` names them. Releases before 0.8.0 cannot open data
+   * with histories.
    */
   readonly history?:
     | DurationLike
-    | { readonly keep: DurationLike; readonly hide?: readonly string[] | undefined }
+    | {
+        readonly keep: DurationLike;
+        readonly hide?: readonly string[] | undefined;
+        readonly show?: readonly string[] | undefined;
+      }
     | undefined;
 }
 
@@ -72,7 +77,9 @@ export interface KindDefinition {
   readonly wasUnnamed: boolean;
   readonly sleeps: boolean;
   readonly needsOwner: boolean;
-  readonly history: { readonly keepMs: number; readonly hide: readonly string[] } | undefined;
+  readonly history:
+    | { readonly keepMs: number; readonly hide: readonly string[]; readonly show: readonly string[] }
+    | undefined;
   /** The options as the program has written them. */
   readonly given: KindOptions;
   readonly lists: readonly DeclaredList[];
@@ -408,15 +415,16 @@ function readOptions(
 function readHistoryOption(path: string, given: KindOptions["history"]): KindDefinition["history"] {
   if (given === undefined) return undefined;
   const isLongForm = typeof given === "object" && given !== null && !isTemporalDuration(given);
-  const { keep, hide = [], ...others } = isLongForm ? given : { keep: given };
+  const { keep, hide = [], show = [], ...others } = isLongForm ? given : { keep: given };
   const [other] = Object.keys(others);
   if (other !== undefined) throw invalid(path, `has no option ${JSON.stringify(other)} in its \`history\``);
   const keepMs = millisecondsOf(keep);
   if (!(keepMs > 0 && keepMs < Infinity))
     throw invalid(path, 'needs a duration above 0 for its `history`, as in "30 d" or { keep: "30 d" }', durationRemedy);
-  if (!Array.isArray(hide) || hide.some((name) => typeof name !== "string"))
-    throw invalid(path, "was given a `history` whose `hide` is not a list of names");
-  return { keepMs, hide: [...hide] };
+  for (const [option, names] of Object.entries({ hide, show }))
+    if (!Array.isArray(names) || names.some((name) => typeof name !== "string"))
+      throw invalid(path, `was given a \`history\` whose \`${option}\` is not a list of names`);
+  return { keepMs, hide: [...hide], show: [...show] };
 }
 
 function invalid(path: string, why: string, remedy = "Correct the arguments of `keyed`."): MaceKenError {

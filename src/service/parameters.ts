@@ -37,18 +37,37 @@ export function parametersOf(method: object): ParameterList {
 /** The parameters that take the arguments of `this.turn.outside`. */
 export function parametersOfEffect(effect: object): ParameterList {
   const wrapped = wrappedFunctionOf(effect);
-  if (wrapped !== undefined) {
-    const parameters = parametersOf(wrapped);
-    return parameters[0] === "..." ? parameters : parameters.slice(1);
-  }
-  const [first = ""] = parameterTexts(effect) ?? [];
-  return first.trimStart().startsWith("[") ? listOf(splitList(first, first.indexOf("["))) : anyArguments;
+  if (wrapped === undefined) return listOf(textsOfPlainEffect(effect));
+  const parameters = parametersOf(wrapped);
+  return parameters[0] === "..." ? parameters : parameters.slice(1);
 }
 
-function parameterTexts(callable: object): string[] | undefined {
+/** The names as they are written, whatever the function does with its arguments. A pattern has "", and a rest parameter keeps its dots. */
+export function parameterNames(method: object): string[] {
+  return namesIn(parameterTexts(method, false));
+}
+
+/** Like `parameterNames`, for the arguments of `this.turn.outside`. */
+export function parameterNamesOfEffect(effect: object): string[] {
+  const wrapped = wrappedFunctionOf(effect);
+  return wrapped === undefined ? namesIn(textsOfPlainEffect(effect)) : parameterNames(wrapped).slice(1);
+}
+
+function namesIn(items: readonly string[] = []): string[] {
+  return items.map((item) => withoutComments(item).replace(/^(\.{3})?\s*_*([\p{ID_Continue}$]*).*/su, "$1$2"));
+}
+
+/** A plain effect gets its arguments as one array. */
+function textsOfPlainEffect(effect: object): string[] | undefined {
+  const [first = ""] = parameterTexts(effect) ?? [];
+  return first.trimStart().startsWith("[") ? splitList(first, first.indexOf("[")) : undefined;
+}
+
+/** With `mustBeAll`, it returns undefined if the function may read further arguments. */
+function parameterTexts(callable: object, mustBeAll = true): string[] | undefined {
   let text = Function.prototype.toString.call(callable);
   if (compiledAsyncTail.test(text)) text = text.replace(compiledAsyncHead, "").replace(compiledAsyncTail, "");
-  if (/\barguments\b(?=\s*[.[),;])|\[native code\]/.test(text)) return undefined;
+  if (mustBeAll && /\barguments\b(?=\s*[.[),;])|\[native code\]/.test(text)) return undefined;
   const single = /^\s*(?:async\s+)?([\w$]+)\s*=>/.exec(text);
   return single === null ? splitList(text, text.indexOf("(")) : [single[1]!];
 }

@@ -46,7 +46,7 @@ const effects = {
 };
 
 class Account extends Service<typeof effects> {
-  static readonly messages: Messages<Account> = { charge: true, note: true, check: true };
+  static readonly messages: Messages<Account> = { charge: true, note: true, check: true, balance: { readOnly: true } };
   total = 0;
   notes = 0;
 
@@ -63,6 +63,9 @@ class Account extends Service<typeof effects> {
   check(): string {
     if (trouble.hasBug) throw new TypeError("an early bug");
     return "checked";
+  }
+  balance(): number {
+    return this.total;
   }
   note(_text: string): void {
     this.notes++;
@@ -106,6 +109,9 @@ class Order extends Service<typeof effects> {
     add: true,
     check: true,
     open: true,
+    payAll: true,
+    debit: true,
+    browse: true,
   };
   readonly id: string;
   status = "new";
@@ -147,6 +153,20 @@ class Order extends Service<typeof effects> {
   }
   async pass(ids: string[]): Promise<void> {
     if (ids.length > 0) await ref(Order, ids[0]!).pass(ids.slice(1));
+  }
+  /** The last order of `through` pays. */
+  async payAll(amounts: number[], through: string[]): Promise<void> {
+    if (through.length > 0) await ref(Order, through[0]!).payAll(amounts, through.slice(1));
+    else
+      await Promise.all(amounts.map((cents) => peerKeys<typeof billingApp>("billing").accounts("bob").charge(cents)));
+  }
+  async debit(): Promise<void> {
+    await this.turn.outside("debit", 13);
+  }
+  async browse(): Promise<unknown> {
+    await account().balance();
+    await ref(Cart, this.id).clear();
+    return ref(Order, this.id);
   }
   add(): void {
     for (const count of [1, 2]) direct(Line, this.id, "a").add(count);

@@ -142,6 +142,43 @@ test("calls within the node need no file, and are followed three levels deep", a
   assert.deepEqual(answers, ["d", "c", "b", "a", "a/lines/a1", "a/lines/a3", "a"]);
 });
 
+test("a stuck call shows its cause behind many turns and many keys, also in a stopped node", async () => {
+  trouble.isBankDown = true;
+  const own = await startTeams();
+  const amounts = Array.from({ length: 120 }, (_, at) => (at === 110 ? 13 : 100 + at));
+  for (const call of [own.order("a").payAll(amounts, ["b", "c", "d", "e"]), own.order("f").debit()])
+    call.catch(() => {});
+  const errorsOf = async (key: string): Promise<string[]> =>
+    (await history(key, withCalls, 0, own.folder)).waiting.map(({ error }: any) => error);
+  await until("one call is left", async () => (await errorsOf("orders/e")).length === 1);
+  for (const id of ["a", "e", "f"]) await Promise.all(Array.from({ length: 120 }, () => own.order(id).pass([])));
+  const expectCauses = async (): Promise<void> => {
+    for (const id of ["a", "e", "f"]) assert.match((await errorsOf(`orders/${id}`)).join(), /^[^,]*the bank is down$/);
+    const { stdout } = await own.folder.run("history", "shop", "orders/a", ...withCalls);
+    assert.match(stdout, /^waits for payAll .*\n {2}shop\/orders\/b waits for payAll at shop\/orders\/c\n/m);
+    assert.match(stdout, /^ {2}billing\/accounts\/bob waits for debit\n {2}last error: .*the bank is down$/m);
+  };
+  await expectCauses();
+  await own.shop.node.stop();
+  await expectCauses();
+  trouble.isBankDown = false;
+});
+
+test("steps that the callee should have are said to be missing, and a ref appears as its path", async () => {
+  await order("browsing").browse();
+  const { stdout } = await folder.run("history", "shop", "orders/browsing", ...withCalls);
+  assert.match(stdout, /answer {3}browse: "shop\/orders\/browsing"/);
+  assert.doesNotMatch(stdout, /not found/);
+  const server = createServer((_, response) => response.end('{"entries":[],"waiting":[]}'));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  after(() => server.close());
+  folder.write("empty.txt", `billing 127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const flags = ["--calls", "--nodes", "empty.txt"];
+  const text = (await folder.run("history", "shop", "orders/1", ...flags)).stdout;
+  assert.match(text, /charge\(5300\) \(its steps were not found\).*clocks differ/s);
+  assert.equal((await history("orders/1", flags)).entries.filter(({ isNotFound }: any) => isNotFound).length, 1);
+});
+
 test("a node that is unknown, refuses or talks nonsense is named, and the rest is shown", async () => {
   const server = createServer((_, response) => response.end('{"entries":[{"at":7}],"waiting":[]}'));
   await once(server.listen(0, "127.0.0.1"), "listening");

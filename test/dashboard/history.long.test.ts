@@ -48,13 +48,21 @@ test("the timeline follows an order across nodes, for support and on the key's p
   await submit({ address: billingUrl, token: tokens.billing.supportToken });
   await shows(/billing\/accounts\/ann waits for debit.*Last error: .*the bank is down/s);
 
+  // The cause stays at the top when its call has left the page.
+  await order("stuck").place("boots", 13);
+  await Promise.all(Array.from({ length: 120 }, () => order("stuck").pass([])));
+  await submit({ key: "orders/stuck" });
+  await shows(/History of orders\/stuck.*Waiting for charge at billing.*Last error: .*the bank is down/s);
+  await submit({ key: "orders/2" });
+  await shows(/History of orders\/2.*reserve/s);
+
   await click("summary", "reserve");
   await shows(/Try 1.*no stock of <img.*\\u202e.*Result\s+"north"/s);
   assert.equal(await browser.evaluate("document.images.length"), 0);
   assert.doesNotMatch(seen, /\u001b|\u202e/);
 
   trouble.isBankDown = false;
-  await shows(/Waiting for an event.*Try 1.*receipt-13.*total = 5313/s);
+  await shows(/Waiting for an event.*Try 1.*receipt-13.*total = 53(13|26)/s);
   await order("2").deliver("at the door");
   await shows(/No step is open.*status = "at the door"/s);
   const barOf = (name: string): Promise<{ left: number; right: number }> =>
@@ -69,8 +77,26 @@ test("the timeline follows an order across nodes, for support and on the key's p
   await click("button", "Earlier");
   await shows(/reserve/);
 
+  // A new tab has no sessionStorage, so it needs the tokens again unless they were to be remembered.
+  const openInNewTab = async (): Promise<void> => {
+    await browser.evaluate("sessionStorage.clear()");
+    await browser.visit("about:blank");
+    await browser.visit(`${shopUrl}/#history?key=orders/1`);
+  };
+  await openInNewTab();
+  await shows(/needs its token/);
+  await browser.evaluate(`document.querySelector("[name=remember]").click()`);
+  await submit({ token: tokens.shop.supportToken });
+  await shows(/What billing did is not shown/);
+  await submit({ address: billingUrl, token: tokens.billing.supportToken });
+  await shows(/debit/);
+  await openInNewTab();
+  await shows(/Support of shop.*debit/s);
+  assert.doesNotMatch(await browser.evaluate("location.href + document.body.innerHTML"), /support-of-/);
+
   await click("button", "Sign out");
   await shows(/needs its token/);
+  assert.doesNotMatch(await browser.evaluate("JSON.stringify([localStorage, sessionStorage])"), /support-of-/);
   await submit({ token: tokens.shop.adminToken });
   await browser.evaluate(`location.hash = "#data?key=orders.--1"`);
   await shows(/orders\/1.*History.*Waiting for an event.*reserve.*Fields/s);

@@ -11,6 +11,7 @@ import { S3 } from "@aws-sdk/client-s3";
 import { client } from "maceken";
 import { removeDirectory, repository, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { Folder } from "../lib/harness.ts";
 import { modules, readDocument } from "../lib/markdown.ts";
 import { RunningNode } from "../lib/running-node.ts";
 import type { Started } from "../lib/started.ts";
@@ -132,6 +133,9 @@ describe("uploads", { skip: weed === undefined && "neither SeaweedFS nor microma
     assert.equal(await read(path, "reader"), "first");
     await assert.rejects(read(path, "busy"), { code: "MK_UNAUTHENTICATED" });
     await assert.rejects(keyAt(path, "reader").delete(), /only read/);
+    const { stdout } = await new Folder().run("history", join(root, "data"), `orgs/${path}`);
+    assert.match(stdout, /answer {3}download/);
+    assert.doesNotMatch(stdout, /X-Amz/);
   });
 
   test("abandoned, replaced and erased files are removed through kills, and all others stay", async () => {

@@ -8,8 +8,12 @@ import { type NodeDashboard, NotSearched } from "../../node/operators/find-clien
 import {
   CallFollower,
   type CallReader,
+  causeOf,
+  type FollowedWait,
+  isNotFound,
   readCallAt,
   type JoinedHistory,
+  whyNotFound,
   withoutLaterEntries,
 } from "../../node/operators/history-client.ts";
 import { formatAwaited, formatElapsed, formatEntry } from "../../observe/state/history-text.ts";
@@ -77,12 +81,13 @@ async function run(input: CommandInput, node: AskedNode): Promise<number> {
   try {
     const own = await readTurns(input, asker);
     const follower = input.flags["calls"] ? new CallFollower(await callReader(input, asker, own)) : undefined;
-    const entries = flatten({ ...own, entries: (await follower?.follow(own.entries)) ?? own.entries });
+    const joined: JoinedHistory = (await follower?.follow(own)) ?? own;
+    const entries = flatten(joined);
     const unread = [...(follower?.unread ?? [])];
     if (input.flags["json"] === true)
       await printJson({
         entries: entries.map(entryAsJson),
-        waiting: own.waiting.map(({ name, since }) => ({ name, since })),
+        waiting: joined.waiting.map(waitAsJson),
         isWhole: own.isWhole,
         next: own.next,
         unread: unread.map(([node, { message }]) => ({ node, problem: message })),
@@ -92,7 +97,8 @@ async function run(input: CommandInput, node: AskedNode): Promise<number> {
         `${node}: not read: ${why.message}`,
         `  remedy: ${why.remedy}`,
       ]);
-      const lines = [...entryLines(entries), ...closingLines(own), ...problems];
+      const lines = [...entryLines(entries), ...closingLines({ ...own, ...joined }), ...problems];
+      if (entries.some((entry) => entry.isNotFound)) lines.push(whyNotFound);
       await print(`${lines.map(visibleLine).join("\n")}\n`);
     }
     return unread.length === 0 ? exitCode.ok : exitCode.incomplete;
@@ -136,12 +142,18 @@ interface FlatEntry extends HistoryEntry {
   /** The number of calls that lead to this entry. */
   readonly depth: number;
   readonly isGuessed?: true;
+  readonly isNotFound?: true;
 }
 
 function flatten({ entries, isGuessed }: JoinedHistory, depth = 0): FlatEntry[] {
   const guessed = isGuessed === true ? entries.findIndex(({ type }) => type === "message") : -1;
   return entries.flatMap(({ callee, ...entry }, i) => [
-    { ...entry, depth, ...(i === guessed && { isGuessed: true as const }) },
+    {
+      ...entry,
+      depth,
+      ...(i === guessed && { isGuessed: true as const }),
+      ...(isNotFound(callee) && { isNotFound: true as const }),
+    },
     ...(callee === undefined ? [] : flatten(callee, depth + 1)),
   ]);
 }
@@ -149,6 +161,10 @@ function flatten({ entries, isGuessed }: JoinedHistory, depth = 0): FlatEntry[] 
 /** Leaves out the fields that only serve to link entries. */
 function entryAsJson({ depth, call, isDirect, ...entry }: FlatEntry): object {
   return entry;
+}
+
+function waitAsJson(wait: FollowedWait): object {
+  return { name: wait.name, since: wait.since, to: wait.to, error: causeOf(wait).error };
 }
 
 /** The time is printed once for each turn, and the date whenever it is not that of today or of the line before. */
@@ -160,7 +176,7 @@ function entryLines(entries: readonly FlatEntry[]): string[] {
     const isSameTurn = previous?.at === at && previous.turn === turn && previous.depth === depth;
     const time = isSameTurn ? "" : at.slice(11, 23);
     const callee = depth === 0 ? "" : `${"  ".repeat(depth)}${entry.node}/${entry.key}  `;
-    const notes = `${entry.isCut ? " (shortened)" : ""}${entry.isGuessed ? " (guessed)" : ""}`;
+    const notes = `${entry.isCut ? " (shortened)" : ""}${entry.isGuessed ? " (guessed)" : ""}${entry.isNotFound ? " (its steps were not found)" : ""}`;
     const line = `${time.padEnd(12)}  ${callee}${type.padEnd(8)} ${formatEntry(entry)}${notes}`;
     return (previous?.at ?? today()).startsWith(date) ? [line] : [date, line];
   });
@@ -170,12 +186,20 @@ function today(): string {
   return new Date(wallMs()).toISOString().slice(0, 10);
 }
 
+function waitLine({ name, since }: FollowedWait): string {
+  if (since === null) return `waits for ${formatAwaited(name)}`;
+  const time = since.slice(since.startsWith(today()) ? 11 : 0, 19).replace("T", " ");
+  return `waits for ${formatAwaited(name)} since ${time} (${formatElapsed(wallMs() - Date.parse(since))})`;
+}
+
+function causeLines(wait: FollowedWait): string[] {
+  const { chain, error } = causeOf(wait);
+  const where = chain.length === 0 && wait.to !== undefined ? [`at ${wait.to}`] : chain;
+  return [...where, ...(error === undefined ? [] : [`last error: ${error}`])].map((line) => `  ${line}`);
+}
+
 function closingLines({ entries, waiting, isWhole, next }: KeyHistory): string[] {
-  const lines = waiting.map(({ name, since }) => {
-    if (since === null) return `waits for ${formatAwaited(name)}`;
-    const time = since.slice(since.startsWith(today()) ? 11 : 0, 19).replace("T", " ");
-    return `waits for ${formatAwaited(name)} since ${time} (${formatElapsed(wallMs() - Date.parse(since))})`;
-  });
+  const lines = waiting.flatMap((wait) => [waitLine(wait), ...causeLines(wait)]);
   if (entries.length === 0) lines.unshift("no entries");
   if (next !== null) lines.push(`--before ${shellWord(next)} shows earlier turns`);
   if (!isWhole) lines.push("some turns are missing: they were not recorded, or have been deleted");

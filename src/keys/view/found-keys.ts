@@ -141,7 +141,7 @@ export function workOfKey(node: NodeState, { name, service, state }: KeyContent)
 }
 
 export interface WaitingWork {
-  readonly tables: Required<Pick<NodeState, "timers" | "calls" | "suspended" | "dead">>;
+  readonly tables: Required<Pick<NodeState, "timers" | "calls" | "suspended" | "dead" | "effects">>;
   /** All that the key and its work reach. */
   readonly objects: readonly object[];
 }
@@ -159,9 +159,10 @@ export function findWaitingWork(state: NodeState, kinds: Kinds, name: string, in
     suspended: new Set(index?.suspended.of(name).map(([call]) => call) ?? [...(state.suspended ?? [])].filter(isOwn)),
   };
   // The reply of an effect that a handler has returned does not name its key.
-  for (const [, { call }] of index?.effects.of(name) ?? only(state.effects, isOwn))
-    if (state.calls.has(call)) tables.calls.set(call, state.calls.get(call)!);
-  return { tables, objects: services.flatMap((service) => [...reachableFrom(state, [service, tables], service)]) };
+  const effects = new Map(index?.effects.of(name) ?? only(state.effects, isOwn));
+  for (const { call } of effects.values()) if (state.calls.has(call)) tables.calls.set(call, state.calls.get(call)!);
+  const objects = services.flatMap((service) => [...reachableFrom(state, [service, tables], service)]);
+  return { tables: { ...tables, effects }, objects };
 }
 
 function only<K, V>(table: ReadonlyMap<K, V>, isOwn: (value: V) => boolean): Map<K, V> {

@@ -3,8 +3,8 @@
  * dashboard's page, so it runs in a browser too. The client asks each node itself, so no node sees another's token.
  */
 import type { CalleeHistory, SoughtCall } from "../../observe/state/history-of-call.ts";
-import type { HistoryEntry } from "../../observe/state/history.ts";
-import { isLaterEntry } from "../../observe/state/history-text.ts";
+import type { HistoryEntry, HistoryWait } from "../../observe/state/history.ts";
+import { formatAwaited, isLaterEntry } from "../../observe/state/history-text.ts";
 import { DashboardLine, defaultFindMs, type NodeDashboard, NotSearched, notFromNode } from "./find-client.ts";
 
 export interface TimelineEntry extends HistoryEntry {
@@ -12,8 +12,13 @@ export interface TimelineEntry extends HistoryEntry {
   readonly callee?: JoinedHistory;
 }
 
+export interface FollowedWait extends HistoryWait {
+  readonly callee?: JoinedHistory;
+}
+
 export interface JoinedHistory extends CalleeHistory {
   readonly entries: readonly TimelineEntry[];
+  readonly waiting: readonly FollowedWait[];
 }
 
 export interface CallQuery {
@@ -26,6 +31,8 @@ export interface CallQuery {
 export type CallReader = (node: string, query: CallQuery) => Promise<CalleeHistory>;
 
 const maxDepth = 3;
+/** A call that is still open is followed further, because its cause may lie at the end of a long chain. */
+const maxWaitDepth = 32;
 const maxCalls = 10_000;
 
 /** Splits the `to` of a call, such as `billing/invoices/1`. */
@@ -38,8 +45,9 @@ export class CallFollower {
   /** By node: why its histories are missing. */
   readonly unread: Map<string, NotSearched> = new Map();
   readonly #read: CallReader;
-  /** Callees without a history, and nodes that cannot be asked. */
+  /** Callees and nodes that cannot be asked. */
   readonly #skipped = new Set<string>();
+  readonly #withoutHistory = new Map<string, CalleeHistory>();
   readonly #lastTurns = new Map<string, number>();
   #count = 0;
 
@@ -47,23 +55,52 @@ export class CallFollower {
     this.#read = read;
   }
 
-  async follow(entries: readonly HistoryEntry[], depth = 1): Promise<readonly TimelineEntry[]> {
-    if (depth > maxDepth) return entries;
+  async follow(history: CalleeHistory, depth = 1): Promise<JoinedHistory> {
+    const entries = depth > maxDepth ? history.entries : await this.#followCalls(history.entries, depth);
+    const waiting: FollowedWait[] = [];
+    for (const wait of history.waiting) waiting.push(await this.#followWait(wait, entries, depth));
+    return { ...history, entries, waiting };
+  }
+
+  async #followCalls(entries: readonly HistoryEntry[], depth: number): Promise<TimelineEntry[]> {
     const results = new Map(entries.filter(({ type }) => type === "result").map((result) => [result.id, result]));
     const followed: TimelineEntry[] = [];
     for (const entry of entries) {
-      const found = entry.type === "call" ? await this.#readCallee(entry, results.get(entry.id)) : undefined;
-      if (found === undefined) followed.push(entry);
-      else followed.push({ ...entry, callee: { ...found, entries: await this.follow(found.entries, depth + 1) } });
+      const result = results.get(entry.id);
+      const found = entry.type === "call" ? await this.#readCallee(entry, result) : undefined;
+      // A call that the node has refused has no steps that could be missing.
+      const isRefused = found?.entries.length === 0 && result?.error?.startsWith("MK_") === true;
+      followed.push(
+        found === undefined || isRefused ? entry : { ...entry, callee: await this.follow(found, depth + 1) },
+      );
     }
     return followed;
   }
 
-  async #readCallee(entry: HistoryEntry, result: HistoryEntry | undefined): Promise<CalleeHistory | undefined> {
+  /** The wait's step may have begun before these entries. A node before 0.9.0 gives a wait neither `to` nor `error`. */
+  async #followWait(wait: HistoryWait, entries: readonly TimelineEntry[], depth: number): Promise<FollowedWait> {
+    const { id, name, call = id, sentAt = 0 } = wait;
+    const isCause = (entry: HistoryEntry): boolean =>
+      name === "operator" ? entry.type === "dead" : entry.type === "failure" && entry.id === id;
+    const error = wait.error ?? entries.findLast(isCause)?.error;
+    const step = name === "operator" ? undefined : entries.find((entry) => entry.type === "call" && entry.id === id);
+    const to = wait.to ?? step?.to;
+    const own = { ...wait, ...(to !== undefined && { to }), ...(error !== undefined && { error }) };
+    if (step?.callee !== undefined) return { ...own, callee: step.callee };
+    if (to === undefined || entries.length === 0 || depth > maxWaitDepth) return own;
+    const { node, key } = entries[0]!;
+    const at = new Date(sentAt).toISOString();
+    const found = await this.#readCallee(step ?? { type: "call", node, key, at, turn: 0, id: call!, name, to });
+    return found === undefined ? own : { ...own, callee: await this.follow(found, Math.max(depth, maxDepth) + 1) };
+  }
+
+  /** Returns undefined if the callee was not asked, or did not answer. */
+  async #readCallee(entry: HistoryEntry, result?: HistoryEntry): Promise<CalleeHistory | undefined> {
     const to = entry.to!;
     const { node, key } = calleeOf(to);
     const isToItself = node === entry.node && key === entry.key;
     if (isToItself || this.#skipped.has(node) || this.#skipped.has(to)) return undefined;
+    if (this.#withoutHistory.has(to)) return this.#withoutHistory.get(to);
     const args = entry.isCut ? undefined : JSON.stringify(entry.args);
     const signature = JSON.stringify([entry.node, entry.key, to, entry.name, args]);
     const call: SoughtCall = {
@@ -82,9 +119,8 @@ export class CallFollower {
       if (this.#count > maxCalls)
         throw new NotSearched("failed", `only ${maxCalls} calls are followed`, "Ask for fewer turns.");
       const found = await this.#read(node, { key, call });
-      if (found.keepsNone) this.#skipped.add(to);
-      if (found.entries.length === 0) return undefined;
-      this.#lastTurns.set(signature, found.entries[0]!.turn);
+      if (found.keepsNone) this.#withoutHistory.set(to, found);
+      if (found.entries.length > 0) this.#lastTurns.set(signature, found.entries[0]!.turn);
       return found;
     } catch (error) {
       if (!(error instanceof NotSearched)) throw error;
@@ -94,6 +130,36 @@ export class CallFollower {
       return undefined;
     }
   }
+}
+
+/** Whether a callee that keeps a history has no entry of a call. */
+export function isNotFound(callee: CalleeHistory | undefined): boolean {
+  return callee?.entries.length === 0 && callee.keepsNone === undefined && callee.isRead === undefined;
+}
+
+export const whyNotFound: string =
+  "A callee has no steps of a call that has not arrived or only reads, if its entries have been deleted, or if the clocks differ by more than a minute.";
+
+export interface CauseOfWait {
+  /** A sentence for each callee on the way, without its full stop. */
+  readonly chain: readonly string[];
+  readonly error: string | undefined;
+}
+
+/** Follows a wait through the callees. Of several waits in a callee, it takes one that has an error. */
+export function causeOf({ to, error, callee }: FollowedWait): CauseOfWait {
+  if (callee?.keepsNone) return { chain: [`${to} keeps no history`], error };
+  if (isNotFound(callee) && error === undefined) return { chain: [`the steps of ${to} were not found`], error };
+  if (callee === undefined || callee.entries.length === 0) return { chain: [], error };
+  const causes = callee.waiting.map((wait): CauseOfWait => {
+    const { chain, error } = causeOf(wait);
+    const where = wait.to === undefined ? "" : ` at ${wait.to}`;
+    const guess = callee.isGuessed === true ? " (guessed)" : "";
+    return { chain: [`${to} waits for ${formatAwaited(wait.name)}${where}${guess}`, ...chain], error };
+  });
+  // A handler that is tried again waits for no step.
+  const ofHandler = { chain: [], error: callee.entries.at(-1)!.error };
+  return causes.find((cause) => cause.error !== undefined) ?? causes[0] ?? ofHandler;
 }
 
 /** Asks another node at POST /history. Errors: NotSearched. */
@@ -128,7 +194,11 @@ function isCalleeHistory(given: object): given is CalleeHistory {
     const hasNumbers = hasTexts && [Date.parse(at), turn, id, ms, entry.try ?? 0].every(Number.isFinite);
     return hasNumbers && entry.callee === undefined && (type !== "call" || to.includes("/"));
   };
+  const isWait = (value: unknown): boolean => {
+    const { name, since, to = "/", error = "", id = 0, call = 0, sentAt = 0, callee } = Object(value) as FollowedWait;
+    const hasNumbers = [id, call, sentAt].every(Number.isFinite) && Number.isFinite(new Date(sentAt).getTime());
+    return [name, since ?? "", to, error].every(isText) && to.includes("/") && hasNumbers && callee === undefined;
+  };
   const { entries, waiting } = given as Partial<CalleeHistory>;
-  const hasWaits = Array.isArray(waiting) && waiting.every((wait) => isText(wait?.name) && isText(wait.since ?? ""));
-  return hasWaits && Array.isArray(entries) && entries.every(isEntry);
+  return Array.isArray(waiting) && waiting.every(isWait) && Array.isArray(entries) && entries.every(isEntry);
 }

@@ -1,6 +1,7 @@
 /** Finds in a key's history what the key did for one call: its message, and the turns that continued that work. */
 import type { Scan } from "../../base/first-items.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
+import { entryOf } from "../../service/message-table.ts";
 import { hiddenText } from "../../turn/history/history-values.ts";
 import { storedNamesOf } from "../format/typed-keys.ts";
 import {
@@ -34,6 +35,8 @@ export interface CalleeHistory extends Pick<KeyHistory, "entries" | "waiting"> {
   readonly isGuessed?: boolean;
   /** The callee is a named service, or its kind lacks the option. */
   readonly keepsNone?: true;
+  /** The message only reads, so it is not recorded. A node that does not run cannot tell. */
+  readonly isRead?: true;
 }
 
 /** How far the clocks of two machines differ. The short search comes first, because a callee may be busy. */
@@ -52,8 +55,11 @@ export async function historyOfCall(
   call: SoughtCall,
   scan: Scan,
 ): Promise<CalleeHistory> {
-  const keepsHistory = storedNamesOf(key, kernel.keys.kinds).some((name) => hasHistory(kernel, name));
-  if (!keepsHistory) return { entries: [], waiting: [], keepsNone: true };
+  const { kinds } = kernel.keys;
+  const name = storedNamesOf(key, kinds).find((each) => hasHistory(kernel, each));
+  if (name === undefined) return { entries: [], waiting: [], keepsNone: true };
+  const isRead = entryOf(kinds.kindOf(name)!.type, call.name)?.readOnly === true;
+  if (isRead) return { entries: [], waiting: [], isRead };
   const findWithin = (skewMs: number): Promise<HistoryEntry | undefined> =>
     findMessage(turnsFrom(kernel, key, call.sentAt - skewMs), call, skewMs, scan);
   const message = (await findWithin(usualSkewMs)) ?? (await findWithin(maxSkewMs));

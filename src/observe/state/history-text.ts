@@ -1,4 +1,5 @@
 /** The words for the entries of a history, for the terminal and the dashboard. Both escape the result themselves. */
+import { formatName } from "../../base/service-key.ts";
 import type { HistoryEntry } from "./history.ts";
 
 const knownTypes: Readonly<Record<HistoryEntry["type"], true>> = {
@@ -36,11 +37,25 @@ export function formatElapsed(ms: number): string {
   return `${count < 10 && size > 1 ? Math.floor(count * 10) / 10 : Math.floor(count)} ${unit}`;
 }
 
+/** A ref to a key is stored as its address, such as `shop/orders.--1234`. */
+const addressOfKey = /^([\w.-]+\/)([\w.-]*\.-[\w.-]*)$/;
+
+/** As JSON, with the path of a key in the place of a ref to it. */
+export function formatRecorded(value: unknown, indent?: number): string | undefined {
+  const withPath = (text: string): string => text.replace(addressOfKey, (_, node, name) => node + formatName(name));
+  return JSON.stringify(value, (_, each: unknown) => (typeof each === "string" ? withPath(each) : each), indent);
+}
+
+/** The text of an entry's error, with the code of a Rejection. */
+export function formatEntryError({ error, code }: HistoryEntry): string | undefined {
+  return code === undefined ? error : `${error} (code ${JSON.stringify(code)})`;
+}
+
 /** `("boots", 2)`. A wait has at most its length. */
 export function formatEntryArguments({ type, args }: HistoryEntry): string {
   if (type === "wait") return Array.isArray(args) && typeof args[0] === "number" ? ` ${formatElapsed(args[0])}` : "";
   if (args === undefined) return "";
-  return `(${(Array.isArray(args) ? args : [args]).map((value) => JSON.stringify(value)).join(", ")})`;
+  return `(${(Array.isArray(args) ? args : [args]).map((value) => formatRecorded(value)).join(", ")})`;
 }
 
 /** What follows "waits for". */
@@ -50,8 +65,9 @@ export function formatAwaited(name: string): string {
 }
 
 export function formatEntry(entry: HistoryEntry): string {
-  const { type, name = "", error, user, ms } = entry;
-  const value = entry.value === undefined ? undefined : JSON.stringify(entry.value);
+  const { type, name = "", user, ms } = entry;
+  const error = formatEntryError(entry);
+  const value = formatRecorded(entry.value);
   const invocation = name + formatEntryArguments(entry);
   switch (type) {
     case "message":

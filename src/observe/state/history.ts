@@ -5,7 +5,6 @@ import { formatName, formatPath } from "../../base/service-key.ts";
 import { formatGiven } from "../../base/visible-text.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { segmentsOfKey } from "../../service/kinds.ts";
-import { stepOfReply, type HistoryStep } from "../../turn/history/history-draft.ts";
 import {
   decodeTurn,
   type HistoryRow,
@@ -15,17 +14,15 @@ import {
   rowLayouts,
   typeOfRow,
 } from "../../turn/history/history-rows.ts";
+import { HistoryRules } from "../../turn/history/history-rules.ts";
 import { historyRange, positionOfTurn, turnInHistoryKey } from "../../turn/sorted/history-entries.ts";
 import { spaceOf } from "../../turn/sorted/sleeper-format.ts";
-import { EventState, ReplyState } from "../../turn/state/node-state.ts";
-import { promiseOfEvent, waitingCalls } from "../../turn/state/waiting-calls.ts";
+import { historyOutlineOf } from "../../turn/state/code-outline.ts";
 import { formatErrorText } from "../format/format-names.ts";
-import { promiseOfLetter, isRetriedByNode } from "../../turn/work/letter-view.ts";
 import { storedNamesOf } from "../format/typed-keys.ts";
-import { presentWaits } from "./waits.ts";
+import { LateHiding } from "./history-hiding.ts";
+import { type OpenStep, openSteps } from "./history-waits.ts";
 import { nameOfPart } from "../../base/part.ts";
-import { withoutFinalMark } from "../../turn/state/final-calls.ts";
-import { readLetter } from "../../turn/state/letter-inputs.ts";
 
 export interface HistoryQuery {
   /** As an operator types it, or as it is stored. */
@@ -54,6 +51,12 @@ export interface HistoryWait {
   readonly since: string | null;
   /** That of the step. */
   readonly id?: number;
+  /** The address of a call, and the number and the node time under which it was last sent. */
+  readonly to?: string;
+  readonly call?: number;
+  readonly sentAt?: number;
+  /** Why the last try has failed, or why the step is held. */
+  readonly error?: string;
 }
 
 /** `rowLayouts` says which type has which of the optional fields. */
@@ -71,6 +74,8 @@ export interface HistoryEntry {
   readonly to?: string;
   readonly value?: unknown;
   readonly error?: string;
+  /** That of a Rejection. */
+  readonly code?: string | number;
   readonly ms?: number;
   readonly try?: number;
   readonly isCut?: true;
@@ -91,11 +96,12 @@ export function hasHistory({ keys }: Pick<KernelView, "keys">, name: string): bo
 
 /** Errors: MK_USAGE, MK_LOG_DAMAGED. */
 export function readHistory(kernel: KernelView, query: HistoryQuery): KeyHistory {
-  const { turns, ...rest } = readHistoryTurns(kernel, query);
-  return { entries: turns.flatMap(({ entries }) => entries), ...rest };
+  const { turns, findWaits, ...rest } = readHistoryTurns(kernel, query);
+  return { entries: turns.flatMap(({ entries }) => entries), waiting: findWaits(), ...rest };
 }
 
-interface HistoryTurns extends Omit<KeyHistory, "entries"> {
+interface HistoryTurns extends Omit<KeyHistory, "entries" | "waiting"> {
+  findWaits(): HistoryWait[];
   /** A turn has no entries if only a later release knows its rows. */
   readonly turns: readonly { readonly at: number; readonly entries: readonly HistoryEntry[] }[];
 }
@@ -106,7 +112,7 @@ export function readHistoryTurns(kernel: KernelView, query: HistoryQuery): Histo
   const name = requireKeyWithHistory(kernel, query.key);
   if (before !== undefined && !/^[0-9a-z]{11,21}$/.test(before))
     throw usage(`${formatGiven(before)} is not a cursor of a history`, "Pass the `next` of an earlier answer.");
-  if (kernel.keys.isErasing(name)) return { turns: [], waiting: [], isWhole: true, next: null };
+  if (kernel.keys.isErasing(name)) return { turns: [], findWaits: () => [], isWhole: true, next: null };
   const whole = historyRange(name);
   const reverse = from === undefined;
   const below = before === undefined ? whole.below : whole.from + before;
@@ -115,6 +121,8 @@ export function readHistoryTurns(kernel: KernelView, query: HistoryQuery): Histo
   const turns = reverse ? found.slice(0, limit).reverse() : found.slice(0, limit);
   const previous = reverse ? found[limit] : undefined;
   const naming = namingOf(kernel);
+  const rules = new HistoryRules(kernel.keys.kinds, historyOutlineOf(kernel.state, kernel.options.app));
+  const hiding = new LateHiding(rules, name, naming.node);
   let lastVersion = previous && decodeTurn(previous[1])[0];
   const decoded = turns.map(([entryKey, value]) => {
     const entries: HistoryEntry[] = [];
@@ -123,12 +131,14 @@ export function readHistoryTurns(kernel: KernelView, query: HistoryQuery): Histo
     const common = { at: new Date(at).toISOString(), node: naming.node, key: naming.format(name), turn };
     if (version !== (lastVersion ?? version)) entries.push({ ...common, type: "version", value: version });
     lastVersion = version;
-    for (const row of rows.filter(isKnownRow))
-      entries.push({ ...common, type: typeOfRow(row), ...fieldsOfRow(row, naming) });
+    const known = rows.filter(isKnownRow);
+    hiding.apply(known);
+    for (const row of known) entries.push({ ...common, type: typeOfRow(row), ...fieldsOfRow(row, naming) });
     return { at, entries };
   });
   const next = previous === undefined ? null : turns[0]![0].slice(whole.from.length);
-  return { turns: decoded, waiting: waitsOf(kernel, name), isWhole: isWhole(kernel, name), next };
+  const findWaits = (): HistoryWait[] => openSteps(kernel, name, hiding).map((step) => waitOf(step, naming));
+  return { turns: decoded, findWaits, isWhole: isWhole(kernel, name), next };
 }
 
 function usage(message: string, remedy: string): MaceKenError {
@@ -170,20 +180,25 @@ function namingOf({ keys: { kinds }, options, state }: KernelView): Naming {
   };
 }
 
-function fieldsOfRow(row: HistoryRow, { node, format }: Naming): Partial<HistoryEntry> {
+function fieldsOfRow(row: HistoryRow, naming: Naming): Partial<HistoryEntry> {
   const [head, ...values] = row;
   const { fields, content } = rowLayouts[typeOfRow(row)];
   const entry: Record<string, unknown> = {};
   for (const [at, field] of fields.entries()) if (values[at] !== null) entry[field] = values[at];
   if (values.length > fields.length) entry[head & rowFlag.error ? "error" : content] = values.at(-1);
+  if (values.length > fields.length + 1) entry["code"] = values.at(-2);
   if (head & rowFlag.cut) entry["isCut"] = true;
   if (head & rowFlag.direct) entry["isDirect"] = true;
   const { from, to, error } = entry as Partial<HistoryEntry>;
   if (error !== undefined) entry["error"] = formatErrorText(error);
-  if (from?.startsWith("/")) entry["from"] = format(from.slice(1));
-  if (to === undefined) return entry;
-  const [peer, service] = to.split("/") as [string, string];
-  return { ...entry, to: `${peer}/${peer === node ? format(service) : formatName(service)}` };
+  if (from?.startsWith("/")) entry["from"] = naming.format(from.slice(1));
+  return to === undefined ? entry : { ...entry, to: formatAddress(to, naming) };
+}
+
+/** An address without a node is one of this node. */
+function formatAddress(address: string, { node, format }: Naming): string {
+  const [service, peer = node] = address.split("/").reverse() as [string, string?];
+  return `${peer}/${peer === node ? format(service) : formatName(service)}`;
 }
 
 /** A history is whole if it begins with the key's birth, and its kind has had the option ever since. */
@@ -195,26 +210,12 @@ function isWhole({ keys, state }: KernelView, name: string): boolean {
   return value.length > 0 && decodeTurn(value)[1] === 1 && turnInHistoryKey(entryKey).at >= Math.floor(recordedSince);
 }
 
-/** The steps for which calls, callbacks and callers of the key wait, in the order of their beginning. */
-function waitsOf({ keys, state }: KernelView, name: string): HistoryWait[] {
-  const { tables, objects } = keys.waitingWorkOf(name);
-  const letters = [...tables.dead.values()];
-  const unlisted = [...objects.map(promiseOfEvent), ...letters.map(promiseOfLetter)];
-  const steps = new Map<number, HistoryStep>();
-  for (const call of waitingCalls(tables, unlisted))
-    for (const wait of presentWaits(call, { ...state, ...tables }))
-      steps.set(wait.id, { ...wait, id: withoutFinalMark(wait.id) });
-  for (const reply of [...tables.calls.values(), ...objects.filter((object) => object instanceof EventState)]) {
-    const hasCallback = reply.claimed && reply.isOpen && reply.promise === undefined;
-    const isResent = reply.firstTry !== undefined && steps.has(reply.call);
-    if (hasCallback || isResent) steps.set(reply.call, stepOfReply(reply));
-  }
-  for (const [id, letter] of tables.dead) {
-    const refused = isRetriedByNode(state, letter) ? promiseOfLetter(letter)?.source : undefined;
-    if (refused instanceof ReplyState) steps.set(refused.call, stepOfReply(refused));
-    else if (readLetter(letter).kind === "heldRequest") steps.set(id, { id, name: "operator", at: letter.at });
-  }
-  return [...steps.values()]
-    .sort((a, b) => (a.at ?? 0) - (b.at ?? 0) || a.id - b.id)
-    .map(({ id, name, at }) => ({ name, since: at === undefined ? null : new Date(at).toISOString(), id }));
+function waitOf({ id, name, at, to, lastCall = id, sentAt = at, error }: OpenStep, naming: Naming): HistoryWait {
+  return {
+    name,
+    since: at === undefined ? null : new Date(at).toISOString(),
+    id,
+    ...(to && { to: formatAddress(to, naming), call: lastCall, sentAt: Math.floor(sentAt ?? 0) }),
+    ...(error !== undefined && { error: formatErrorText(error) }),
+  };
 }

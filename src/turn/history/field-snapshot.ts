@@ -23,7 +23,8 @@ export interface FieldChange {
   readonly path: string;
   /** Undefined if the field was deleted. */
   readonly value: unknown;
-  readonly isHidden: boolean;
+  /** Whether the rules hide this path. */
+  readonly isSecret: boolean;
 }
 
 export class FieldSnapshot {
@@ -92,16 +93,16 @@ export class FieldSnapshot {
       const child = isSame ? children[earlier] : undefined;
       if (isSame && child === undefined) continue;
       const path = prefix + stepOf(name);
-      const isSecret = typeof name === "string" && this.#hides(name);
+      const isSecret = typeof name !== "object" && this.#hides(String(name), path);
       const countBefore = changes.length;
       const isWhole = child === undefined || this.#compare(child, `${path}.`, areHidden, changes);
       if (!isWhole && !(isSecret && changes.length > countBefore)) continue;
       changes.length = countBefore;
-      changes.push({ path, value, isHidden: areHidden || isSecret });
+      changes.push({ path, value, isSecret });
     }
     if (now.values.length <= maxMembers)
       for (const name of positions?.keys() ?? [])
-        changes.push({ path: prefix + stepOf(name), value: undefined, isHidden: false });
+        changes.push({ path: prefix + stepOf(name), value: undefined, isSecret: false });
     return changes.length > firstChange && !(hasPaths(object, before) && hasPaths(object, now));
   }
 }

@@ -4,7 +4,7 @@
  * executor/history-recorder.ts opens the first, and stores the draft.
  */
 import { callsIn } from "../../base/error.ts";
-import type { Outcome } from "../../base/rejection.ts";
+import { type Outcome, Rejection } from "../../base/rejection.ts";
 import { splitHandler } from "../../base/service-key.ts";
 import { type Rollback, saverOf } from "../contract/field-rules.ts";
 import {
@@ -17,8 +17,9 @@ import {
 import { lastNameOf } from "../state/service-table.ts";
 import { FieldSnapshot } from "./field-snapshot.ts";
 import { type HistoryRow, type HistoryRowType, rowFlag, rowLayouts } from "./history-rows.ts";
-import type { HistoryRules } from "./history-rules.ts";
-import { BoundedCopy, errorInHistory, hiddenText, type Hides } from "./history-values.ts";
+import type { HistoryRules, Subject } from "./history-rules.ts";
+import { type Copy, hiddenCopy, isHidden, Secrets } from "./history-secrets.ts";
+import { BoundedCopy, errorInHistory, fieldsIn } from "./history-values.ts";
 import { touch } from "../../heap/changes/barrier.ts";
 import { withoutFinalMark } from "../state/final-calls.ts";
 
@@ -67,7 +68,7 @@ export function callNumberOf(origin: Origin): number | undefined {
 /** The rows of one key in one turn. */
 export class KeyDraft {
   readonly name: string;
-  readonly hides: Hides;
+  readonly secrets: Secrets = new Secrets();
   readonly rows: HistoryRow[] = [];
   /** The replies of its calls, and the one that its handler has returned. */
   readonly replies: ReplyState[] = [];
@@ -82,13 +83,19 @@ export class KeyDraft {
   message: string | undefined;
   /** The ID of the last step that has got its result. */
   endedStep: number | undefined;
+  readonly #rules: HistoryRules;
 
-  constructor(name: string, hides: Hides) {
+  constructor(name: string, rules: HistoryRules) {
     this.name = name;
-    this.hides = hides;
+    this.#rules = rules;
   }
 
-  add(type: HistoryRowType, fields: Fields, content?: unknown, flags = 0): void {
+  member(name: string): Subject {
+    return this.#rules.member(this.name, name);
+  }
+
+  /** `copy` makes the row's content. */
+  add(type: HistoryRowType, fields: Fields, copy?: () => Copy, flags = 0): void {
     if (this.rows.length === maxRows) {
       this.isCut = true;
       return;
@@ -100,28 +107,52 @@ export class KeyDraft {
       row.push(isLong ? field.slice(0, maxNameLength) : field);
     }
     this.rows.push(row);
-    if (content === undefined) return;
-    const copy = new BoundedCopy(content, this.hides);
-    if (copy.isCut) row[0] |= rowFlag.cut;
-    row.push(copy.value);
+    if (copy === undefined) return;
+    const { value, isCut } = copy();
+    if (isCut) row[0] |= rowFlag.cut;
+    row.push(value);
   }
 
-  addOutcome(type: "answer" | "result", fields: Fields, outcome: Outcome<unknown>, isHidden: boolean): void {
-    if (outcome.ok) this.add(type, fields, isHidden ? hiddenText : outcome.value);
-    else this.add(type, fields, errorInHistory(outcome.error), rowFlag.error);
+  /** Adds a row whose content is the text of an error, or a value of the node. */
+  addPlain(type: HistoryRowType, fields: Fields, content: unknown, flags = 0): void {
+    this.add(type, fields, () => new BoundedCopy(content, () => false), flags);
+  }
+
+  addOutcome(type: "answer" | "result", fields: Fields, outcome: Outcome<unknown>, subject: Subject): void {
+    if (!outcome.ok) {
+      const { error } = outcome;
+      const code: unknown = error instanceof Rejection ? error.code : undefined;
+      const hasCode = typeof code === "string" || typeof code === "number";
+      this.addPlain(type, hasCode ? [...fields, code] : fields, errorInHistory(error), rowFlag.error);
+    } else if (outcome.value === undefined && !isHidden(subject)) this.add(type, fields);
+    else this.add(type, fields, () => this.secrets.copyValue(subject, outcome.value));
   }
 
   /** Adds a message or a timer. The first field is the name of its method. */
   addInput(type: "message" | "timer", fields: readonly [string, ...Fields], args: unknown, flags = 0): void {
-    const isHidden = this.hides(fields[0]);
-    this.hidesChanges ||= isHidden;
-    this.add(type, fields, isHidden ? hiddenText : args, flags);
+    const subject = this.member(fields[0]);
+    this.hidesChanges ||= isHidden(subject);
+    this.add(type, fields, () => this.secrets.copyInput(subject, args), flags);
   }
 
-  /** Call it once, when the turn's code has run. */
-  addChanges(snapshots: readonly FieldSnapshot[]): void {
-    for (const { path, value, isHidden } of snapshots.flatMap((snapshot) => snapshot.findChanges(this.hidesChanges)))
-      this.add("change", [path], isHidden ? hiddenText : value);
+  /** The turn continues a call of this method, whose secrets stay hidden. */
+  continues(method: string, args: unknown): void {
+    const subject = this.member(method);
+    this.hidesChanges ||= isHidden(subject);
+    this.secrets.copyInput(subject, args);
+  }
+
+  /** Adds the changes, and masks the secrets in all rows. Call it once, when the turn's code has run. */
+  finish(snapshots: readonly FieldSnapshot[]): void {
+    for (const { path, value, isSecret } of snapshots.flatMap((snapshot) => snapshot.findChanges(this.hidesChanges))) {
+      const copy = (): Copy =>
+        this.hidesChanges && !isSecret ? hiddenCopy : this.secrets.copyValue(this.member(path), value, isSecret);
+      this.add("change", [path], value === undefined ? undefined : copy);
+    }
+    for (const { names, values } of snapshots.map(({ service }) => fieldsIn(service)))
+      for (const [at, value] of values.entries())
+        if (typeof value === "string") this.secrets.noteText(this.member(names![at] as string), value);
+    for (const row of this.rows) this.secrets.mask(row);
     const isCut = this.isCut || snapshots.some(({ isPartial }) => isPartial);
     if (this.rows.length > 0 && isCut) this.rows[0]![0] |= rowFlag.cut;
   }
@@ -146,8 +177,7 @@ export class HistoryDraft {
 
   /** Returns undefined if the key keeps no history. */
   open(name: string): KeyDraft | undefined {
-    const hides = this.keys.has(name) ? undefined : this.#rules.of(name);
-    if (hides !== undefined) this.keys.set(name, new KeyDraft(name, hides));
+    if (!this.keys.has(name) && this.#rules.keepsHistory(name)) this.keys.set(name, new KeyDraft(name, this.#rules));
     return this.keys.get(name);
   }
 
@@ -166,7 +196,7 @@ export class HistoryDraft {
   watch(service: object): void {
     const key = this.#turn.entered.isUpgrading ? undefined : this.keys.get(lastNameOf(service) ?? "");
     if (key === undefined || key.snapshots.some((snapshot) => snapshot.service === service)) return;
-    key.snapshots.push(new FieldSnapshot(service, key.hides));
+    key.snapshots.push(new FieldSnapshot(service, key.member("").hides));
   }
 
   // ---- messages
@@ -192,14 +222,14 @@ export class HistoryDraft {
 
   /** Adds the name of its sender to a message of the node to itself, if the receiver's history will show it. */
   withSender(request: RequestMessage, from = this.receiver): RequestMessage {
-    return from === undefined || this.#rules.of(request.service) === undefined ? request : { ...request, from };
+    return from === undefined || !this.#rules.keepsHistory(request.service) ? request : { ...request, from };
   }
 
   /** `handler` is the stored name of the key, a dot, and the message. */
   noteAnswer(handler: string, origin: Origin, outcome: Outcome<unknown>): void {
     const { service, method } = splitHandler(handler);
     const key = this.keys.get(this.#rules.kinds.storedName(service));
-    key?.addOutcome("answer", [method, callNumberOf(origin)], outcome, key.hides(method));
+    key?.addOutcome("answer", [method, callNumberOf(origin)], outcome, key.member(method));
   }
 
   /** A deferred or returned reply will answer the turn's message, and has to know which one that was. */
@@ -217,7 +247,7 @@ export class HistoryDraft {
 
   /** `error` is the text in the dead letter, whose stack is left out. */
   noteLetter(error: string): void {
-    this.#current?.add("dead", [], error.slice(0, error.length - callsIn(error).length));
+    this.#current?.addPlain("dead", [], error.slice(0, error.length - callsIn(error).length));
   }
 
   // ---- steps
@@ -226,11 +256,11 @@ export class HistoryDraft {
   noteRequest(reply: ReplyState, args: readonly unknown[]): void {
     const key = this.#current;
     if (key === undefined) return;
-    const step = stepOfReply(reply);
-    const { id, name, to } = step;
-    const shown = this.#hidesStep(key, step) ? hiddenText : args;
-    if (to === undefined) return key.add("effect", [id, name], shown);
-    key.add("call", [id, name, to.includes("/") ? to : `${this.#turn.ownNode}/${to}`], shown);
+    const { id, name, to: callee } = stepOfReply(reply);
+    const to = callee === undefined || callee.includes("/") ? callee : `${this.#turn.ownNode}/${callee}`;
+    const copy = (): Copy => key.secrets.copyArguments(this.#subjectOf(key, { name, to }), args);
+    if (to === undefined) return key.add("effect", [id, name], copy);
+    key.add("call", [id, name, to], copy);
     key.replies.push(reply);
   }
 
@@ -242,11 +272,11 @@ export class HistoryDraft {
 
   /** Call it when something begins to wait for a reply. Effects and calls have their rows already. */
   noteWait(reply: ReplyState): void {
-    if (reply instanceof EventState) this.#current?.add("wait", [reply.call, "event"], []);
+    if (reply instanceof EventState) this.#current?.addPlain("wait", [reply.call, "event"], []);
   }
 
   noteSleep(id: number, delayMs: number): void {
-    this.#current?.add("wait", [id, "sleep"], [delayMs]);
+    this.#current?.addPlain("wait", [id, "sleep"], [delayMs]);
   }
 
   noteResult(step: HistoryStep, outcome: Outcome<unknown>): void {
@@ -255,7 +285,7 @@ export class HistoryDraft {
     const { id, name, at = now } = step;
     if (key === undefined) return;
     key.endedStep = id;
-    key.addOutcome("result", [id, name, Math.round(now - at), step.lastCall], outcome, this.#hidesStep(key, step));
+    key.addOutcome("result", [id, name, Math.round(now - at), step.lastCall], outcome, this.#subjectOf(key, step));
   }
 
   /** The turn ends an effect, because nobody waits for it any more. After a timeout, it has its result already. */
@@ -263,10 +293,13 @@ export class HistoryDraft {
     if (id !== this.#current?.endedStep) this.noteResult({ id, name, at }, outcome);
   }
 
-  #hidesStep(key: KeyDraft, { name, to }: HistoryStep): boolean {
-    if (key.hides(name)) return true;
-    const prefix = `${this.#turn.ownNode}/`;
-    return to?.startsWith(prefix) === true && this.#rules.hidesCall(to.slice(prefix.length), name);
+  /** The turn's input is about this effect, whose error may quote its arguments. */
+  noteEffect(key: KeyDraft, { name, args }: EffectState): void {
+    key.secrets.copyInput(this.#subjectOf(key, { name }), args);
+  }
+
+  #subjectOf(key: KeyDraft, { name, to }: { readonly name: string; readonly to?: string | undefined }): Subject {
+    return this.#rules.step(key.name, name, to, this.#turn.ownNode);
   }
 
   /** Runs a direct call that may write. If it throws, it has been rolled back, and so are its rows. */
@@ -277,12 +310,13 @@ export class HistoryDraft {
     for (const key of [caller, callee]) if (key !== undefined) this.#rollbacks.push(saveRows(key));
     const { ownNode, now } = this.#turn;
     const step = { id: this.#turn.nextId(), name: method, to: `${ownNode}/${service}`, at: now };
-    caller?.add("call", [step.id, method, step.to], this.#hidesStep(caller, step) ? hiddenText : args, rowFlag.direct);
+    const copy = (): Copy => caller!.secrets.copyArguments(this.#subjectOf(caller!, step), args);
+    caller?.add("call", [step.id, method, step.to], copy, rowFlag.direct);
     callee?.addInput("message", [method, step.id, this.#sourceOf(this.#currentName), undefined], args, rowFlag.direct);
     try {
       const outcome = { ok: true, value: run() } as const;
-      callee?.addOutcome("answer", [method, step.id], outcome, callee.hides(method));
-      caller?.addOutcome("result", [step.id, method, 0, undefined], outcome, this.#hidesStep(caller, step));
+      callee?.addOutcome("answer", [method, step.id], outcome, callee.member(method));
+      caller?.addOutcome("result", [step.id, method, 0, undefined], outcome, this.#subjectOf(caller, step));
       return outcome.value;
     } catch (error) {
       while (this.#rollbacks.length > firstRollback) this.#rollbacks.pop()!();
@@ -301,4 +335,5 @@ const saveRows = saverOf<KeyDraft>({
   isCut: "restored",
   endedStep: "restored",
   snapshots: "kept",
+  secrets: "kept",
 });

@@ -26,7 +26,10 @@ export type HistoryRowType = keyof typeof rowLayouts;
 /** The bits of a row's head, above its code. With `error`, the content is the text of an error. */
 export const rowFlag = { error: 16, cut: 32, direct: 64 } as const;
 
-/** The head is followed by the fields, with null for an absent one, and by the content unless that is undefined. */
+/**
+ * The head is followed by the fields, with null for an absent one, and by the content unless that is undefined. The code
+ * of a Rejection stands between them, where the reader of 0.8.0 skips it.
+ */
 export type HistoryRow = [head: number, ...values: unknown[]];
 
 /** `version` is that of the app. `isBirth` is 1 if the key did not exist before the turn. */

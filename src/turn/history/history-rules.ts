@@ -1,36 +1,102 @@
-/** Says which keys keep a history, and what stays out of it. */
-import { classOf } from "../../heap/classes/class-registry.ts";
-import type { KindDefinition, Kinds } from "../../service/kinds.ts";
+/** Says which keys keep a history, and which names stay out of it. The recorder and the reader share these rules. */
+import type { Kinds } from "../../service/kinds.ts";
+import { type HistoryOutline, ownerInOutline, type OwnerOutline } from "../state/code-outline.ts";
 import type { Hides } from "./history-values.ts";
 
-const secretNames = /password|secret|token/i;
-/** The stored names of the login's classes begin like this. All their messages carry credentials. */
-const loginClasses = "maceken/better-auth/";
+const secretWords =
+  /passw(?:or)?d|pass[-_ ]?(?:phrase|code)|secret|token|authorization|cookie|credential|session[-_ ]?id|connection[-_ ]?string|(?:api|access|private|session|signing|encryption)[-_ ]?key/i;
+/** These count only as whole names, because harmless words contain them. */
+const secretNames = /^[#_]*(?:new|old)?_?(?:auth|bearer|jwt|pwd|pin|t?otp|cv[cv])(?:_?code)?$/i;
 const alwaysRecordedTries = 20;
+
+/** What a value is recorded for: a message, a timer, an effect, a call or a field. */
+export interface Subject {
+  readonly name: string;
+  readonly hides: Hides;
+  /** The names of its parameters, if the node has its code. */
+  readonly parameters?: readonly string[] | undefined;
+}
+
+interface OwnerRules {
+  readonly hides: Hides;
+  /** Without the usual names of secrets. */
+  readonly declares: Hides;
+  readonly methods: ReadonlyMap<string, readonly string[]>;
+}
 
 export class HistoryRules {
   readonly kinds: Kinds;
-  readonly #hiding = new Map<KindDefinition | undefined, Hides>();
+  readonly #owners: ReadonlyMap<string, OwnerRules>;
+  readonly #effects: ReadonlyMap<string, readonly string[]>;
+  readonly #unknownOwner = rulesOf({ methods: {} });
 
-  constructor(kinds: Kinds) {
+  /** The outline is missing if a release before 0.9.0 has last run a stopped node. */
+  constructor(kinds: Kinds, outline: HistoryOutline | undefined) {
     this.kinds = kinds;
-    for (const kind of kinds.all.values()) {
-      const isLogin = classOf(kind.type)?.chain.some(({ compiledName }) => compiledName.startsWith(loginClasses));
-      const names = new Set(kind.history?.hide.flatMap((name) => [name, `#${name}`]));
-      this.#hiding.set(kind, (name) => isLogin === true || names.has(name) || secretNames.test(name));
-    }
+    this.#owners = new Map(Object.entries(outline?.owners ?? {}).map(([owner, each]) => [owner, rulesOf(each)]));
+    this.#effects = new Map(Object.entries(outline?.effects ?? {}));
   }
 
-  /** What the history of a key hides; undefined if the key keeps none. */
-  of(name: string): Hides | undefined {
-    const kind = this.kinds.kindOf(name);
-    return kind?.history && this.#hiding.get(kind);
+  keepsHistory(key: string): boolean {
+    return this.kinds.kindOf(key)?.history !== undefined;
   }
 
-  /** A message that a key hides is also hidden in the histories of its callers on this node. */
-  hidesCall(callee: string, method: string): boolean {
-    return this.#hiding.get(this.kinds.kindOf(callee))?.(method) === true;
+  /** A method or a field of the key. */
+  member(key: string, name: string): Subject {
+    const { hides, methods } = this.#ownerOf(key);
+    return { name, hides, parameters: methods.get(name) };
   }
+
+  /** An effect of the key, or a call to the address `to`. What a callee on this node hides, its callers hide too. */
+  step(key: string, name: string, to: string | undefined, ownNode: string): Subject {
+    const { hides } = this.#ownerOf(key);
+    if (to === undefined) return { name, hides, parameters: this.#effects.get(name) };
+    if (!to.startsWith(`${ownNode}/`)) return { name, hides };
+    const callee = this.#ownerOf(to.slice(ownNode.length + 1));
+    return {
+      name,
+      hides: (step, path) => hides(step, path) || callee.declares(step, path),
+      parameters: callee.methods.get(name),
+    };
+  }
+
+  /** For the result of a step whose callee is not known: it may be any service that has this method. */
+  anyStep(key: string, name: string): Subject {
+    const { hides } = this.#ownerOf(key);
+    const callees = [...this.#owners.values()].filter(({ methods }) => methods.has(name));
+    return { name, hides: (step, path) => hides(step, path) || callees.some(({ declares }) => declares(step, path)) };
+  }
+
+  #ownerOf(name: string): OwnerRules {
+    return this.#owners.get(ownerInOutline(this.kinds.kindOf(name) ?? name)) ?? this.#unknownOwner;
+  }
+}
+
+function rulesOf({ hide = [], show = [], isLogin = false, methods }: OwnerOutline): OwnerRules {
+  const declares = isLogin ? () => true : matcherOf(hide);
+  const shows = matcherOf(show);
+  const isUsual = (name: string): boolean => secretWords.test(name) || secretNames.test(name);
+  return {
+    hides: (name, path) => declares(name, path) || (isUsual(name) && !shows(name, path)),
+    declares,
+    methods: new Map(Object.entries(methods)),
+  };
+}
+
+/**
+ * Matches the paths that end with one of these names or paths, in any case. A position in a list stands for all
+ * positions and may be left out, and `*` stands for any name.
+ */
+function matcherOf(entries: readonly string[]): Hides {
+  if (entries.length === 0) return () => false;
+  const literal = (text: string): string => `#?${text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}`;
+  const patternOf = (step: string): string => (step === "*" ? ".+" : /^\d+$/.test(step) ? "\\d+" : literal(step));
+  const patterns = entries.flatMap((entry) => {
+    const steps = entry.split(/[.[\]]+/).filter((step) => step !== "");
+    return steps.length > 1 ? [literal(entry), steps.map(patternOf).join("(?:\\.\\d+)*\\.")] : [literal(entry)];
+  });
+  const pattern = new RegExp(`(?:^|\\.)(?:${patterns.join("|")})$`, "is");
+  return (_name, path) => pattern.test(path);
 }
 
 /** Something that fails without end must not fill its history, so later tries count only if they are powers of two. */

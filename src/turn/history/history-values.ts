@@ -9,8 +9,8 @@ import { Service } from "../../service/service.ts";
 
 export const hiddenText = "[hidden]";
 
-/** Says whether the values of a message, an effect or a property with this name are kept out of a history. */
-export type Hides = (name: string) => boolean;
+/** Says whether the value under this name is kept out of a history. `path` leads to it, and ends with the name. */
+export type Hides = (name: string, path: string) => boolean;
 
 /** No more than this many members of an object are ever looked at. */
 export const maxMembers = 1_000;
@@ -111,14 +111,19 @@ function jsonBytesOf(text: string): number {
 export class BoundedCopy {
   readonly value: unknown;
   isCut = false;
+  /** The values that were left out. */
+  readonly hidden: unknown[] = [];
   readonly #hides: Hides;
+  readonly #parameters: readonly string[] | undefined;
   readonly #ancestors: object[] = [];
   #roomBytes = maxValueBytes;
 
-  constructor(value: unknown, hides: Hides) {
+  /** `path` leads to the value. With `parameters`, the value is a list of arguments, the first of which have these names. */
+  constructor(value: unknown, hides: Hides, path = "", parameters?: readonly string[]) {
     this.#hides = hides;
+    this.#parameters = parameters;
     try {
-      this.value = this.#copy(value);
+      this.value = this.#copy(value, path);
     } catch {
       // An answer that nobody awaits is never validated, so it may have a getter that throws.
       this.value = "[unreadable]";
@@ -131,10 +136,10 @@ export class BoundedCopy {
     return !this.isCut;
   }
 
-  #copy(value: unknown): unknown {
+  #copy(value: unknown, path: string): unknown {
     if (typeof value === "string") return this.#copyText(value);
     if (value === null || value === undefined) return this.#take(4) ? null : undefined;
-    if (typeof value === "object") return this.#copyObject(value);
+    if (typeof value === "object") return this.#copyObject(value, path);
     if (typeof value === "function") return this.#copyText("[Function]");
     if (typeof value === "bigint" && (value > maxBigint || -value > maxBigint)) return this.#cutText("");
     if (typeof value !== "boolean" && !Number.isFinite(value)) return this.#copyText(String(value));
@@ -157,36 +162,56 @@ export class BoundedCopy {
     return undefined;
   }
 
-  #copyObject(object: object): unknown {
+  #copyObject(object: object, path: string): unknown {
     const members = this.#ancestors.includes(object) ? "[circular]" : firstMembers(object);
     if (typeof members === "string") return this.#copyText(members);
     if (this.#ancestors.length === maxDepth) return this.#cutText("");
     if (!this.#take(2)) return undefined;
     this.#ancestors.push(object);
-    const copy = this.#copyMembers(members);
+    const copy = this.#copyMembers(members, path);
     this.#ancestors.pop();
     return copy;
   }
 
   /** A Map with other keys than texts becomes a list of pairs. */
-  #copyMembers({ names, values }: Members): unknown {
-    if (names === undefined) return this.#copyList(values);
-    const shownAt = (at: number): unknown =>
-      typeof names[at] === "string" && this.#hides(names[at]) ? hiddenText : values[at];
+  #copyMembers({ names, values }: Members, path: string): unknown {
+    if (names === undefined) return this.#copyList(values, path);
     if (!names.every((name) => typeof name === "string"))
-      return this.#copyList(names.map((name, at) => [name, shownAt(at)]));
+      return this.#copyList(
+        names.map((name, at) => [name, values[at]]),
+        path,
+      );
     const copy: Record<string, unknown> = names.includes("__proto__") ? Object.create(null) : {};
     for (let at = 0; at < names.length && this.#take(jsonBytesOf(names[at]!) + 2); at++)
-      if (values[at] !== undefined) copy[names[at]!] = this.#copy(shownAt(at));
+      if (values[at] !== undefined) copy[names[at]!] = this.#copyMember(names[at]!, values[at], path);
     return copy;
   }
 
-  #copyList(values: readonly unknown[]): unknown[] {
+  #copyList(values: readonly unknown[], path: string): unknown[] {
     const list: unknown[] = [];
     for (let at = 0; at < values.length && this.#take(at === 0 ? 0 : 1); at++) {
-      const copy = this.#copy(values[at]);
+      const copy = this.#copyMember(this.#nameInList(values, at, path) || String(at), values[at], path);
       if (copy !== undefined) list.push(copy);
     }
     return list;
+  }
+
+  /** An argument has the name of its parameter, and the second of a pair, such as a header, has the first as its name. */
+  #nameInList(values: readonly unknown[], at: number, path: string): string | undefined {
+    const parameters = this.#ancestors.length === 1 ? this.#parameters : undefined;
+    if (parameters === undefined) {
+      const [first] = values;
+      const isNamed = at === 1 && values.length === 2 && typeof first === "string";
+      return isNamed && this.#hides(first, `${path}.${first}`) ? first : undefined;
+    }
+    const name = parameters[Math.min(at, parameters.length - 1)];
+    return name?.startsWith("...") ? name.slice("...".length) : parameters[at];
+  }
+
+  #copyMember(name: string, value: unknown, parentPath: string): unknown {
+    const path = `${parentPath}.${name}`;
+    if (value === undefined || !this.#hides(name, path)) return this.#copy(value, path);
+    this.hidden.push(value);
+    return this.#copyText(hiddenText);
   }
 }

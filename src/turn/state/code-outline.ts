@@ -6,10 +6,17 @@
 import { touch } from "../../heap/changes/barrier.ts";
 import { makeBare } from "../../heap/classes/bare-instances.ts";
 import type { ClassRecord, ValueKind } from "../../heap/classes/class-record.ts";
-import { allClasses, classCount, classOfInstance } from "../../heap/classes/class-registry.ts";
+import { allClasses, classCount, classOf, classOfInstance } from "../../heap/classes/class-registry.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { isYielding } from "../../service/effect.ts";
-import { type ParameterList, parametersOf, parametersOfEffect } from "../../service/parameters.ts";
+import type { KindDefinition } from "../../service/kinds.ts";
+import {
+  type ParameterList,
+  parameterNames,
+  parameterNamesOfEffect,
+  parametersOf,
+  parametersOfEffect,
+} from "../../service/parameters.ts";
 import { Service } from "../../service/service.ts";
 import type { NodeState } from "./node-state.ts";
 
@@ -17,9 +24,24 @@ type Table<T> = Readonly<Record<string, T>>;
 
 /**
  * An outline has JSON under "methods CLASS", without the methods that have no parameters, under "effect NAME", under
- * "kinds CLASS", and under "defaults" if the app has that setting. So a start writes only the entries that have changed.
+ * "kinds CLASS", and under "defaults" and "histories" if the app has these. So a start writes only the entries that have changed.
  */
 type Outline = ReadonlyMap<string, string>;
+
+/** What decides which values a history hides (turn/history/history-rules.ts). The lists have the names of parameters. */
+export interface HistoryOutline {
+  /** The kinds and the named services, by `ownerInOutline`. */
+  readonly owners: Table<OwnerOutline>;
+  readonly effects: Table<readonly string[]>;
+}
+
+export interface OwnerOutline {
+  readonly hide?: readonly string[] | undefined;
+  readonly show?: readonly string[] | undefined;
+  /** All messages of the login's classes carry credentials. */
+  readonly isLogin?: boolean;
+  readonly methods: Table<readonly string[]>;
+}
 
 /** A cache, because simulations start the same app many times. */
 const knownOutlines = new WeakMap<AppDefinition, { readonly key: string; readonly outline: Outline }>();
@@ -59,11 +81,51 @@ function outlineOf({ services }: NodeState, app: AppDefinition): Outline {
   for (const { name, info } of classes)
     if (info?.kinds !== undefined) outline.set(`kinds ${name}`, JSON.stringify(info.kinds));
   if (app.defaults.version !== undefined) outline.set("defaults", JSON.stringify(app.defaults.version));
+  if (app.kinds.hasHistories) outline.set("histories", JSON.stringify(describeHistories(services, app)));
   knownOutlines.set(app, { key, outline });
   return outline;
 }
 
+export function ownerInOutline(owner: KindDefinition | string): string {
+  return typeof owner === "string" ? owner : `${owner.storedAs}/`;
+}
+
+/** That of the running code, or else the stored one. */
+export function historyOutlineOf(state: NodeState, app: AppDefinition): HistoryOutline | undefined {
+  const text = (app.kinds.hasHistories ? outlineOf(state, app) : state.outline)?.get("histories");
+  return text === undefined ? undefined : (JSON.parse(text) as HistoryOutline);
+}
+
+function describeHistories(services: NodeState["services"], { kinds, effects }: AppDefinition): HistoryOutline {
+  const describe = (record: ClassRecord | undefined, history?: KindDefinition["history"]): OwnerOutline => ({
+    hide: history?.hide,
+    show: history?.show,
+    isLogin: record?.chain.some(({ compiledName }) => compiledName.startsWith("maceken/better-auth/")) === true,
+    methods: tableOf(record === undefined ? [] : methodsIn(record), parameterNames),
+  });
+  const ofKinds = [...kinds.all.values()].map((kind) => [
+    ownerInOutline(kind),
+    describe(classOf(kind.type), kind.history),
+  ]);
+  const ofNamed = [...services].map(([name, service]) => [name, describe(classOfInstance(service))]);
+  return {
+    owners: Object.fromEntries([...ofKinds, ...ofNamed]),
+    effects: tableOf(Object.entries(effects), parameterNamesOfEffect),
+  };
+}
+
+function tableOf<T>(members: Iterable<[string, unknown]>, describe: (callable: object) => T): Table<T> {
+  return Object.fromEntries(
+    [...members].flatMap(([name, member]) => (typeof member === "function" ? [[name, describe(member)]] : [])),
+  );
+}
+
 function methodsOf(record: ClassRecord): Table<ParameterList> {
+  const all = Object.entries(tableOf(methodsIn(record), parametersOf));
+  return Object.fromEntries(all.filter(([, parameters]) => parameters.length > 0));
+}
+
+function methodsIn(record: ClassRecord): Map<string, unknown> {
   const methods = new Map<string, unknown>();
   for (const { type, info } of record.chain) {
     for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(type.prototype)))
@@ -72,11 +134,7 @@ function methodsOf(record: ClassRecord): Table<ParameterList> {
     const instance = info?.methods && makeBare(record);
     for (const [name, read] of Object.entries(info?.methods ?? {})) methods.set(name, read(instance!));
   }
-  return Object.fromEntries(
-    [...methods].flatMap(([name, method]) =>
-      typeof method === "function" && parametersOf(method).length > 0 ? [[name, parametersOf(method)]] : [],
-    ),
-  );
+  return methods;
 }
 
 /** Keeps the stored outline as it was before the first turn. Each answer is undefined if the outline does not say. */

@@ -189,7 +189,9 @@ test("a message that the node sends again is one call with failed tries", async 
     ["call", "failure", "dead", "failure", "result", "wait"],
   );
   const [call, , , second, result] = steps;
-  assert.deepEqual(waiting, [{ name: "charge", since: call!.at, id: call!.id }]);
+  const [{ name, since, id, to, error }, ...others] = waiting as [any];
+  assert.deepEqual([name, since, id, to, others], ["charge", call!.at, call!.id, call!.to, []]);
+  assert.match(error, /^MK_ARGUMENTS_INVALID: .*not yet$/);
   assert.deepEqual([second!.try, second!.id, result!.id], [2, call!.id, call!.id]);
   assert.equal(result!.call, (await read("invoices/12")).entries[0]!.call);
 });

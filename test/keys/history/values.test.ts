@@ -2,10 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "../../lib/fast-check.ts";
-import { LoginRow, Logins } from "#maceken/better-auth/better-auth.js";
-import { Kinds } from "#maceken/service/kinds.js";
 import { FieldSnapshot } from "#maceken/turn/history/field-snapshot.js";
-import { HistoryRules } from "#maceken/turn/history/history-rules.js";
 import { BoundedCopy } from "#maceken/turn/history/history-values.js";
 import { firstSeedOf } from "../../lib/seed.ts";
 
@@ -15,7 +12,9 @@ function changesOf<T extends object>(key: T, change: (key: T) => unknown, areHid
   const snapshot = new FieldSnapshot(key, hides);
   change(key);
   const shown = (value: unknown) => JSON.stringify(new BoundedCopy(value, hides).value);
-  return snapshot.findChanges(areHidden).map(({ path, value, isHidden }) => `${path} ${isHidden ? "*" : shown(value)}`);
+  return snapshot
+    .findChanges(areHidden)
+    .map(({ path, value, isSecret }) => `${path} ${isSecret || areHidden ? "*" : shown(value)}`);
 }
 
 test("changes have the paths of their fields", () => {
@@ -68,16 +67,6 @@ test("a path does not give a secret away", () => {
   assert.deepEqual(
     changesOf({ used: new Map() }, ({ used }) => used.set("1234", true), true),
     ["used *"],
-  );
-});
-
-test("calls to the login's services are hidden", () => {
-  class Accounts extends Logins {}
-  const rules = new HistoryRules(new Kinds().with("logins/:realm", Accounts).with("logins/:realm/rows/:id", LoginRow));
-  const callees = ["logins.--main", "logins.--main.--rows.--1", "stock"];
-  assert.deepEqual(
-    callees.map((name) => rules.hidesCall(name, "write")),
-    [true, true, false],
   );
 });
 

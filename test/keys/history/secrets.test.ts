@@ -1,0 +1,254 @@
+/**
+ * Goal: a history shows no secret, wherever the program has put it, and nothing harmless is hidden. Method: a node in
+ * this process gets the same secret in many ways, and its histories are searched for that text.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LoginRow, Logins } from "#maceken/better-auth/better-auth.js";
+import { app, direct, effect, type KindOptions, ref, Rejection, Service } from "#maceken/index.js";
+import { HistoryRules } from "#maceken/turn/history/history-rules.js";
+import { isHidden } from "#maceken/turn/history/history-secrets.js";
+import { historyOutlineOf } from "#maceken/turn/state/code-outline.js";
+import { newestDefaults } from "../../lib/defaults.ts";
+import { Folder } from "../../lib/harness.ts";
+import { started } from "../../lib/started-node.ts";
+import { until } from "../../lib/until.ts";
+import { lineOf } from "./shop.ts";
+
+const secret = "s3cr3t-value";
+const effects = {
+  refresh: effect(async (_, _user: string, _accessToken: string) => 200),
+  plain: async ([_user, _apiKey]: [string, string]) => 200,
+  post: effect(async (_, _body: unknown) => 200),
+  fetchToken: effect(async (_) => secret),
+  leaky: effect(
+    async (_, apiKey: string): Promise<void> => {
+      throw new Error(`the key ${apiKey} is wrong`);
+    },
+    { retryDelayMs: "1 h" },
+  ),
+};
+
+class Vault extends Service {
+  static readonly messages = { keep: true } as const;
+  keep(_user: string, _password: string) {}
+}
+
+const names =
+  "save signUp rest counted relay later job renew connect fail refuse fromField inResult remember countTokens pay".split(
+    " ",
+  );
+
+class Account extends Service<typeof effects> {
+  static readonly messages = Object.fromEntries(names.map((name) => [name, { creates: true }]));
+  value: unknown;
+  email = "";
+  apiKey = "";
+  readonly sessions = new Map<string, string>();
+
+  constructor(_id: string) {
+    super();
+  }
+  save(value: unknown) {
+    this.value = value;
+  }
+  signUp(email: string, password = "") {
+    this.email = email;
+    this.value = password;
+    this.sessions.set(password, email);
+    return { echo: password };
+  }
+  rest(_email: string, ..._tokens: string[]) {}
+  counted(_email: string, _password: string) {
+    // biome-ignore lint/complexity/noArguments: such a method has no list of parameters for the start's check
+    return arguments.length;
+  }
+  async relay(text: string) {
+    direct(Account, "other").signUp("bob", text);
+    await ref(Account, "other").signUp("bob", text);
+    await ref<Vault>("shop/vault").keep("bob", text);
+  }
+  async later(input: { password: string }) {
+    await this.turn.sleep(1);
+    await this.turn.outside("post", { text: `it is ${input.password}` });
+  }
+  job(password: string) {
+    this.turn.schedule(this.#check, 1, password);
+  }
+  async #check(password: string) {
+    await this.turn.sleep(1);
+    await this.turn.outside("post", password);
+    this.email = "checked";
+  }
+  async renew() {
+    await this.turn.outside("refresh", "ann", secret);
+    await this.turn.outside("plain", "ann", secret);
+  }
+  connect(apiKey: string) {
+    this.apiKey = apiKey;
+  }
+  async fromField() {
+    await this.turn.outside("post", [this.apiKey]);
+  }
+  async inResult() {
+    await this.turn.outside("post", await this.turn.outside("fetchToken"));
+  }
+  async fail() {
+    await this.turn.outside("leaky", secret);
+  }
+  refuse(password: string) {
+    throw new Rejection(`${password} is too weak`, { code: "WEAK" });
+  }
+  async remember(text: string) {
+    await this.turn.sleep(1);
+    this.sessions.set(text, "ann");
+  }
+  countTokens(inputTokens: number) {
+    this.value = { inputTokens };
+  }
+  pay(_card: unknown, _note: string) {}
+}
+
+const shopWith = (options: object = {}) => {
+  const history = { keep: "30 d", ...options } as KindOptions["history"];
+  return app({ version: 1, defaults: newestDefaults, parts: false })
+    .service("vault", () => new Vault())
+    .keyed("accounts/:id", Account, { history })
+    .outside(effects);
+};
+
+async function open(options: object = {}, data?: string) {
+  const run = await started<any>(shopWith(options), { name: "shop", ...(data && { data }) });
+  const read = (id: string, more = {}): Promise<any> =>
+    run.command({ command: "history", key: `accounts/${id}`, ...more });
+  const text = async (id: string, more = {}): Promise<string> => (await read(id, more)).entries.map(lineOf).join("\n");
+  return { node: run.node, read, text, account: (id: string): any => (run.node.client("accounts") as any)(id) };
+}
+
+const { account, read, text } = await open();
+
+test("the usual names of credentials are hidden in any case, and similar names are not", async () => {
+  const hidden =
+    "Authorization Proxy-Authorization cookie Set-Cookie apiKey x-api-key API_KEY privateKey private_key accessKey passphrase passwd credentials sessionId pin newPin otp cvv jwt auth";
+  const shown = "author key keyboard idempotencyKey shipping pinned passenger session";
+  for (const name of [...hidden.split(" "), ...shown.split(" ")]) {
+    const forms = [{ [name]: secret }, new Map([[name, secret]]), [[name, secret]]];
+    for (const [at, form] of forms.entries()) {
+      await account(`${name}${at}`).save({ headers: form });
+      assert.equal(
+        (await text(`${name}${at}`)).includes(secret),
+        shown.split(" ").includes(name),
+        `${name}, form ${at}`,
+      );
+    }
+  }
+});
+
+test("the names of parameters count, and their values stay hidden where the call passes them on", async () => {
+  await account("1").signUp("ann@example.org", secret);
+  assert.deepEqual((await text("1")).split("\n"), [
+    'message signUp ["ann@example.org","[hidden]"]',
+    'answer signUp {"echo":"[hidden]"}',
+    'change value "[hidden]"',
+    'change email "ann@example.org"',
+    'change sessions.[hidden] "ann@example.org"',
+  ]);
+  await account("1").rest("ann", "first", secret);
+  await account("1").counted("ann", secret);
+  await account("1").relay(secret);
+  await account("1").later({ password: secret });
+  await account("1").renew();
+  await account("1").connect(secret);
+  await account("1").fromField();
+  await account("2").inResult();
+  await account("3").job(secret);
+  await until("the job has ended", async () => (await text("3")).includes("checked"));
+  for (const id of ["1", "2", "3", "other"]) assert.doesNotMatch(await text(id), /s3cr3t|first/);
+  assert.match(await text("1"), /effect post \[{"text":"it is \[hidden\]"}\]/);
+  assert.match(await text("1"), /effect plain \["ann","\[hidden\]"\]/);
+});
+
+test("an error does not quote a secret, and a Rejection has its code", async () => {
+  await account("5").save(1);
+  await assert.rejects(account("5").refuse(secret));
+  const last = (await read("5")).entries.at(-1);
+  assert.deepEqual([last.error, last.code], ["[hidden] is too weak", "WEAK"]);
+  account("6")
+    .fail()
+    .catch(() => {});
+  await until("the effect has failed", async () => (await text("6")).includes("failure"));
+  const { entries, waiting } = await read("6");
+  for (const each of [entries.at(-1), waiting[0]]) assert.match(each.error, /the key \[hidden\] is wrong/);
+});
+
+test("`hide` takes paths, and `show` takes harmless names", async () => {
+  const card = { number: 4000111122223333, holder: "Ann" };
+  const rows: [hide: string, value: unknown][] = [
+    ["card.number", { card }],
+    ["CARD.Number", { card }],
+    ["value.card.number", { card }],
+    ["cards.0.number", { cards: [{}, card] }],
+    ["cards.number", { cards: [card] }],
+    ["cards[0].number", { cards: [card] }],
+    ["wallet.*.number", { wallet: new Map([["ann@example.org", card]]) }],
+  ];
+  for (const [hide, value] of rows) {
+    const shop = await open({ hide: [hide] });
+    await shop.account("1").save({ ...(value as object), number: 17 });
+    assert.doesNotMatch(await shop.text("1"), /4000/, hide);
+    assert.match(await shop.text("1"), /"holder":"Ann".*"number":17/, hide);
+    await shop.node.stop();
+  }
+  const shop = await open({ hide: ["card.number", "pay.note"], show: ["inputTokens", "countTokens", "note"] });
+  await shop.account("1").pay(card, "private");
+  await shop.account("1").countTokens(7);
+  assert.deepEqual((await shop.text("1")).split("\n"), [
+    ...['message pay [{"number":"[hidden]","holder":"Ann"},"[hidden]"]', "answer pay"],
+    ...["message countTokens [7]", "answer countTokens", 'change value {"inputTokens":7}'],
+  ]);
+  assert.throws(() => shopWith({ show: "inputTokens" }), { code: "MK_SERVICE_INVALID" });
+});
+
+test("a later `hide` applies to older entries, also in a stopped node, and `show` brings nothing back", async () => {
+  const folder = new Folder();
+  const data = `${folder.path}/shop`;
+  const before = await open({ show: ["password"] }, data);
+  await before.account("1").save({ iban: "XX001111", card: { number: "XX002222" }, inputTokens: 7 });
+  await before.account("1").remember("XX003333");
+  await before.account("1").signUp("ann", "XX004444");
+  assert.equal(new Set((await before.text("1")).match(/XX\d+/g)).size, 4);
+  await before.node.stop();
+  const after = await open({ hide: ["iban", "card.number", "remember"], show: ["inputTokens"] }, data);
+  assert.doesNotMatch(await after.text("1"), /XX|"inputTokens":7/);
+  assert.match(await after.text("1"), /change sessions "\[hidden\]".*change email "ann"/s);
+  await after.node.stop();
+  const { stdout } = await folder.run("history", "shop", "accounts/1");
+  assert.match(stdout, /signUp\("ann", "\[hidden\]"\)/);
+  assert.doesNotMatch(stdout, /XX/);
+});
+
+test("a secret is not stored in a history", async () => {
+  const folder = new Folder();
+  const data = `${folder.path}/shop`;
+  const before = await open({}, data);
+  await before.account("1").signUp("ann", secret);
+  await before.account("1").later({ password: secret });
+  await before.account("1").renew();
+  await before.node.stop();
+  const after = await open({ show: ["password", "accessToken", "apiKey"] }, data);
+  assert.doesNotMatch(await after.text("1"), /s3cr3t/);
+});
+
+test("calls to the login's services are hidden", () => {
+  class Accounts extends Logins {}
+  const withLogin: any = app({ version: 1, defaults: newestDefaults })
+    .keyed("logins/:realm", Accounts)
+    .keyed("logins/:realm/rows/:id", LoginRow)
+    .keyed("accounts/:id", Account, { history: "1 d" });
+  const rules = new HistoryRules(withLogin.kinds, historyOutlineOf({ services: new Map() } as never, withLogin));
+  const callees = ["logins.--main", "logins.--main.--rows.--1", "stock"];
+  assert.deepEqual(
+    callees.map((name) => isHidden(rules.step("accounts.--1", "write", `shop/${name}`, "shop"))),
+    [true, true, false],
+  );
+});
