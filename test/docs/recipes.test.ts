@@ -1,56 +1,25 @@
 /**
  * Goal: the recipes do what their pages say, also over a crash. Method: their code, as it stands there, in systems whose hours take no time; in real nodes where
- * it is about TLS or HTTP. What they write to PostgreSQL is tested in test/postgres/.
+ * it is about TLS or HTTP. What they write to PostgreSQL is tested in test/postgres/, and the patterns of workflows in workflow-recipes.test.ts.
  */
 import assert from "node:assert/strict";
 import { createHmac, generateKeyPairSync, sign } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { request as requestTls, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { pathToFileURL } from "node:url";
-import { app, Rejection, Service, startNode, type App, type Messages } from "maceken";
+import { app, Rejection, Service, startNode, type Messages } from "maceken";
 import { startSystem } from "maceken/testing";
 import { selfSignedCertificate } from "#maceken/transport/certificate-node.js";
 import sameOrder from "../../examples/same-order/maceken.ts";
-import { repository, writeFiles } from "../lib/consumer-project.ts";
+import { writeFiles } from "../lib/consumer-project.ts";
 import { newestDefaults } from "../lib/defaults.ts";
 import { freePorts } from "../lib/free-ports.ts";
-import { modules, readDocument } from "../lib/markdown.ts";
-import { scratchDirectory } from "../lib/scratch.ts";
 import { started } from "../lib/started-node.ts";
 import { until } from "../lib/until.ts";
-
-const folder = scratchDirectory("recipes");
-const pages = readdirSync(join(repository, "docs/recipes")).map((page) => `recipes/${page}`);
-writeFiles(folder, {
-  "package.json": '{ "type": "module" }',
-  ...Object.fromEntries(
-    pages.flatMap((page) =>
-      [...modules(readDocument(`docs/${page}`))].map(([name, block]) => [
-        join(basename(page, ".md"), name),
-        // Pages name usual ports.
-        block.text.replace("listen(8443)", 'listen(0, "127.0.0.1")'),
-      ]),
-    ),
-  ),
-});
-mkdirSync(join(folder, "node_modules"));
-for (const name of ["pg", "zod"])
-  symlinkSync(join(repository, "node_modules", name), join(folder, "node_modules", name));
-
-/** Its types are in the page's text. */
-type Anything = any;
-
-async function moduleOf(path: string): Promise<Record<string, Anything>> {
-  return (await import(pathToFileURL(join(folder, `${path}.ts`)).href)) as Record<string, Anything>;
-}
-async function appOf(path: string): Promise<App<any, any, any, any>> {
-  return (await moduleOf(path))["default"] as App<any, any, any, any>;
-}
+import { type Anything, appOf, folder, moduleOf } from "./recipe-modules.ts";
 
 test("a payment that the provider reports again, after a crash too, counts once", async () => {
   process.env["WEBHOOK_SECRET"] = "secret";
@@ -299,74 +268,6 @@ test("jobs reach the new service once, whether the old worker or a new program s
   await invoicesFor("18").make("milk");
   await until("both are sent", () => sent.length >= 2);
   assert.deepEqual(sent, ["tea", "milk"]);
-});
-
-/** A node "a" with the classes of the patterns for queues. */
-async function startQueuePatterns(): Promise<Anything> {
-  const { Draft } = await moduleOf("from-a-queue/draft");
-  const { Run } = await moduleOf("from-a-queue/run");
-  const { Queue } = await moduleOf("from-a-queue/queue");
-  const { Report } = await moduleOf("from-a-queue/report");
-  const a = (app({ version: 1, defaults: newestDefaults, failure: "hold" }) as Anything)
-    .keyed("drafts/:id", Draft)
-    .keyed("runs/:id", Run)
-    .service("queue", () => new Queue())
-    .service("report", () => new Report());
-  return await startSystem({ a });
-}
-
-test("a burst of edits is published once, five seconds after its last edit", async () => {
-  await using system = await startQueuePatterns();
-  const published = (): string[] => system.read("a/drafts")("1").published;
-  for (const text of ["a", "ab", "abc"]) {
-    await system.client("a/drafts")("1").edit(text);
-    system.crash("a");
-    await system.advance("4 s");
-    assert.deepEqual(published(), []);
-  }
-  await system.advance("1 s");
-  assert.deepEqual(published(), ["abc"]);
-  await system.client("a/drafts")("1").edit("later");
-  await system.advance("1 h");
-  assert.deepEqual(published(), ["abc", "later"]);
-});
-
-test("two runs are under way at once, urgent ones go first, and each is deleted 30 days after its end", async () => {
-  await using system = await startQueuePatterns();
-  const ids = ["1", "2", "3", "4", "urgent"];
-  const existing = (): string[] => ids.filter((id) => system.read("a/runs")(id) !== undefined);
-  for (const id of ids) await system.client("a/queue").add(id, id === "urgent");
-  for (const [time, expected] of [
-    ["59 min", ["1", "2"]],
-    ["1 h", ["1", "2", "3", "urgent"]],
-    ["22 h", ids],
-    ["29 d", ids],
-    ["1 h", ids],
-    ["1 h", ["3", "4", "urgent"]],
-    ["2 h", []],
-  ]) {
-    system.crash("a");
-    await system.advance(time);
-    assert.deepEqual(existing(), expected);
-  }
-  assert.equal(system.read("a/queue").running, 0);
-});
-
-test("a paused schedule stays paused through a crash, can be run by hand, and resumes once", async () => {
-  await using system = await startQueuePatterns();
-  for (const [message, runs] of [
-    ["resume", 2],
-    ["pause", 2],
-    ["runNow", 3],
-    ["resume", 5],
-    ["resume", 7],
-    ["pause", 7],
-  ] as const) {
-    await system.client("a/report")[message]();
-    system.crash("a");
-    await system.advance("2 d");
-    assert.equal(system.read("a/report").runs, runs, message);
-  }
 });
 
 test("the order that is compared with other systems is shipped when it is paid, and else the goods go back", async () => {
