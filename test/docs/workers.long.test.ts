@@ -121,9 +121,12 @@ for (const file of workerFiles) {
       const worker = await pool.addWorker(file);
       await pool.addWorker(otherFile);
       await pool.deploy();
-      const videos = ["a", "b", "c"];
-      for (const video of videos) await pool.send(video, "render", video === "a" ? 20 : 60);
-      for (const video of videos) await pool.jobWith(video, ({ done }) => done > 0);
+      const videos = ["c", "b", "a"];
+      for (const video of videos) {
+        await pool.send(video, "render", video === "a" ? 20 : 80);
+        const { result } = await pool.jobWith(video, ({ done }) => done > 0);
+        assert.equal(result, undefined);
+      }
       await pool.node.kill("SIGKILL");
       await until("a is finished", () => framesOf("a", ...pool.workers).includes(19));
       await pool.deploy();
@@ -203,7 +206,7 @@ for (const file of workerFiles) {
 
     test("an error of the work ends the job, and a job that nobody polls is dropped", async () => {
       const pool = new Pool();
-      const failure = file === "worker.py" ? '$&assert "bad" not in path\n$&' : '$&if (/bad/.test(path)) fail();\n$&';
+      const failure = file === "worker.py" ? '$&assert "bad" not in path\n$&' : "$&if (/bad/.test(path)) fail();\n$&";
       const failing = replaced(codeOf(file), /^ +(?=.*your work)/m, failure);
       const worker = await pool.addWorker(file, replaced(failing, /\b600(?=_000|:)/, "4"));
       await pool.deploy();

@@ -235,6 +235,29 @@ test("a mutex admits one run at a time, in order", async () => {
   assert.equal(system.read("a/locks")("printer").lease, undefined);
 });
 
+test("a run that is cancelled in the queue of a mutex takes it for one lease", async () => {
+  const { Lock, Print } = await moduleOf("signals/lock");
+  class ImpatientPrint extends Print {
+    static readonly messages = { run: true, runAndCancel: true };
+    async runAndCancel(): Promise<void> {
+      const job = this["run"]();
+      await this["turn"].sleep("1 s");
+      this["turn"].cancel(job);
+    }
+  }
+  await using system = await startKinds({ locks: Lock, prints: ImpatientPrint });
+  const lock = system.client("a/locks")("printer");
+  const first = await lock.acquire();
+  const cancelled = system.client("a/prints")("1").runAndCancel();
+  await system.advance("2 s");
+  await cancelled;
+  await lock.release(first);
+  await crashAndAdvance(system, "299 s");
+  assert.notEqual(system.read("a/locks")("printer").lease, undefined);
+  await system.advance("2 s");
+  assert.equal(await lock.acquire(), 3);
+});
+
 test("a lease ends by itself, and its holder cannot release the next one", async () => {
   await using system = await startKinds({ locks: (await moduleOf("signals/lock"))["Lock"] });
   const lock = system.client("a/locks")("printer");
@@ -277,6 +300,29 @@ test("a saga undoes in reverse all steps that have begun, wherever it is refused
       assert.equal((await outcome)[0].status, undone.length > 0 ? "rejected" : "fulfilled");
     }
   }
+});
+
+test("a cancelled saga also undoes the step that was under way", async () => {
+  const { Trips } = await moduleOf("undo/trip");
+  class ImpatientTrips extends Trips {
+    static readonly messages = { bookAndCancel: true };
+    async bookAndCancel(): Promise<void> {
+      const job = this["book"]("1");
+      await this["turn"].sleep("1 s");
+      this["turn"].cancel(job);
+    }
+  }
+  const undone: string[] = [];
+  const ask = (method: string, path: string): void => {
+    if (method === "DELETE") undone.push(path);
+    else if (path === "hotels/1") throw new Error("status 503");
+  };
+  const a = (await appOf("undo/trip")).service("impatient", (): Anything => new ImpatientTrips());
+  await using system: Anything = await startSystem({ a }, { effects: { a: { ask } } });
+  const cancelled = system.client("a/impatient").bookAndCancel();
+  await system.advance("1 min");
+  await cancelled;
+  assert.deepEqual(undone, ["hotels/1", "flights/1"]);
 });
 
 test("a step of a saga that keeps failing is held, and so is an undo", async () => {
