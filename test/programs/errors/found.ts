@@ -1,5 +1,5 @@
 /** Short programs that have shown faults, by what must hold for them. */
-import { newestDefaults } from "../../lib/defaults.ts";
+import { newestDefaults, noDefaults } from "../../lib/defaults.ts";
 import type { Event, Helper, Message, Program, Script, Step, Team, Wait } from "./program.ts";
 
 export const answering: Team = { defaults: newestDefaults };
@@ -182,6 +182,19 @@ export const found: Readonly<Record<string, Program>> = {
         catch: [bug],
       }),
     }),
+    { op: "cancel", which: 0 },
+  ),
+  "with the oldest defaults, `allSettled` takes a bug although the join around it is cancelled": programOf(
+    { defaults: noDefaults },
+    job(
+      waitFor({
+        op: "all",
+        of: [
+          { op: "allSettled", of: [helper({ op: "try", body: [sleep(1_000)], catch: [] }, bug)] },
+          helper(sleep(100)),
+        ],
+      }),
+    ),
     { op: "cancel", which: 0 },
   ),
 };

@@ -33,6 +33,10 @@ class Case extends Record {
     return hasDefaults(this.teamOf(entry).defaults, "0.9");
   }
 
+  cancelsJoins(entry: Entry): boolean {
+    return hasDefaults(this.teamOf(entry).defaults, "0.8");
+  }
+
   /** The runs in which all code runs, and not only blocks. When a held call is dropped, the undone run lies far back. */
   get firstRuns(): Run[] {
     return this.turns.filter(({ commit }) => commit?.command !== "drop").map(({ runs }) => runs[0]!);
