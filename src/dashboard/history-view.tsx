@@ -4,9 +4,9 @@ import type { Overview } from "../node/operators/dashboard-data.ts";
 import {
   CallFollower,
   type CallReader,
-  causeOf,
+  causeOfWait,
   type FollowedWait,
-  isNotFound,
+  lacksSteps,
   type JoinedHistory,
   whyNotFound,
   readCallAt,
@@ -64,7 +64,7 @@ export function KeyTimeline({ service, dashboards }: HistoryProps) {
   const { isWhole, next } = answer;
   const now = Date.now();
   const steps = timelineSteps({ entries, waiting });
-  const isFailing = (wait: FollowedWait): number => Number(causeOf(wait).error !== undefined);
+  const isFailing = (wait: FollowedWait): number => Number(causeOfWait(wait).error !== undefined);
   const worstWaits = waiting.toSorted((a, b) => isFailing(b) - isFailing(a)).slice(0, maxWaits);
   const linkTo = (node: string, key: string): string | undefined => {
     const link = linkToView("history", { key }, null);
@@ -97,7 +97,7 @@ export function KeyTimeline({ service, dashboards }: HistoryProps) {
         <div class="timeline">
           <StepList steps={steps} layout={{ now, axis: timeAxis(allSteps(steps), now), linkTo }} />
           <p class="soft note">Times are local. Long pauses are drawn shorter. A step opens to its values and tries.</p>
-          {allSteps(steps).some(({ first }) => isNotFound(first.callee)) && <p class="soft note">{whyNotFound}</p>}
+          {allSteps(steps).some(({ first }) => lacksSteps(first.callee)) && <p class="soft note">{whyNotFound}</p>}
         </div>
       )}
       {[...unread].map(([node, { message, remedy }]) => (
@@ -117,7 +117,7 @@ export function KeyTimeline({ service, dashboards }: HistoryProps) {
 /** Follows a wait through the callees to its cause, which is what a customer asks about. */
 function PresentWait({ wait }: { readonly wait: FollowedWait }) {
   const { name, since, to } = wait;
-  const { chain, error } = causeOf(wait);
+  const { chain, error } = causeOfWait(wait);
   return (
     <li class={error !== undefined || name === "operator" ? "bad" : ""}>
       <b>Waiting for {shown(formatAwaited(name))}</b>

@@ -1,5 +1,5 @@
 /** Draws the steps of a history: a row with a bar for each, which opens to its values and tries. */
-import { calleeOf, isNotFound } from "../node/operators/history-client.ts";
+import { calleeOf, lacksSteps } from "../node/operators/history-client.ts";
 import {
   formatElapsed,
   formatEntry,
@@ -65,7 +65,7 @@ function StepSummary({ step, layout: { now, axis } }: StepProps) {
           <span class="soft">
             at {shown(first.to)}
             {first.callee?.isGuessed && " (its steps are a guess)"}
-            {isNotFound(first.callee) && " (its steps were not found)"}
+            {lacksSteps(first.callee) && " (its steps were not found)"}
           </span>
         )}
         {error !== undefined && <span class="error">{shown(error)}</span>}

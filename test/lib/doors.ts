@@ -178,6 +178,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "key-of-work",
     "key-tables",
     "key-work",
+    "late-hiding",
     "letter-entries",
     "letter-inputs",
     "letter-operations",

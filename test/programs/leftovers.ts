@@ -31,7 +31,7 @@ const skippedFields = new Set([
     "host",
     "app",
     "kinds",
-    "hiding",
+    "knownRules",
     "edited",
     "named",
     "channels",

@@ -8,9 +8,9 @@ import { type NodeDashboard, NotSearched } from "../../node/operators/find-clien
 import {
   CallFollower,
   type CallReader,
-  causeOf,
+  causeOfWait,
   type FollowedWait,
-  isNotFound,
+  lacksSteps,
   readCallAt,
   type JoinedHistory,
   whyNotFound,
@@ -152,7 +152,7 @@ function flatten({ entries, isGuessed }: JoinedHistory, depth = 0): FlatEntry[] 
       ...entry,
       depth,
       ...(i === guessed && { isGuessed: true as const }),
-      ...(isNotFound(callee) && { isNotFound: true as const }),
+      ...(lacksSteps(callee) && { isNotFound: true as const }),
     },
     ...(callee === undefined ? [] : flatten(callee, depth + 1)),
   ]);
@@ -164,7 +164,7 @@ function entryAsJson({ depth, call, isDirect, ...entry }: FlatEntry): object {
 }
 
 function waitAsJson(wait: FollowedWait): object {
-  return { name: wait.name, since: wait.since, to: wait.to, error: causeOf(wait).error };
+  return { name: wait.name, since: wait.since, to: wait.to, error: causeOfWait(wait).error };
 }
 
 /** The time is printed once for each turn, and the date whenever it is not that of today or of the line before. */
@@ -176,7 +176,12 @@ function entryLines(entries: readonly FlatEntry[]): string[] {
     const isSameTurn = previous?.at === at && previous.turn === turn && previous.depth === depth;
     const time = isSameTurn ? "" : at.slice(11, 23);
     const callee = depth === 0 ? "" : `${"  ".repeat(depth)}${entry.node}/${entry.key}  `;
-    const notes = `${entry.isCut ? " (shortened)" : ""}${entry.isGuessed ? " (guessed)" : ""}${entry.isNotFound ? " (its steps were not found)" : ""}`;
+    const marks = [
+      entry.isCut && "shortened",
+      entry.isGuessed && "guessed",
+      entry.isNotFound && "its steps were not found",
+    ];
+    const notes = marks.flatMap((mark) => (mark ? [` (${mark})`] : [])).join("");
     const line = `${time.padEnd(12)}  ${callee}${type.padEnd(8)} ${formatEntry(entry)}${notes}`;
     return (previous?.at ?? today()).startsWith(date) ? [line] : [date, line];
   });
@@ -193,7 +198,7 @@ function waitLine({ name, since }: FollowedWait): string {
 }
 
 function causeLines(wait: FollowedWait): string[] {
-  const { chain, error } = causeOf(wait);
+  const { chain, error } = causeOfWait(wait);
   const where = chain.length === 0 && wait.to !== undefined ? [`at ${wait.to}`] : chain;
   return [...where, ...(error === undefined ? [] : [`last error: ${error}`])].map((line) => `  ${line}`);
 }

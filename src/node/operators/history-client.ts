@@ -133,7 +133,7 @@ export class CallFollower {
 }
 
 /** Whether a callee that keeps a history has no entry of a call. */
-export function isNotFound(callee: CalleeHistory | undefined): boolean {
+export function lacksSteps(callee: CalleeHistory | undefined): boolean {
   return callee?.entries.length === 0 && callee.keepsNone === undefined && callee.isRead === undefined;
 }
 
@@ -147,12 +147,12 @@ export interface CauseOfWait {
 }
 
 /** Follows a wait through the callees. Of several waits in a callee, it takes one that has an error. */
-export function causeOf({ to, error, callee }: FollowedWait): CauseOfWait {
+export function causeOfWait({ to, error, callee }: FollowedWait): CauseOfWait {
   if (callee?.keepsNone) return { chain: [`${to} keeps no history`], error };
-  if (isNotFound(callee) && error === undefined) return { chain: [`the steps of ${to} were not found`], error };
+  if (lacksSteps(callee) && error === undefined) return { chain: [`the steps of ${to} were not found`], error };
   if (callee === undefined || callee.entries.length === 0) return { chain: [], error };
   const causes = callee.waiting.map((wait): CauseOfWait => {
-    const { chain, error } = causeOf(wait);
+    const { chain, error } = causeOfWait(wait);
     const where = wait.to === undefined ? "" : ` at ${wait.to}`;
     const guess = callee.isGuessed === true ? " (guessed)" : "";
     return { chain: [`${to} waits for ${formatAwaited(wait.name)}${where}${guess}`, ...chain], error };

@@ -10,7 +10,7 @@ import { readLetter } from "../../turn/state/letter-inputs.ts";
 import { type DeadLetter, type EffectState, EventState, ReplyState, TimerState } from "../../turn/state/node-state.ts";
 import { promiseOfEvent, waitingCalls } from "../../turn/state/waiting-calls.ts";
 import { isRetriedByNode, promiseOfLetter, summarizeLetter } from "../../turn/work/letter-view.ts";
-import type { LateHiding } from "./history-hiding.ts";
+import type { LateHiding } from "../../turn/history/late-hiding.ts";
 import { presentWaits } from "./waits.ts";
 
 export interface OpenStep extends HistoryStep {

@@ -20,7 +20,7 @@ import { spaceOf } from "../../turn/sorted/sleeper-format.ts";
 import { historyOutlineOf } from "../../turn/state/code-outline.ts";
 import { formatErrorText } from "../format/format-names.ts";
 import { storedNamesOf } from "../format/typed-keys.ts";
-import { LateHiding } from "./history-hiding.ts";
+import { LateHiding } from "../../turn/history/late-hiding.ts";
 import { type OpenStep, openSteps } from "./history-waits.ts";
 import { nameOfPart } from "../../base/part.ts";
 

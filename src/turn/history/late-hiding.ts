@@ -1,8 +1,8 @@
 /** Applies the present rules to the stored turns of a history, which may have been recorded under other rules. */
-import { type HistoryRow, rowFlag, rowLayouts, typeOfRow } from "../../turn/history/history-rows.ts";
-import type { HistoryRules, Subject } from "../../turn/history/history-rules.ts";
-import { type Copy, hiddenCopy, isHidden, Secrets } from "../../turn/history/history-secrets.ts";
-import { hiddenText } from "../../turn/history/history-values.ts";
+import { type HistoryRow, rowFlag, rowLayouts, typeOfRow } from "./history-rows.ts";
+import type { HistoryRules, Subject } from "./history-rules.ts";
+import { type Copy, hiddenCopy, isHidden, Secrets } from "./history-secrets.ts";
+import { hiddenText } from "./history-values.ts";
 
 export class LateHiding {
   readonly secrets: Secrets = new Secrets();
