@@ -32,6 +32,8 @@ export interface FakePorts {
   /** Lets settled promises run their callbacks before the next simulated event (progress.ts). */
   yield(): void;
   fail(error: unknown): void;
+  /** How long the system waits for a fake, in real time. Undefined for a second. */
+  readonly maxWaitMs: number | undefined;
   /**
    * The outcomes that a world (a declared model, sim/world/) gives to an effect without a fake, one of which is chosen.
    * Undefined without a world.
@@ -43,7 +45,7 @@ export class FakedEffects {
   readonly #ports: FakePorts;
   readonly #fakes: NodeFakes;
   readonly #runners = new WeakMap<SimulatedProcess, OutsideEffects>();
-  /** The running fakes that the system still waits for. After a second, a fake moves to `hanging`. */
+  /** The running fakes that the system still waits for. After `maxWaitMs`, a fake moves to `hanging`. */
   readonly #busy = new Set<object>();
   /** The effects whose fakes have not answered for long. */
   readonly hanging = new Map<object, string>();
@@ -82,7 +84,7 @@ export class FakedEffects {
       const fake = this.#fakes[name];
       if (yields && Array.isArray(fake)) return this.#watchValues(name, () => fake);
       if (yields && typeof fake === "function") return this.#watchValues(name, () => fake.call(context, ...args));
-      if (typeof fake === "function") return this.#watch(name, () => fake(...args));
+      if (typeof fake === "function") return this.#watch(name, () => fake.call(context, ...args));
       const { node, fail } = this.#ports;
       fail(
         new MaceKenError("MK_EFFECT_UNKNOWN", `${node} runs the effect ${name}, and the test has no fake for it`, {
@@ -116,7 +118,7 @@ export class FakedEffects {
       this.#busy.delete(work);
       this.hanging.set(work, name);
       this.#ports.wake();
-    });
+    }, this.#ports.maxWaitMs);
     try {
       return await run();
     } finally {

@@ -15,13 +15,17 @@ import type { NodeState } from "../turn/state/node-state.ts";
 const noticeAfterNs = 3_000_000_000n;
 /** With fewer turns, a slow fake or a large state has taken the time. */
 const minTurns = 500;
+/** Handlers go round if each has run so often on average. In a fan-out, most of them run once or twice. */
+const minRounds = 20;
 
 export class LivelockWatch {
   readonly #limit: TurnLimit;
   readonly #handlers = new BusyHandlers();
   #mayWarn: boolean;
-  /** The turns and the time since the test last continued. */
-  #wait: { turns: number; readonly sinceNs: bigint; readonly sinceMs: number } | undefined;
+  /** The turns, their handlers and the time since the test last continued. */
+  #wait:
+    | { turns: number; readonly handlers: Set<string>; readonly sinceNs: bigint; readonly sinceMs: number }
+    | undefined;
   /** The number of turns at the simulated time `#atMs`, since the last call from outside. */
   #inARow = 0;
   #atMs = 0;
@@ -48,10 +52,11 @@ export class LivelockWatch {
 
   /** Call it before each turn. Returns the error for a livelock, if this is one. `nowMs`: the system's time. */
   begins(node: string, input: TurnInput, state: NodeState, isCall: boolean, nowMs: number): MaceKenError | undefined {
-    this.#handlers.add(node, handlerOf(input, state));
+    const handler = handlerOf(input, state);
+    this.#handlers.add(node, handler);
     if (isCall || nowMs !== this.#atMs) this.#inARow = 0;
     this.#atMs = nowMs;
-    if (this.#mayWarn) this.#noticeLongWait(nowMs);
+    if (this.#mayWarn) this.#noticeLongWait(`${node}/${handler}`, nowMs);
     if (!this.#limit.isLivelock(++this.#inARow, input, state)) return undefined;
     return new MaceKenError(
       "MK_TIMED_OUT",
@@ -65,16 +70,20 @@ export class LivelockWatch {
     this.#limit.ran(turn);
   }
 
-  #noticeLongWait(nowMs: number): void {
-    this.#wait ??= { turns: 0, sinceNs: sharedClockNs(), sinceMs: nowMs };
+  #noticeLongWait(handler: string, nowMs: number): void {
+    this.#wait ??= { turns: 0, handlers: new Set(), sinceNs: sharedClockNs(), sinceMs: nowMs };
     const wait = this.#wait;
     wait.turns++;
+    wait.handlers.add(handler);
     if (wait.turns < minTurns || sharedClockNs() - wait.sinceNs < noticeAfterNs) return;
     this.#mayWarn = false;
     const time = nowMs === wait.sinceMs ? "no time has" : `${span(nowMs - wait.sinceMs)} of its time have`;
+    const work = `The system has run ${wait.turns} turns while the test waits, and ${time} passed.`;
+    const goesRound = this.#inARow >= Math.max(minTurns, minRounds * wait.handlers.size);
+    const notice = goesRound
+      ? `a livelock? ${work} These handlers go round: ${this.#handlers.words}. If this work ends, give startSystem \`maxTurnsInARow\`.`
+      : `the test is still at work. ${work} The latest handlers are ${this.#handlers.words}. To hide this notice, give startSystem \`maxTurnsInARow\`.`;
     // Test runners keep what `console` prints until the test has ended.
-    process.stderr.write(
-      `maceken: a livelock? The system has run ${wait.turns} turns while the test waits, and ${time} passed. These handlers go round: ${this.#handlers.words}. If this work ends, give startSystem \`maxTurnsInARow\`.\n`,
-    );
+    process.stderr.write(`maceken: ${notice}\n`);
   }
 }

@@ -55,6 +55,7 @@ export interface SystemPorts {
   readonly progress: Progress;
   readonly sent: SentMessages;
   isFakeBusy(): boolean;
+  readonly maxFakeWaitMs: number | undefined;
   readonly thrown: ThrownErrors;
   readonly livelocks: LivelockWatch;
   /** The declared model (sim/world/), if the test was started with one instead of with apps. */
@@ -113,6 +114,7 @@ export class PartUnderTest {
       wake: () => progress.wake(),
       yield: () => progress.yield(),
       fail: (error) => progress.fail(error),
+      maxWaitMs: system.maxFakeWaitMs,
       outcomesOf: world && ((effect, args, context) => world.outcomesOf(effect, args, context)),
     });
     this.#given = app;

@@ -51,12 +51,15 @@ export type KeyedNodes<A> = {
 type Together<U> = (U extends unknown ? (each: U) => void : never) extends (all: infer I) => void ? I : never;
 type EffectsOfEach<S> = { [K in keyof S]: OutsideOf<S[K]> }[keyof S];
 type EffectsOf<S> = Together<EffectsOfEach<S> | EffectsOfEach<NamedOf<S>> | EffectsOfEach<Pick<S, KindsOf<S>>>>;
-/** A fake has the effect's own parameters and no context, so `expect(fake).toHaveBeenCalledWith("ann", "Welcome")` reads well. */
+/**
+ * A fake has only the effect's own parameters, so `expect(fake).toHaveBeenCalledWith("ann", "Welcome")` reads well. The context is its `this`.
+ * `ThisType` says so without a `this` parameter, which would keep a test from calling its fake directly.
+ */
 export type Fakes<O> = {
   readonly [K in keyof O]?: Yielded<O[K]> extends [infer Value]
     ? YieldingFake<EffectArgs<O[K]>, Value>
     : (...args: EffectArgs<O[K]>) => EffectResult<O[K]> | Promise<EffectResult<O[K]>>;
-};
+} & ThisType<EffectContext>;
 type YieldingFake<Args extends readonly unknown[], Value> =
   | readonly Value[]
   | ((this: EffectContext<Value>, ...args: Args) => AsyncIterable<Value> | Iterable<Value> | Promise<Iterable<Value>>);
@@ -69,7 +72,8 @@ type YieldingFake<Args extends readonly unknown[], Value> =
 export interface SystemOptions<A> {
   /**
    * What stands for effects, by node: the real ones never run. If a service uses an effect that has no fake, the test fails. Fakes get the effect's
-   * own arguments, and are tried again as the effect would be, with the system's time.
+   * own arguments, and are tried again as the effect would be, with the system's time. A fake that is not an arrow function gets the effect's
+   * context as `this`: `signal`, `idempotencyKey` and `mayHaveRun`.
    *
    * The fake of an effect that yields is an array of its values, a function that returns one, or a generator. A later try skips as many
    * values as earlier tries have yielded, unless the fake reads `this.last`.
@@ -81,6 +85,13 @@ export interface SystemOptions<A> {
    * );
    */
   readonly effects?: { readonly [N in keyof A]?: Fakes<EffectsOf<ServicesOf<A[N]>>> } | undefined;
+  /**
+   * How long the system waits in real time for a fake that has not answered, before it goes on without the answer. Default 1 s, so that a
+   * fake can do real work, such as reading a file. Give 0 if your fakes wait for the test or for their `signal`.
+   * @example
+   * await startSystem({ mailer }, { maxFakeWaitMs: 0 });
+   */
+  readonly maxFakeWaitMs?: Duration | undefined;
   /**
    * Data directories or backups to begin with, by node: yesterday's production under today's code. They are only read.
    * @example

@@ -46,6 +46,7 @@ export interface SystemSettings {
   readonly now?: Date;
   readonly seed?: number;
   readonly maxTurnsInARow?: number;
+  readonly maxFakeWaitMs?: DurationLike;
 }
 
 interface GivenNodes {
@@ -85,11 +86,12 @@ export class SystemUnderTest {
   constructor(
     { nodes: apps, definition }: GivenNodes,
     data: ReadonlyMap<string, ProductionData>,
-    { effects = {}, now, seed = 1, maxTurnsInARow }: SystemSettings,
+    { effects = {}, now, seed = 1, maxTurnsInARow, maxFakeWaitMs }: SystemSettings,
     startLine: TestLine,
     overrides: MachineOverrides | undefined,
   ) {
     this.#startLine = startLine;
+    const fakeWaitMs = maxFakeWaitMs === undefined ? undefined : validateDurationMs(maxFakeWaitMs, "maxFakeWaitMs");
     const livelocks = new LivelockWatch(maxTurnsInARow, () =>
       [...this.#parts.values()].flatMap(({ machine }) => machine.kernel?.view.state ?? []),
     );
@@ -137,6 +139,7 @@ export class SystemUnderTest {
       livelocks,
       world: definition,
       isFakeBusy,
+      maxFakeWaitMs: fakeWaitMs,
       overrides,
       settled() {
         try {

@@ -4,9 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { ref, Service, type Messages } from "maceken";
+import { app, ref, Service, type Messages } from "maceken";
 import { call, simulate, world } from "maceken/sim";
 import { startSystem } from "maceken/testing";
+import { newestDefaults } from "../lib/defaults.ts";
 import { appOf } from "../lib/services.ts";
 import { until } from "../lib/until.ts";
 
@@ -27,6 +28,28 @@ class Wheel extends Service {
     for (let i = left; i !== 0; i--) await ref<Wheel>("a/wheel").spin(0);
   }
 }
+
+/** Its work ends, but takes more than three seconds on any machine. */
+class Worker extends Service {
+  static readonly messages: Messages<Worker> = { fanOut: true, sleepInRounds: true, work: true };
+
+  constructor(_id: string) {
+    super();
+  }
+  async fanOut(count: number): Promise<void> {
+    await Promise.all(Array.from({ length: count }, (_, id) => ref(Worker, `${id}`).work()));
+  }
+  async sleepInRounds(count: number): Promise<void> {
+    for (let round = 0; round < count; round++) {
+      await ref(Worker, "child").work();
+      await this.turn.sleep("1 min");
+    }
+  }
+  work(): void {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 12);
+  }
+}
+
 const wheels = appOf({ wheel: Wheel });
 const nodes = { a: wheels, b: wheels };
 const maxTurnsInARow = 400;
@@ -68,6 +91,20 @@ describe("startSystem", () => {
     system.partition("a", "b");
     await spinning;
   });
+
+  for (const method of ["fanOut", "sleepInRounds"] as const)
+    test(`does not suspect a livelock in a slow ${method}`, async ({ mock }) => {
+      const write = mock.method(process.stderr, "write", () => true);
+      const a = app({ version: 1, defaults: newestDefaults }).keyed("workers/:id", Worker);
+      await using system = await startSystem({ a });
+      const working = system.client("a/workers")("parent")[method](300);
+      await system.advance("1 d");
+      await working;
+      assert.equal(write.mock.callCount(), 1);
+      const notice = String(write.mock.calls[0]!.arguments[0]);
+      assert.match(notice, /still at work.*a\/workers\//);
+      assert.doesNotMatch(notice, /livelock/);
+    });
 
   test("refuses a limit that is none", async () => {
     for (const limit of [0, Number.NaN, "5"])
