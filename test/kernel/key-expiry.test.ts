@@ -33,6 +33,22 @@ test("keys are kept for their time and then go; at the bound new ones are refuse
   assert.deepEqual([...a.kernel.state.keys.keys()], ["k owed"]);
 });
 
+test("a key that stays open costs no turns, and a later key still expires on time", () => {
+  const test = new TestWorld();
+  const a = test.node("a", counterApp, [], { idempotencyKeepMs: hour });
+  test.pass(50);
+  a.ask("faulty.hang", [], { key: "owed" });
+  test.pass(50);
+  const { executed } = a.kernel;
+  test.pass(5 * hour);
+  assert.equal(a.kernel.executed, executed);
+  a.call("counter.add", [], { key: "1" });
+  test.pass(hour - 1_000);
+  assert.deepEqual([...a.kernel.state.keys.keys()], ["k owed", "k 1"]);
+  test.pass(62_000);
+  assert.deepEqual([...a.kernel.state.keys.keys()], ["k owed"]);
+});
+
 test("a session that is not used goes, one that is used stays, whichever is older; and one that was forgotten goes on", () => {
   const test = new TestWorld();
   const a = test.node("a", counterApp, [], { idempotencyKeepMs: 24 * hour });

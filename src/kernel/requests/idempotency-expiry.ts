@@ -18,6 +18,8 @@ export interface ExpiryPorts {
 export class IdempotencyExpiry {
   readonly #ports: ExpiryPorts;
   #nextAt = 0;
+  /** Nothing expires before this node time, so an idle node need not wake up every minute. */
+  #firstExpiryAt = 0;
 
   constructor(ports: ExpiryPorts) {
     this.#ports = ports;
@@ -26,7 +28,8 @@ export class IdempotencyExpiry {
   /** When `advance` has to be called, in node time. An idle node without keys or sessions needs no alarm. */
   get dueAt(): number {
     const { state } = this.#ports;
-    return state.keys.size + state.sessions.size > 0 || oldestOnDiskAt(state) < Infinity ? this.#nextAt : Infinity;
+    const hasEntries = state.keys.size + state.sessions.size > 0 || oldestOnDiskAt(state) < Infinity;
+    return hasEntries ? Math.max(this.#nextAt, this.#firstExpiryAt) : Infinity;
   }
 
   advance(): void {
@@ -34,8 +37,10 @@ export class IdempotencyExpiry {
     if (clock.now < this.#nextAt) return;
     const { state, limits, queue } = this.#ports;
     this.#nextAt = clock.now + intervalMs;
-    const oldestAt = Math.min(oldestKeyAt(state), oldestOnDiskAt(state));
-    if (oldestAt <= clock.certainlyBefore(limits.idempotencyKeepMs)) queue.addSystem(this.turn());
+    const dueUpTo = clock.certainlyBefore(limits.idempotencyKeepMs);
+    const oldestAt = Math.min(oldestKeyAt(state, dueUpTo), oldestOnDiskAt(state));
+    this.#firstExpiryAt = Math.min(oldestAt, clock.now) + limits.idempotencyKeepMs;
+    if (oldestAt <= dueUpTo) queue.addSystem(this.turn());
   }
 
   /** The turn that removes a batch of what has expired by now. */

@@ -188,9 +188,11 @@ export function acknowledgeSession(
   touch(known).acknowledged = acknowledged;
 }
 
-/** The time of the oldest key or session; Infinity when there are none. */
-export function oldestKeyAt({ keys, sessions }: NodeState): number {
-  return Math.min(keys.values().next().value?.at ?? Infinity, sessions.values().next().value?.at ?? Infinity);
+/** The time of the oldest key or session; Infinity when there are none. Open keys up to the time `dueUpTo` do not count, because they cannot expire. */
+export function oldestKeyAt({ keys, sessions }: NodeState, dueUpTo: number): number {
+  const sessionAt = sessions.values().next().value?.at ?? Infinity;
+  for (const entry of keys.values()) if (entry.at > dueUpTo || !isOpenKey(entry)) return Math.min(entry.at, sessionAt);
+  return sessionAt;
 }
 
 /**
