@@ -45,7 +45,7 @@ export const errorCodes = {
     "Rewrite the code that the message names, or move it into a separate function without `await`.",
   ),
   MK_CANCELLED: code(
-    "An operator, or the time limit of `exclusive`, cancelled the call while it was waiting. Its finally blocks have run; call again if it is still needed.",
+    "The call was cancelled while it was waiting, for the reason that the message gives. Its finally blocks have run; call again if it is still needed.",
     false,
     false,
   ),
@@ -204,7 +204,11 @@ export const errorCodes = {
     false,
     false,
   ),
-  MK_OUTSIDE_FAILED: code("Fix the cause that the message names: the effect threw at every try.", false, false),
+  MK_OUTSIDE_FAILED: code(
+    "Fix the cause that the message names. The effect may have done some or all of its work.",
+    false,
+    false,
+  ),
   MK_DATABASE_UNAVAILABLE: code(
     "Start the database, or correct the settings of the pool: the message names the cause. Effects that wait for the database then continue automatically.",
     true,

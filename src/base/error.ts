@@ -54,7 +54,7 @@ export class MaceKenError extends Error {
     return "MaceKenError";
   }
 
-  /** Code, message and remedy. */
+  /** The code and the message, such as `MK_TIMED_OUT: …`. The remedy is not included. */
   override toString(): string {
     return `${this.code}: ${this.message}`;
   }

@@ -67,6 +67,7 @@ const iteratorPrototype = Object.getPrototypeOf(Object.getPrototypeOf([].values(
 const collect =
   "An iterator's position cannot be saved. Collect its items first, with [...iterator] or iterator.toArray(), and use the array.";
 const widen = "Use Float32Array.from(value), which holds the same numbers.";
+const copyBytes = "Use Uint8Array.from(buffer), which holds the same bytes.";
 
 const weak: ReadonlySet<string> = new Set(["WeakMap", "WeakSet", "WeakRef", "FinalizationRegistry"]);
 /** Classes whose instances, and those of their subclasses, cannot outlive the process. */
@@ -113,6 +114,7 @@ export function adviceForSent(value: unknown): string | undefined {
 /** The advice for values that change, so that `persistent` does not suit them, and that have a simple replacement. */
 function replacementFor(value: object): string | undefined {
   if (Object.prototype.isPrototypeOf.call(iteratorPrototype, value)) return collect;
+  if (value instanceof Uint8Array && nameOfClass(value) === "Buffer") return copyBytes;
   return nameOfClass(value) === "Float16Array" ? widen : undefined;
 }
 

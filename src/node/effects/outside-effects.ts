@@ -291,7 +291,7 @@ export class OutsideEffects {
       error instanceof EffectMistake ||
       verdict === "final" ||
       tries >= policy.tries ||
-      (error instanceof MaceKenError && error.code === "MK_VALUE_NOT_SENDABLE");
+      isNotSendable(error);
     if (isFinal) this.#settle(run, { ok: false, error: lastFailure(run.name, tries, error, stack) });
     else retry("error", this.#backoffMs(run.name, tries, policy, error));
   }
@@ -428,12 +428,18 @@ function unexpectedGenerator({ yields }: EffectPolicy): string {
     : "it has returned a generator. To yield values, the effect's own function must be an `async function*`, which may use `yield*`";
 }
 
+function isNotSendable(error: unknown): error is MaceKenError {
+  return error instanceof MaceKenError && error.code === "MK_VALUE_NOT_SENDABLE";
+}
+
 /** The error has the stack of the last try, because the node's own frames are of no use to the program. */
 function lastFailure(name: string, tries: number, error: unknown, stack = ""): MaceKenError {
   const message = messageOf(error);
+  // The advice is in the text, because an error loses its own remedy when it is sent.
+  const advice = isNotSendable(error) ? `. ${error.remedy}` : "";
   const made = new MaceKenError(
     "MK_OUTSIDE_FAILED",
-    `the effect ${name} failed ${tries} ${tries === 1 ? "time" : "times"}: ${message}`,
+    `the effect ${name} failed ${tries} ${tries === 1 ? "time" : "times"}: ${message}${advice}`,
     { details: { message, tries } },
   );
   made.stack = `${made.name}: ${withoutFalseCalls(made.message)}${callsIn(stack)}`;
