@@ -5,7 +5,7 @@
  */
 import { MaceKenError } from "../base/error.ts";
 import type { CommandSpec } from "./command/command.ts";
-import { commands, loadCommands } from "./commands.ts";
+import { commands, loadGroups } from "./commands.ts";
 import { exitCodeOf } from "./command/exit-codes.ts";
 import { withLogOption } from "./command/log-option.ts";
 import { print, printError } from "./command/output.ts";
@@ -17,7 +17,7 @@ async function main(args: readonly string[]): Promise<number> {
     const { programHelp, commandHelp } = await import("./command/help.ts");
     const asked = rest[0];
     if (asked !== undefined) await print(commandHelp(await find(asked)));
-    else await print(programHelp(await loadCommands()));
+    else await print(programHelp(await loadGroups()));
     return name === undefined ? exitCodeOf(new MaceKenError("MK_USAGE", "")) : 0;
   }
   if (name === "--version" || name === "-v") {

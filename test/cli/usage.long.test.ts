@@ -246,6 +246,8 @@ test("help: for the program and every command, with an example; nothing is done"
   const folder = new Folder();
   const help = await folder.run("--help");
   assert.equal(help.code, 0);
+  assert.match(help.stdout, /^Write and run a program:\n(?: {2}.*\n)* {2}key DIR .*\n(?: {2}.*\n)*\nCheck it /m);
+  assert.match(help.stdout, /^Read, export and import data:\n(?: {2}.*\n)* {2}keys DIR /m);
   const commands = [
     "run",
     "inspect",

@@ -5,14 +5,17 @@
 import type { CommandSpec, OptionSpec } from "./command.ts";
 import { formatChoices } from "./parse.ts";
 
-export function programHelp(commands: readonly CommandSpec[]): string {
+const maxLeftWidth = 34;
+
+/** `groups`: the commands, by heading. */
+export function programHelp(groups: ReadonlyMap<string, readonly CommandSpec[]>): string {
+  const rowOf = (command: CommandSpec): [string, string] => [`  ${usageOf(command, "…")}`, command.summary];
   return [
     "maceken makes ordinary TypeScript classes durable: kill the process at any time, and it continues where it was",
     "",
     "Usage: maceken COMMAND …",
     "",
-    ...columns(commands.map((command) => [`  ${usageOf(command, "…")}`, command.summary])),
-    "",
+    ...[...groups].flatMap(([heading, commands]) => [`${heading}:`, ...columns(commands.map(rowOf), maxLeftWidth), ""]),
     ...columns([
       ["  --version", "print the version"],
       ["  --help", "show this help; maceken COMMAND --help describes a command"],
@@ -59,8 +62,8 @@ export function optionHelp({ help, required, choices, formerly }: OptionSpec): s
   return `${help}${also}${choices === undefined ? "" : ` (${formatChoices(choices)})`}${required === true ? " (required)" : ""}`;
 }
 
-function columns(rows: readonly (readonly [string, string])[]): string[] {
-  const width = Math.min(34, Math.max(0, ...rows.map(([left]) => left.length)));
+function columns(rows: readonly (readonly [string, string])[], minWidth = 0): string[] {
+  const width = Math.min(maxLeftWidth, Math.max(minWidth, ...rows.map(([left]) => left.length)));
   return rows.map(([left, right]) =>
     left.length > width ? `${left}\n${" ".repeat(width)}  ${right}` : `${left.padEnd(width)}  ${right}`,
   );
