@@ -72,6 +72,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
   ): App<S & { readonly [P in K]: T }, O & Omit<OutsideOf<T>, keyof E>, U & UserOf<T>, E>;
   /**
    * Like `keyed(make)`, with options. `sleep` says whether idle keys move to disk when memory gets short. Default: true, and false without `defaults`.
+   * New code declares a kind instead: `keyed("carts/:customer", Cart)`.
    * @example
    * app({ version: 1 }).keyed((customer) => new Cart(customer), { sleep: true });
    */
@@ -98,6 +99,7 @@ export interface App<S = {}, O = {}, U = unknown, E = {}> {
   /**
    * Adds a service for each key, without a kind: `make` runs when a key is first used. Any text of up to 512 UTF-16 code units is a key, and
    * `ref<Cart>("carts", key)` leads to its service on the node "carts". The names of named services are not keys. An app has only one such factory.
+   * New code declares a kind instead, which can also have lists and a history: `keyed("carts/:customer", Cart)`.
    *
    * Addresses have the key encoded: `ann@shop.test` is `ann.-40shop.test`. The keys `.` and `..` do not work over HTTP, where they mean folders. In
    * metrics, the handlers of all keys count as one: `*.add`. In an app without `defaults`, the keys sleep only with `sleep: true`.

@@ -53,6 +53,7 @@ export interface EffectOptions<
   readonly concurrency?: number | undefined;
   /**
    * The pause between the starts of two tries, for services that take only so many requests: 200 ms for five a second. Default: none.
+   * New code uses `rate` instead: `{ count: 1, per: 200 }`.
    * @example effect(async (_, item: string) => (await fetch(`https://prices.example/${item}`)).text(), { spacingMs: 200 });
    */
   readonly spacingMs?: Time | undefined;

@@ -27,7 +27,7 @@ export interface Reply<out R> extends PromiseLike<R> {
 
 /**
  * An answer that is given in a later turn. `this.turn.deferReply()` creates it; the handler stores it and returns it.
- * It cannot be awaited, so give the field of an event the type `DurableEvent`.
+ * It cannot be awaited. New code uses `this.turn.event()` instead, and gives its field the type `DurableEvent`.
  * @example
  * const answer: Deferred<string> = this.turn.deferReply<string>();
  * this.waiting.set("ann", answer); // a later turn calls answer.resolve("done")

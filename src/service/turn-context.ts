@@ -179,7 +179,8 @@ export interface TurnLogger {
  */
 export interface Turn<O extends Outside, U = unknown> {
   /**
-   * The node's time in milliseconds since 1970. It stays the same during a turn, and never goes back. Use it instead of `Date.now()`.
+   * The node's time in milliseconds since 1970. It stays the same during a turn, and never goes back. A handler may also call `Date.now()`, because
+   * handlers are never replayed. But that clock moves during a turn, can be set back, and is not the one by which timers fire.
    * @example
    * const dueAt = this.turn.now() + 60_000;
    */
@@ -294,7 +295,8 @@ export interface Turn<O extends Outside, U = unknown> {
    */
   send<A extends unknown[], R>(method: (...args: A) => R, ...args: NoInfer<A>): Reply<Answer<R>>;
   /**
-   * An answer that is given later. Store it, return it from the handler, and call `resolve` or `reject` in a later turn.
+   * An answer that is given later. Store it, return it from the handler, and call `resolve` or `reject` in a later turn. New code
+   * uses `event` instead, which a handler can also await.
    * @example
    * const answer = this.turn.deferReply<string>();
    * this.waiting.set("ann", answer);

@@ -87,7 +87,10 @@ export function formatEntry(entry: HistoryEntry): string {
       return error ?? "";
     case "version":
       return value ?? "";
-    default:
+    case "effect":
+    case "wait":
+    case "timer":
+    case "operator":
       return invocation;
   }
 }
