@@ -59,6 +59,8 @@ async function open(command: string, expected: string): Promise<void> {
     ports.set(name === "shows" ? "8080" : "8081", port!);
 }
 
+const isDevRunning = (): boolean => [...terminals].some(({ said }) => said.includes("In another terminal"));
+
 const timesReady = (): number => [...terminals].reduce((sum, { said }) => sum + said.split("hall ready").length - 1, 0);
 
 async function type(line: string): Promise<void> {
@@ -83,8 +85,7 @@ async function type(line: string): Promise<void> {
   // What only looks may look again: a reader is slower than this test.
   if (/ ls |\/plan|\/income/.test(typed)) await until(once, () => `${typed} says ${output}, not ${expected}`);
   else assert.ok(await once(), `${typed} says ${output}, not ${expected}`);
-  const isDev = [...terminals].some(({ said }) => said.includes("In another terminal"));
-  if (typed.includes("kill -9 $(cat data/hall") || (isDev && readFileIfAny("hall.ts") !== hall))
+  if (typed.includes("kill -9 $(cat data/hall") || (isDevRunning() && readFileIfAny("hall.ts") !== hall))
     await until(
       () => timesReady() > ready,
       () => `the hall is not ready after ${typed}`,
@@ -131,7 +132,7 @@ for (const page of readdirSync(join(repository, "docs/learn")).sort())
       .flatMap(({ text }) => commandLines(text))
       .filter((line) => /^(?:cp|curl|kill|node|npm|npx) /.test(line));
     assert.ok(lines.length >= 4, page);
-    if (lines.some((line) => line.startsWith("npx maceken run "))) await pressCtrlC();
+    if (isDevRunning() && lines.some((line) => line.startsWith("npx maceken run "))) await pressCtrlC();
     for (const line of lines) await type(line);
     if (lines.some((line) => line.includes("--page"))) await assertPageIsLive();
   });

@@ -19,6 +19,7 @@ import "../../examples/tutorial/5-tests/hall.test.ts";
 import hallWorld from "../../examples/tutorial/5-tests/hall-world.ts";
 import "../../examples/tutorial/6-a-new-version/hall.test.ts";
 import hall6 from "../../examples/tutorial/6-a-new-version/hall.ts";
+import hall7 from "../../examples/tutorial/7-a-bug/hall.ts";
 import { repository } from "../lib/consumer-project.ts";
 import { codeBlocks, readDocument } from "../lib/markdown.ts";
 
@@ -142,4 +143,19 @@ test("6: new bookings have the new price", async () => {
   assert.equal(await show.income(), 0);
   await system.client("hall/seats")("friday", "A1").pay();
   assert.equal(await show.income(), 14);
+});
+
+test("7: a payment for row D is held after the card was charged, and other rows get their door", async () => {
+  const tickets: string[] = [];
+  const sendTicket = async (_who: string, seat: string): Promise<void> => void tickets.push(seat);
+  await using system = await startSystem({ hall: hall7, cards }, { effects: { hall: { sendTicket } } });
+  await system.client("cards/cards").load("ben", 30);
+  const show = system.client("hall/shows")("friday");
+  await show.announce("M");
+  await show.book(["C1", "D2"], "ben");
+  assert.equal(await system.client("hall/seats")("friday", "C1").pay(), "paid; 16 left on the card; RIGHT door");
+  await assert.rejects(system.client("hall/seats")("friday", "D2").pay(), { code: "MK_HELD_BACK" });
+  assert.equal(system.read("cards/cards").credit.get("ben"), 2);
+  assert.deepEqual(tickets, ["C1"]);
+  assert.match(system.deadLetters("hall")[0]!.error, /TypeError/);
 });

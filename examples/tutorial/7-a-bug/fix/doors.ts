@@ -1,0 +1,1 @@
+export const doorOf = (seat: string) => (seat < "C" ? "LEFT" : "RIGHT");
