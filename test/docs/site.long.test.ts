@@ -107,7 +107,7 @@ describe("the site", () => {
   test("serves llms.txt, which leads to plain Markdown whose links work too", async () => {
     const index = `http://127.0.0.1:${(server.address() as AddressInfo).port}${base}llms.txt`;
     assert.match(readPage("llms.txt"), /^# MaceKen\n\n> MaceKen is /);
-    assert.equal(links(readPage("llms.txt"))[0], `${base}docs/product.md`);
+    assert.equal(links(readPage("llms.txt"))[0], `${base}docs/guide/teams.md`);
     assert.equal(readPage("docs/product.md"), readDocument("docs/product.md"));
     const urls = new Set([index]);
     for (const url of urls) {
