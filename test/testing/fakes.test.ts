@@ -22,7 +22,7 @@ class Job extends Service<typeof effects> {
     this.work = this.render(pages);
     return await this.work;
   }
-  async render(pages: number): Promise<unknown> {
+  private async render(pages: number): Promise<unknown> {
     let result: unknown;
     for (let page = 1; page <= pages; page++) result = await this.turn.outside("render", page);
     return result;
