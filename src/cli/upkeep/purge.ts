@@ -14,7 +14,7 @@ export const command: CommandSpec = {
   name: "purge",
   summary: "remove erased data from a node's files, and list the copies that remain",
   description: [
-    "Data that the program has erased or overwritten stay in the node's log, in its history and in the files of sleeping keys.",
+    "Data that the program has erased or overwritten stay in the old turns of the node's log, and in the files of sleeping keys.",
     "This command merges those files, writes a snapshot, and deletes all that the snapshot replaces. `maceken log` then shows",
     "no earlier turn. The merge needs free space for one more copy of the sleeping keys.",
     "A running node first finishes the erasures that it has begun, keeps answering requests, and lets its archive catch up.",

@@ -106,7 +106,7 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   readonly answersQuotaBytes?: Bytes | undefined;
   /**
    * Space for turns that a snapshot has replaced, which `maceken log` and the dashboard still show; 0 keeps none. By default they get what the
-   * log leaves unused of its own space.
+   * log leaves unused of its own space. It does not limit the histories of keys.
    * @example await startNode({ app, name: "shop", data: "./data", historyQuotaBytes: "1GB" });
    */
   readonly historyQuotaBytes?: Bytes | undefined;
