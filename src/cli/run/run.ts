@@ -170,7 +170,7 @@ export const command: CommandSpec = {
       max: 86_400,
       unit: "s",
       value: "TIME",
-      help: 'a stop or take-over lets effects run until they are this old; default 5s, 0 before `defaults` "0.9"',
+      help: 'a stop or take-over lets effects run up to this age; default 5s, 0 before `defaults` "0.9"',
     },
     wait: {
       type: "number",
