@@ -59,17 +59,18 @@ test("warnings about code, entries of resume and changed arguments", async () =>
   assert.match(compiled.stdout, /warning: .*shop\.ts:10: .*Await first/);
 });
 
-test("a new kind whose class is invalid fails the strict dry run, and the node still starts", async () => {
+test("a new kind whose class is invalid fails the strict dry run, and the node starts with a warning", async () => {
   const folder = new Folder();
   const withSeats = (exclusive: string): string => `import { app, Service } from "maceken";
 class Hall extends Service { static messages = {}; constructor(_id: string) { super(); } }
 class Seat extends Service { static messages = { take: true }; static exclusive = ${exclusive}; constructor(_id: string) { super(); } take() {} }
 const halls = app({ version: 1, defaults: "${newestDefaults}" }).keyed("halls/:id", Hall);
 export default ${exclusive === "undefined" ? "halls" : 'halls.keyed("seats/:id", Seat)'};`;
-  const startAndStop = async (): Promise<void> => {
+  const startAndStop = async (): Promise<string> => {
     const node = folder.start(["run", "shop.ts", "--name", "shop", "--data", "data", "--http", "0"]);
     await node.url();
     await node.kill("SIGTERM");
+    return node.stderr;
   };
   folder.write("package.json", JSON.stringify({ name: "shop", type: "module" }));
   folder.write("shop.ts", withSeats("undefined"));
@@ -82,5 +83,5 @@ export default ${exclusive === "undefined" ? "halls" : 'halls.keyed("seats/:id",
   const invalid = await folder.run("upgrade", "--dry-run", "--strict", "data", "shop.ts");
   assert.equal(invalid.code, 6);
   assert.match(invalid.stdout, /! no key of seats\/:id can be made: `exclusive` of Seat names taek/);
-  await startAndStop();
+  assert.match(await startAndStop(), /no key of seats\/:id can be made/);
 });

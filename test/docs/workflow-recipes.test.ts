@@ -108,8 +108,7 @@ test("a run starts once, and callers attach to it before and after its end", asy
 
 /** The class `Run` with a last step that throws this expression. */
 async function runThatThrows(error: string): Promise<unknown> {
-  const imports: [string, string] = ["{ Service,", "{ Rejection, Service,"];
-  return (await edited("from-a-queue", "run", imports, ["// your steps", `throw ${error};`])).Run;
+  return (await edited("from-a-queue", "run", ["// your steps", `throw ${error};`])).Run;
 }
 
 test("a refused run keeps its error for later callers, and is deleted too", async () => {
@@ -122,6 +121,17 @@ test("a refused run keeps its error for later callers, and is deleted too", asyn
   await assert.rejects(run.result(), { code: "NO" });
   await system.advance("30 d");
   assert.equal(system.read("a/runs")("1"), undefined);
+});
+
+test("a caller that attaches to a cancelled run gets the error, and is not held", async () => {
+  const cancel: [string, string] = ["  show() {", "  show() {\n    this.turn.cancel(this.job!);"];
+  const { Run } = await edited("from-a-queue", "run", cancel, ["{ readOnly: true }", "true"]);
+  await using system = await startKinds({ runs: Run });
+  const run = system.client("a/runs")("1");
+  await run.start();
+  await run.show();
+  await assert.rejects(run.result(), /MK_CANCELLED/);
+  assert.deepEqual(system.deadLetters("a"), []);
 });
 
 test("a run that is held for a bug is still running, and is not deleted", async () => {

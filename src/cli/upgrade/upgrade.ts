@@ -7,7 +7,8 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeLogs } from "../command/each-part.ts";
 import { withNode } from "../command/log-option.ts";
 import { exitCode, exitCodeOf } from "../command/exit-codes.ts";
-import { invalidKindWarnings, withCodeWarnings } from "./code-warnings.ts";
+import { invalidKinds } from "../../keys/life/service-check.ts";
+import { withCodeWarnings } from "./code-warnings.ts";
 import { loadApp } from "../command/load-app.ts";
 import { print, printError, printJson, errorAsJson } from "../command/output.ts";
 import { progressLine } from "../command/progress-line.ts";
@@ -94,7 +95,8 @@ async function run(input: CommandInput, node: NodeLogs): Promise<number> {
     heldLists.filter(({ list, isRemoved }) => isRemoved || tried.rebuiltLists.some(({ name }) => name === list));
   const refused = refusedByKind(tried.refused, app);
   const ofPeers = app.defaults.warnsOfBrokenCalls ? refused.map(removedMessageWarning) : [];
-  const ofKinds = tried.error === null ? invalidKindWarnings(app) : [];
+  const ofKinds =
+    tried.error === null ? invalidKinds(app).map((each) => ({ kind: "invalid-kind" as const, ...each })) : [];
   const warnings = [...tried.warnings, ...resumeWarnings(tried.resume), ...ofPeers, ...ofCode, ...ofKinds];
   const trial = { ...tried, warnings };
   const { error } = trial;

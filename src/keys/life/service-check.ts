@@ -23,3 +23,16 @@ export function validateService(nameOf: () => string, service: unknown, app: App
   validateEntries(classOfService(service), app.defaults);
   checkExclusive(classOfService(service), app.failure);
 }
+
+/** A start refuses only the classes that have keys. For any other invalid kind, each message would fail that has to make one. */
+export function invalidKinds(app: AppDefinition): { readonly message: string; readonly remedy: string }[] {
+  return [...app.kinds.all.values()].flatMap(({ path, type }) => {
+    try {
+      validateService(() => path, Object.create(type.prototype), app);
+      return [];
+    } catch (error) {
+      if (!(error instanceof MaceKenError)) throw error;
+      return [{ message: `no key of ${path} can be made: ${error.message}`, remedy: error.remedy }];
+    }
+  });
+}

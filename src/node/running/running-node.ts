@@ -4,6 +4,7 @@
  * refused.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { invalidKinds } from "../../keys/life/service-check.ts";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { enterEmptyContext } from "../../base/async-context.ts";
@@ -356,6 +357,8 @@ export class RunningNode {
     const { old } = this.storage;
     this.#isKeyQuoted = quotedKeys(this.kernel.view.state);
     this.#phase = "ready";
+    for (const { message, remedy } of invalidKinds(this.kernel.view.options.app))
+      this.options.onNote({ level: "warn", code: "MK_SERVICE_INVALID", message, fields: { remedy } });
     if (this.parts !== undefined) this.#components.opened.closeWith(this.parts.startWatch());
     const addresses = { services: this.address.http, operators: this.address.admin };
     await old?.begun(await this.http.loaded, addresses, this);

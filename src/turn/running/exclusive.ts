@@ -101,7 +101,7 @@ export function checkExclusive(type: ServiceClass, failure: FailureRule): void {
       `a failure of ${type.name}.${held[0]} would keep the other calls of its \`exclusive\` group waiting for an operator`,
       {
         remedy:
-          'Write `static exclusive = { messages: true, maxMs: "1 min" }`, or let the message answer its failures.',
+          'Give the group a time limit, as in `static exclusive = { messages: ["take"], maxMs: "1 min" }`, or let the message answer its failures.',
       },
     );
   if (maxMs !== undefined && !(maxMs >= 1 && maxMs < Infinity))
