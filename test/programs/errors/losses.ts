@@ -76,6 +76,7 @@ function isAccountedFor(record: RecordOfApps, id: string, error: ErrorFacts, fai
   if (record.all.some((entry) => callers.includes(entry.call) && names(entry))) return true;
   if (["sync", "direct"].includes(record.kindOf(id))) return true;
   if (record.storedJoinsOf(id)?.some(takesErrors)) return true;
+  if (wasTakenBeforeUndo(record, id, failure)) return true;
   const waiters = waitersOf(id, record.kept).filter((waiter) => waitsAfter(waiter, failure.at));
   return waiters.some((waiter) => isTakenByJoin(record, waiter, error, failure) || isReplacedByBlock(record, waiter));
 }
@@ -113,6 +114,18 @@ function hasLostClient(record: Record, id: string): boolean {
 }
 
 const takesErrors = (join: string): boolean => join === "allSettled" || join === "any";
+
+/** A join has taken the error in a run that another error has then undone. The second run only repeats the failure. */
+function wasTakenBeforeUndo(record: Record, id: string, failure: Entry): boolean {
+  return record.runs.some(({ isKept, turn, entries, view }) => {
+    const first = entries.find((entry) => entry.what === "failed" && entry.id === id);
+    if (isKept || turn.number !== failure.turn || first === undefined || !isSame(first.error!, failure.error))
+      return false;
+    const hasTaken = ({ end, joins }: Waiter) =>
+      joins.some(takesErrors) && end?.what === "resumed" && end.at > first.at;
+    return waitersOf(id, view).some(hasTaken);
+  });
+}
 
 /** `allSettled` and `any` handle the errors of their operands, but not if they throw a cancellation that came earlier. */
 function isTakenByJoin(
