@@ -197,4 +197,28 @@ export const found: Readonly<Record<string, Program>> = {
     ),
     { op: "cancel", which: 0 },
   ),
+  "a refund is sent although its error then passes a `using`": programOf(
+    answering,
+    job({ op: "using", body: [{ op: "try", body: [sleep(100), bug], catch: [refund, rethrow] }], finally: [] }),
+  ),
+  "a bug that `allSettled` has taken needs no letter if another bug undoes that turn": programOf(
+    { defaults: "0.7" },
+    job({
+      op: "keep",
+      of: helper(
+        waitFor({
+          op: "any",
+          of: [
+            helper(sleep(1_000)),
+            {
+              op: "allSettled",
+              of: [helper({ op: "try", body: [waitFor(helper(sleep(5_000)))], catch: [waitFor({ op: "kept" }), bug] })],
+            },
+          ],
+        }),
+        bug,
+      ),
+    }),
+    { op: "stop", which: 0 },
+  ),
 };
