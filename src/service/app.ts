@@ -174,7 +174,7 @@ export interface AppOptions {
    */
   readonly missingMethods?: "refuse" | "dead-letters" | undefined;
   /**
-   * ES modules of earlier versions, with paths relative to the file that calls `app`. Calls that are suspended in their async functions finish in the
+   * Modules of earlier versions, with paths relative to the file that calls `app`. Calls that are suspended in their async functions finish in the
    * old code; new calls use the new code.
    */
   readonly retired?: readonly string[] | undefined;

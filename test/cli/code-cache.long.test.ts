@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { installedProject, packInto, repository } from "../lib/consumer-project.ts";
@@ -122,6 +122,23 @@ test("stacks are the same as without it, also if maceken or another tool was loa
   assert.equal(printed("maceken.js", "--require=./spy.cjs", "--import=maceken/register"), plain);
   project.write("tool.cjs", "module.constructor.prototype._compile = (text) => new Function(text)();");
   assert.equal(printed("maceken.js", "--require=./tool.cjs"), plain);
+});
+
+test("a project that was copied with its cache has stacks that name its own folder", async () => {
+  const folder = new Folder();
+  const [first, second] = [join(folder.path, "first"), join(folder.path, "second")];
+  installedProject(first, packInto(folder.path));
+  const command = (cwd: string, ...args: string[]): string =>
+    spawnSync(process.execPath, ["node_modules/maceken/bin/maceken.js", ...args], { cwd, encoding: "utf8" }).stdout;
+  writeFileSync(join(first, "bank.ts"), bankApp);
+  command(first, "compile", "bank.ts");
+  assert.ok(readdirSync(join(first, "node_modules/.cache/maceken")).some((name) => name.endsWith(".code")));
+  cpSync(first, second, { recursive: true });
+  const stack = 'try { duration("soon"); } catch ({ stack }) { console.log(stack); process.exit(); }';
+  writeFileSync(join(second, "bank.ts"), `import { duration } from "maceken";\n${stack}`);
+  const printed = command(second, ...run, "data");
+  assert.match(printed, /second\/node_modules\/maceken\/dist\/bundle\/start-/);
+  assert.doesNotMatch(printed, /first\//);
 });
 
 test("a package that somebody has patched runs as it is", async () => {

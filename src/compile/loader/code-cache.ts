@@ -81,7 +81,8 @@ function runScript(source: string, filename: string, sum: number): unknown {
   const cache = new CompileCache(cacheDirectory(process.cwd(), dirname(process.argv[1] ?? "")));
   // The tag stands for V8's version, its flags and the processor.
   const engine = `${process.version}-${process.getBuiltinModule("node:v8").cachedDataVersionTag().toString(16)}`;
-  const key = `${sum.toString(16)}-${engine}.code`;
+  // Cached code keeps the file name with which it was compiled, and shows it in stacks.
+  const key = `${sum.toString(16)}-${crc32(filename).toString(16)}-${engine}.code`;
   const sumOf = (entry: Buffer): number => crc32(entry.subarray(4), sum);
 
   const found = cache.readBytes(key);

@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 import Module from "node:module";
 import { isAbsolute } from "node:path";
-import { declaredFormat, isCompilable, type ModuleFormat } from "../text/module-format.ts";
+import { declaredFormat, isCompilable, type ModuleFormat, retiredFiles } from "../text/module-format.ts";
 import { isNotFound, otherSpecifiers } from "./other-specifiers.ts";
 import { inOwnSpelling, namesMaceken } from "./own-spelling.ts";
 import { isOwnFile, isRuntimeFile } from "./runtime-files.ts";
@@ -32,7 +32,7 @@ export function installCommonJs(compiler: SourceCompiler): void {
       return compile.call(this, content, filename, format);
     if (filename.endsWith("[turbopack]_runtime.js")) refuseUpdatesByEval();
     // Without a format the text decides, whatever the file's name says: tools such as Next.js compile their own text so.
-    const compiled = compiler.compile(filename, content, knownFormat(format));
+    const compiled = compiler.compile(filename, content, knownFormat(format), retiredFiles.has(filename));
     return compile.call(this, compiled.code, filename, compiled.format);
   };
 

@@ -41,6 +41,9 @@ export function declaredFormat(filename: string): ModuleFormat | undefined {
 /** Ends the URL of a module of an earlier version that is loaded for its suspended functions. */
 export const retiredMark = "?maceken-retired";
 
+/** The real paths of the retired modules. Node loads CommonJS by its path, without the mark of the URL. */
+export const retiredFiles = new Set<string>();
+
 export function isRetired(url: string): boolean {
   return url.endsWith(retiredMark);
 }

@@ -11,6 +11,12 @@ import { missingModule } from "./missing-module.ts";
 /** The folder of this package's own code. The loader's errors are thrown there, but their cause is elsewhere. */
 const ownFiles = buildUrl.href;
 
+interface ModuleExports {
+  readonly default?: unknown;
+  /** A compiler sets this when it turns an ES module into CommonJS. */
+  readonly __esModule?: unknown;
+}
+
 /** Checks that the file exists, before anything else is done, and returns its real path. Errors: MK_FILE_NOT_FOUND. */
 export function requireFile(file: string): string {
   const path = resolve(file);
@@ -26,7 +32,9 @@ export async function loadDefault(file: string, options?: LoaderOptions): Promis
   installRuntime();
   installLoader(options);
   try {
-    return ((await import(pathToFileURL(path).href)) as { default?: unknown }).default;
+    const found = ((await import(pathToFileURL(path).href)) as ModuleExports).default as ModuleExports | undefined;
+    // For Node, the default export of a CommonJS module is the whole of `exports`.
+    return found?.__esModule === true ? found.default : found;
   } catch (error) {
     throw asLoadError(file, path, error);
   }
