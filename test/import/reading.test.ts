@@ -193,6 +193,28 @@ test("skipped rows are reported, and --skip-last is not advised for a row in the
   assert.throws(() => read("a,b\nx,1\nTotal\ny,2\n"), { remedy: /^(?!.*--skip-last)/ });
 });
 
+test("a table below other lines gets the advice --header-line, and never one that drops its rows", () => {
+  for (const [balances, rows] of [
+    [2, 8],
+    [2, 40],
+    [12, 2],
+    [3, 1],
+  ] as const)
+    for (const title of ["", "\nTransactions\n"]) {
+      const above =
+        Array.from({ length: balances }, (_, i) => `Balance ${"abcdefghijkl"[i]},Savings ${i}\n`).join("") + title;
+      const text = `${above}Date,Text,Amount\n${"2026-03-01,Shop,1.50\n".repeat(rows)}`;
+      const headerLine = above.split("\n").length;
+      assert.throws(
+        () => read(text),
+        { remedy: new RegExp(`^(?!.*--skip-last).*--header-line (?:${headerLine}|N)`) },
+        text,
+      );
+      assert.equal(read(text, { headerLine }).values.length, rows);
+    }
+  assert.throws(() => read("a,b\nx,1\none\ntwo\nthree\n"), { remedy: /^(?!.*--skip-last).*--header-line N/ });
+});
+
 test("--escapes is advised only for the text format, and warns of what that format would not have", () => {
   for (const text of ["a,b\nD:\\tmp,\\N\n", "a\tb\nD:\\Tmp\t\\N\n", "a|b\nD:\\2026|\\N\n", 'a,b\n"\\N",\\N\n']) {
     assert.doesNotMatch(read(text).warnings!, /--escapes/, text);

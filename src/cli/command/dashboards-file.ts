@@ -8,7 +8,7 @@ import { isName } from "../../base/address.ts";
 import { MaceKenError } from "../../base/error.ts";
 import { tokenProblem } from "../../node/http/admin-token.ts";
 import { dashboardAddress, maxNodes, type NodeDashboard, NotSearched } from "../../node/operators/find-client.ts";
-import { withoutLineEnd } from "../../node/running/line-ends.ts";
+import { decodeSettings, withoutLineEnd } from "../../node/running/line-ends.ts";
 import type { CommandInput, OptionSpec } from "./command.ts";
 
 /** Its name beside the data directories of `maceken dev`. */
@@ -49,7 +49,7 @@ export async function readDashboards(path: string): Promise<NodeDashboard[]> {
   const bytes = Buffer.concat(pieces);
   if (bytes.length > maxBytes) throw wrong(" is larger than 1 MiB");
   const found = new Map<string, NodeDashboard>();
-  for (const [i, line] of decoded(bytes)
+  for (const [i, line] of decodeSettings(bytes)
     .split(/\r*\n|\r/)
     .entries()) {
     const words = withoutComment(line.trim().split(/\s+/));
@@ -68,13 +68,6 @@ export async function readDashboards(path: string): Promise<NodeDashboard[]> {
   }
   if (found.size === 0 || found.size > maxNodes) throw wrong(` must name 1 to ${maxNodes} nodes`);
   return [...found.values()];
-}
-
-/** UTF-8, or UTF-16 as PowerShell and Notepad write it, in which every other byte of this file is zero. */
-function decoded(bytes: Buffer): string {
-  if (bytes.length % 2 === 1 || !bytes.includes(0)) return bytes.toString();
-  const isBigEndian = bytes[0] === 0xfe || bytes[0] === 0;
-  return (isBigEndian ? bytes.swap16() : bytes).toString("utf16le");
 }
 
 /** A comment begins with `#`, and so may a token. */

@@ -2,7 +2,7 @@
 import { extname } from "node:path";
 import { csvLine, csvStyles } from "../command/csv.ts";
 import { decodeCell } from "./csv-cells.ts";
-import { repeatsHeader } from "./csv-header-doubts.ts";
+import { looksLikeValue, repeatsHeader } from "./csv-header-doubts.ts";
 import { type CsvLayout, type CsvOptions, delimiterNames, findCsvLayout, lacksSpace } from "./csv-layout.ts";
 import { type CsvRecord, csvRecords, isFilled, isOftenUnquoted, quoteRemedy, usesQuotes } from "./csv-records.ts";
 import { areQuotesAmbiguous, CsvWarnings, hasLabelOfTotals, isCertainlyTotals, isFooter } from "./csv-warnings.ts";
@@ -52,14 +52,18 @@ export function csvSource(source: SourceText, required: readonly string[], optio
         "Add --quote none if they are ordinary characters, and otherwise --quote double.",
       );
     if (!hasRightWidth(record))
-      throw source.invalid(line, wrongWidth(record), footerRemedy(record) + widthRemedy(record));
+      throw source.invalid(
+        line,
+        wrongWidth(record),
+        (headerRemedy(record) || footerRemedy(record)) + widthRemedy(record),
+      );
     // pandas and R write the numbers of the rows in a first column without a name.
     const unnamed = cells.findIndex((cell, i) => i > 0 && labels[i] === undefined && isFilled(cell));
     if (unnamed >= 0 && !options.skipsUnnamed && options.columns === undefined)
       throw source.invalid(
         line,
         `column ${unnamed + 1} has a value, but no name in the header`,
-        `${footerRemedy(record)}Name the column, or leave it out with --skip-unnamed. If the header has several lines, add --columns a,b,c --first-row N.`,
+        `${headerRemedy(record) || footerRemedy(record)}Name the column, or leave it out with --skip-unnamed. If the header has several lines, add --columns a,b,c --first-row N.`,
       );
   }
 
@@ -74,6 +78,18 @@ export function csvSource(source: SourceText, required: readonly string[], optio
     return `${row} has ${length} ${length === 1 ? "cell" : "cells"}, but ${width === names.length ? named : "the first row"} has ${width}`;
   }
 
+  /** Advises --header-line if a wider table begins at or below a refused row, as the transactions below a statement's balances. */
+  function headerRemedy({ line }: CsvRecord): string {
+    const later = layout.rows.find(
+      ({ line: own, cells }, i) =>
+        own >= line &&
+        cells.filter(isFilled).length > names.filter(isFilled).length &&
+        !cells.some(looksLikeValue) &&
+        layout.rows[i + 1]?.cells.length === cells.length,
+    );
+    return later === undefined ? "" : `If the header is in line ${later.line}, add --header-line ${later.line}. `;
+  }
+
   /** Advises --skip-last if no ordinary row follows a refused one. Otherwise it returns the empty text. */
   function footerRemedy({ line }: CsvRecord): string {
     if (line === layout.rows[0]?.line) return "";
@@ -83,6 +99,8 @@ export function csvSource(source: SourceText, required: readonly string[], optio
       count++;
       if (isOrdinary || record.fault !== undefined || count > maxFooterRows) return "";
     }
+    const keptCount = layout.rows.filter((row) => row.line < line).length;
+    if (count - skipLast > keptCount) return "If the header is in a later line, add --header-line N. ";
     return `If only totals or notes follow from this line on, add --skip-last ${count}. `;
   }
 
