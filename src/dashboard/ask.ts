@@ -26,6 +26,7 @@ export type Command =
   | { readonly command: "effects pause" | "effects resume"; readonly names: readonly string[] }
   | { readonly command: "dead retry" | "dead drop" | "effects retry" | "effects drop"; readonly ids: readonly number[] }
   | { readonly command: "history"; readonly key: string; readonly before: string | undefined }
+  | { readonly command: "path check"; readonly path: string }
   | { readonly command: "backlog" }
   | { readonly command: "frames cancel"; readonly id: number | string }
   | { readonly command: "peers forget"; readonly peer: string };

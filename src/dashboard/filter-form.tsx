@@ -2,6 +2,10 @@
 import { type Duration, millisecondsOf } from "../base/duration.ts";
 import type { WorkFilter } from "../observe/state/work-filter.ts";
 import { linkToView } from "./ask.ts";
+import { shown } from "./format.ts";
+import { useAnswer } from "./use-answer.ts";
+
+const checkEveryMs = 5_000;
 
 const fields = {
   service: { label: "Kind, owner or key", example: "orgs/acme" },
@@ -48,6 +52,7 @@ export function FilterForm({ view, query }: FilteredView) {
     location.hash = linkToView(view, Object.fromEntries(entries.filter(([, value]) => value !== "")));
   };
   const olderThan = query.get("olderThan");
+  const path = query.get("service");
   return (
     <form class="find" aria-label="Filter" onSubmit={submit}>
       {fieldsOfViews[view].map((name) => (
@@ -70,6 +75,16 @@ export function FilterForm({ view, query }: FilteredView) {
           The age is ignored. Write it with a unit, such as 90 s, 15 min, 1 h or 2 d.
         </span>
       )}
+      {path && <PathWarning path={path} />}
     </form>
+  );
+}
+
+function PathWarning({ path }: { readonly path: string }) {
+  const { answer } = useAnswer<{ readonly problem?: string }>({ command: "path check", path }, checkEveryMs);
+  return answer?.problem === undefined ? null : (
+    <span class="error" role="alert">
+      {shown(answer.problem)}
+    </span>
   );
 }

@@ -30,12 +30,19 @@ export function bytesText(bytes: number): string {
   return `${figure(bytes / 1024 ** power)} ${["", "KiB", "MiB", "GiB"][power]}`;
 }
 
-/** The time of day, with the date if it is not today. */
-export function timeText(time: string | number): string {
+/** The browser's zone at this time, such as `GMT+1`. */
+export function zoneText(date: Date): string {
+  return date.toLocaleTimeString("en-GB", { timeZoneName: "shortOffset" }).split(" ").at(-1)!;
+}
+
+/** The local time and its zone, with the date if it is not today. An exact time can be pasted into `--at`. */
+export function timeText(time: string | number, isExact = false): string {
   const date = new Date(time);
-  const clock = date.toLocaleTimeString("en-GB");
+  const fraction = isExact ? `.${String(date.getMilliseconds()).padStart(3, "0")}` : "";
+  const clock = `${date.toLocaleTimeString("en-GB")}${fraction} ${zoneText(date)}`;
+  const isToday = date.toDateString() === new Date().toDateString();
   // Swedish writes dates as in ISO 8601.
-  return date.toDateString() === new Date().toDateString() ? clock : `${date.toLocaleDateString("sv")} ${clock}`;
+  return isToday && !isExact ? clock : `${date.toLocaleDateString("sv")} ${clock}`;
 }
 
 export function counted(count: number, one: string, many = `${one}s`): string {

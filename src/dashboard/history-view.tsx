@@ -96,7 +96,7 @@ export function KeyTimeline({ service, dashboards }: HistoryProps) {
       {entries.length > 0 && (
         <div class="timeline">
           <StepList steps={steps} layout={{ now, axis: timeAxis(allSteps(steps), now), linkTo }} />
-          <p class="soft note">Times are local. Long pauses are drawn shorter. A step opens to its values and tries.</p>
+          <p class="soft note">Long pauses are drawn shorter. A step opens to its values and tries.</p>
           {allSteps(steps).some(({ first }) => lacksSteps(first.callee)) && <p class="soft note">{whyNotFound}</p>}
         </div>
       )}

@@ -1,7 +1,7 @@
 /** A small plot of some lines over the last minutes. Its figures are also given as text, for screen readers. */
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { spanText } from "./format.ts";
+import { spanText, zoneText } from "./format.ts";
 
 export interface Line {
   readonly name: string;
@@ -60,6 +60,9 @@ export function Plot({
           {
             ...axis,
             size: 24,
+            label: `Time in ${zoneText(new Date())}`,
+            labelSize: 14,
+            labelFont: "12px system-ui, sans-serif",
             space: 70,
             values: (_, at) => at.map((time) => new Date(time * 1_000).toLocaleTimeString("en-GB")),
           },

@@ -103,14 +103,14 @@ function countTries({ failures, end }: TimelineStep): number {
 function StepFacts({ step: { first, end, failures, changes }, layout }: StepProps) {
   const isCut = [first, end, ...failures, ...changes].some((entry) => entry?.isCut);
   const facts: readonly (readonly [title: string, text: string | undefined])[] = [
-    ["Began", `${exactTime(first.at)}, in turn ${first.turn} of ${shown(first.node)}`],
+    ["Began", `${timeText(first.at, true)}, in turn ${first.turn} of ${shown(first.node)}`],
     ["From", shown(first.from ?? "")],
     ["User", jsonLines(first.user)],
     ["Arguments", Array.isArray(first.args) ? first.args.map(jsonLines).join(",\n") : jsonLines(first.args)],
     ...failures.map(
-      (failure) => [`Try ${failure.try}`, `${exactTime(failure.at)}  ${shown(failure.error ?? "")}`] as const,
+      (failure) => [`Try ${failure.try}`, `${timeText(failure.at, true)}  ${shown(failure.error ?? "")}`] as const,
     ),
-    ["Ended", end && exactTime(end.at)],
+    ["Ended", end && timeText(end.at, true)],
     ["Result", jsonLines(end?.value)],
     ["Error", shown(formatEntryError(end ?? first) ?? "")],
     ["Changes", changes.map(({ name = "", value }) => `${shown(name)} = ${jsonLines(value)}`).join("\n")],
@@ -131,10 +131,6 @@ function StepFacts({ step: { first, end, failures, changes }, layout }: StepProp
       ]}
     </dl>
   );
-}
-
-function exactTime(at: string): string {
-  return `${timeText(at)}.${String(new Date(at).getMilliseconds()).padStart(3, "0")}`;
 }
 
 function jsonLines(value: unknown): string | undefined {

@@ -35,14 +35,17 @@ test("the text has each step, the callee behind its call, and the present wait",
   assert.equal(code, 0);
   assert.match(
     stdout,
-    /^[\d:.]{12} {2}message {2}place\("boots", 5300\) from client\n {14}effect {3}reserve\("boots"\)/m,
+    /^[\d-]{10}T[\d:.]{12}Z {2}message {2}place\("boots", 5300\) from client\n {26}effect {3}reserve\("boots"\)/m,
   );
   assert.match(stdout, /failure {2}reserve, try 1: .*no stock of boots\n.*result {3}reserve: "north" after \d/);
   assert.match(
     stdout,
     /call {5}billing\/accounts\/ann.charge\(5300\)\n\S+ {4}billing\/accounts\/ann {2}message {2}charge/,
   );
-  assert.match(stdout, /wait {5}event\n.*status = "waiting".*\nwaits for an event since [\d: -]+ \(.+\)\n$/s);
+  assert.match(
+    stdout,
+    /wait {5}event\n.*status = "waiting".*\nwaits for an event since [\d-]{10}T[\d:.]{12}Z \(.+\)\n$/s,
+  );
 });
 
 test("pages add up to the whole, and mistakes have their exit codes", async () => {

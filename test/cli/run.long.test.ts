@@ -99,7 +99,7 @@ test("--json: the ready line, notes and errors are JSON", async () => {
 
 test("notes name the user's line, on stderr only", async () => {
   await call(await node.url(), "/bank/poison");
-  await node.until(/^\d\d:\d\d:\d\d\.\d{3} error .*cannot swallow it.*\n +at .*bank\.ts:\d+:\d+/m, "stderr");
+  await node.until(/^[\d-]{10}T[\d:.]{12}Z error .*cannot swallow it.*\n +at .*bank\.ts:\d+:\d+/m, "stderr");
   assert.equal(node.stdout.split("\n").length, 2);
 });
 

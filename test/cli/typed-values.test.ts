@@ -9,6 +9,9 @@ import { readDashboards } from "#maceken/cli/command/dashboards-file.js";
 import { cleanArguments, parseCommand } from "#maceken/cli/command/parse.js";
 import { evaluate } from "#maceken/cli/operate/query-expression.js";
 import { command as run, runCommandOf } from "#maceken/cli/run/run.js";
+import { importHeaders } from "#maceken/cli/import/request-headers.js";
+import { command as query } from "#maceken/cli/operate/query.js";
+import { parseMoment } from "#maceken/cli/command/moment-option.js";
 import { scratchDirectory } from "../lib/scratch.ts";
 
 const folder = scratchDirectory("typed-values");
@@ -86,4 +89,49 @@ test("a query may end with a semicolon, and its errors name only what was typed"
   assert.throws(() => evaluate("const { last } = shop; last", services), /a query is one expression/);
   for (const text of ["shop.last +", "[shop.last", "{ a: shop.last, b: "])
     assert.throws(() => evaluate(text, services), { code: "MK_QUERY_FAILED", message: /^[^)]+$/ }, text);
+});
+
+test("--at takes times as commands and the dashboard print them, and says how it reads doubtful ones", (t) => {
+  const { TZ = "UTC" } = process.env;
+  process.env["TZ"] = "America/New_York";
+  t.after(() => void (process.env["TZ"] = TZ));
+  let said = "";
+  t.mock.method(process.stderr, "write", (text: string) => (said += text));
+  const read = (...words: string[]): unknown => {
+    said = "";
+    return parseMoment(query, parseCommand(query, ["data", "1", ...words]).values["at"]);
+  };
+  const moment = { ms: Date.UTC(2024, 1, 29, 14, 0, 1, 5) };
+  for (const words of [
+    ["--at", "2024-02-29T14:00:01.005Z"],
+    ["--at", "2024-02-29 14:00:01.005Z"],
+    ["--at", "2024-02-29", "14:00:01.005Z"],
+    ["--at=2024-02-29", "14:00:01.005Z"],
+    ["--at", "2024-02-29 19:30:01.005 GMT+5:30"],
+    ["--at", "2024-02-29 06:00:01.005 GMT-8"],
+    ["--at", "2024-02-29 14:00:01.005 GMT"],
+  ])
+    assert.deepEqual([read(...words), said], [moment, ""], words.join(" "));
+  assert.deepEqual(read("--at", "2024-02-29 09:00:01.005"), moment);
+  assert.match(said, /has no zone, .* 2024-02-29T14:00:01\.005Z\n$/);
+  read("--at", "2999-01-01T00:00Z");
+  assert.match(said, /is in the future/);
+  for (const at of [
+    "2023-02-29",
+    "2024-02-30 14:00",
+    "2024-04-31T14:00Z",
+    "2024-13-01 14:00",
+    "2024-01-01 25:00",
+    "14:00",
+  ])
+    assert.throws(() => read("--at", at), { code: "MK_USAGE" }, at);
+});
+
+test("a file of headers may be saved in UTF-16", () => {
+  const text = "\ufeffauthorization: Bearer abc\r\nx-team: a\r\n";
+  for (const bytes of [Buffer.from(text), Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()]) {
+    writeFileSync(join(folder, "headers"), bytes);
+    const headers = importHeaders([`@${join(folder, "headers")}`], new URL("http://127.0.0.1"));
+    assert.deepEqual(headers.slice(-4), ["authorization", "Bearer abc", "x-team", "a"]);
+  }
 });

@@ -223,6 +223,8 @@ describe("in a browser", {
     for (const [view, pattern] of [
       ["calls?service=relay&method=call&olderThan=1ms", /relay\.call/],
       ["calls?olderThan=soon", /The age is ignored/],
+      ["calls?service=rellay", /"rellay" names no service, kind or key/],
+      ["dead?service=faulty", /\d\d:\d\d:\d\d GMT/],
       ["dead?code=TypeError", /Dead letters.*Nothing matches/s],
       ["dead?code=Error&service=faulty", /faulty\.run/],
       ["timers?method=other", /Timers.*Nothing matches/s],

@@ -397,6 +397,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "module-format",
     "reachable-modules",
     "strip-types",
+    "tsconfig",
   ],
   driver: [
     "backup-names",
@@ -462,6 +463,7 @@ export const doors: Readonly<Record<string, readonly string[] | "all">> = {
     "suspended",
     "timers",
     "typed-keys",
+    "typed-paths",
     "view",
     "wait-reasons",
     "waits",

@@ -51,6 +51,7 @@ export interface CommandSpec {
 
 export interface CommandInput {
   readonly arguments: Readonly<Record<string, string | undefined>>;
+  /** The options as they were written, also those that are in `numbers`. */
   readonly values: Readonly<Record<string, string | undefined>>;
   readonly numbers: Readonly<Record<string, number | undefined>>;
   readonly lists: Readonly<Record<string, readonly string[]>>;

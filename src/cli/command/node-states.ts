@@ -12,7 +12,7 @@ import { readBesideNode } from "./beside-node.ts";
 export const atOption: OptionSpec = {
   type: "string",
   value: "TURN|TIME",
-  help: "read the state after this turn, or at this time, if `maceken log` still shows it",
+  help: "the state after this turn, or at this time (local without a zone), if `maceken log` still shows it",
 };
 
 /** Each part that is read on demand keeps a connection to the database. With more parts, their files are copied. */

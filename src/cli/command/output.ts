@@ -42,6 +42,11 @@ export function printJson(value: unknown): Promise<void> {
   return print(`${JSON.stringify(value, null, 2)}\n`);
 }
 
+/** It goes to stderr, so that stdout has only what scripts read. */
+export function printWarning(text: string): void {
+  process.stderr.write(`warning: ${visibleText(text)}\n`);
+}
+
 export function printError(error: unknown, json: boolean): void {
   try {
     writeSync(2, visibleText(`${json ? JSON.stringify(errorAsJson(error)) : errorAsText(error)}\n`));

@@ -17,7 +17,7 @@ export function parseCommand(spec: CommandSpec, args: readonly string[]): Comman
     options[name] = { type: type === "boolean" ? type : "string", multiple: true };
   // The parser is not strict, so that the error messages can be our own.
   const { tokens } = parseArgs({
-    args: withValues(spec, args),
+    args: withValues(spec, withWholeTimes(args)),
     options,
     allowPositionals: true,
     strict: false,
@@ -38,9 +38,8 @@ export function parseCommand(spec: CommandSpec, args: readonly string[]): Comman
     if (option.required === true && list.length === 0)
       throw usage(spec, `--${name} ${option.value ?? ""} is missing`.replace("  ", " "));
     if (option.multiple === true) lists[name] = option.isList === true ? list.flatMap(itemsIn) : list;
-    else if (option.type === "number")
-      numbers[name] = list[0] === undefined ? undefined : numberOf(spec, `--${name}`, list[0], option);
     else values[name] = list[0];
+    if (option.type === "number" && list[0] !== undefined) numbers[name] = numberOf(spec, `--${name}`, list[0], option);
   }
   return { arguments: takePositionals(spec, positionals, lists), values, numbers, lists, flags };
 }
@@ -58,6 +57,13 @@ export function cleanArguments(args: readonly string[]): string[] {
 function itemsIn(text: string): string[] {
   const items = text.split(",").map((item) => item.trim());
   return items.filter((item, i) => item !== "" || i === 0);
+}
+
+/** `maceken log` prints a space between the date and the time, which makes two words if it is pasted without quotes. */
+function withWholeTimes(args: readonly string[]): readonly string[] {
+  const at = args.findIndex((text, i) => /^(?:--at=)?\d{4}-\d\d-\d\d \d\d:[\d:.]+Z$/.test(`${text} ${args[i + 1]}`));
+  const isOfAt = at >= 0 && (args[at - 1] === "--at" || args[at]!.startsWith("--at="));
+  return isOfAt ? args.toSpliced(at, 2, `${args[at]} ${args[at + 1]}`) : args;
 }
 
 /** Completes options whose value may be left out: `--wait` becomes `--wait=60`, unless a number follows. */

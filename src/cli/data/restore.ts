@@ -70,7 +70,7 @@ export const command: CommandSpec = {
     at: {
       type: "string",
       value: "TURN|TIME",
-      help: 'from an archive: the state after this turn, or at this time, such as "2026-12-01 14:00"; default the last turn',
+      help: "from an archive: the state after this turn, or at this time (local without a zone); default the last turn",
     },
     name: { type: "string", value: "NAME", help: "the node, if the archive has several" },
     "data-id": {

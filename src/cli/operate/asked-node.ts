@@ -21,10 +21,11 @@ import type { CommandInput, CommandSpec } from "../command/command.ts";
 import { inPart, type NodeInParts, type NodeLogs, type PartLog } from "../command/each-part.ts";
 import { exitCode } from "../command/exit-codes.ts";
 import { type CopyNeeds, withNode } from "../command/log-option.ts";
-import { errorAsJson } from "../command/output.ts";
+import { errorAsJson, printWarning } from "../command/output.ts";
 import { usage, wholeNumber } from "../command/parse.ts";
 import { ask, type LoadedState, type NodeAnswer, type Done, operate, type SendOrder } from "./ask.ts";
 import { CountProgress } from "./long-output.ts";
+import { typedSegments } from "../../observe/format/typed-keys.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
 
 /** A part, or all of a node in one piece. */
@@ -234,6 +235,18 @@ export class AskedNode {
       throw new MaceKenError("MK_USAGE", `there is no ${what} ${idText(wrong)}; nothing was done`, {
         remedy: "The command's `ls` shows the IDs; an entry that has ended is no longer there.",
       });
+  }
+
+  /** Warns if a path names nothing. The command's result stands even if a part cannot tell. */
+  async warnOfPath(path: string | undefined, needsOwner?: true): Promise<void> {
+    if (path === undefined) return;
+    const check = async (part: AskedPart): Promise<string | undefined> =>
+      (await part.ask<CommandAnswer<"path check">>({ command: "path check", path, needsOwner })).answer.problem;
+    const problems = await askParts(this.parts, check, { concurrency: maxConcurrentParts });
+    if (problems.every((problem) => typeof problem === "string")) printWarning(problems[0]!);
+    const isOld = problems.some((problem) => problem instanceof MaceKenError && problem.code === "MK_USAGE");
+    if (isOld && (path.endsWith("/") || typedSegments(path).length === 3))
+      printWarning("the node runs a release before 0.9.0, whose filters take only a kind or the whole path of a key");
   }
 
   /** Leaves out the IDs of parts that have failed. */

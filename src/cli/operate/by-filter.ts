@@ -7,8 +7,8 @@ import type { EntryId } from "../../node/operators/listing.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "../command/command.ts";
-import { print, printJson } from "../command/output.ts";
-import { usage } from "../command/parse.ts";
+import { print, printJson, printWarning } from "../command/output.ts";
+import { numberIn, usage } from "../command/parse.ts";
 import { runningField, type SendOrder } from "./ask.ts";
 import { type AskedNode, type AskedPart, idText, type Numbered } from "./asked-node.ts";
 import { CountProgress } from "./long-output.ts";
@@ -17,7 +17,7 @@ export const filterOptions: Readonly<Record<"service" | "method" | "dry-run", Op
   service: {
     type: "string",
     value: "NAME",
-    help: "only those of this service, kind (tickets), key, or owner with the keys below it (orgs/acme)",
+    help: "only those of this service, or of a path as in `maceken keys`: tickets, orgs/acme, orgs/acme/tickets",
   },
   method: { type: "string", value: "NAME", help: "only those of this method" },
   "dry-run": { type: "boolean", help: "list what the action would take, as ls does, and change nothing" },
@@ -31,6 +31,8 @@ export function filterOf(command: CommandSpec, { values, numbers, lists }: Comma
   if (Object.values(filter).every((value) => value === undefined)) return undefined;
   for (const [option, value] of Object.entries(filter)) if (value === "") throw usage(command, `--${option} is empty`);
   if ((lists["ID"] ?? []).length > 0) throw usage(command, "IDs and filters exclude each other");
+  if (numberIn(values["older-than"] ?? "") > 0)
+    printWarning(`--older-than ${seconds} has no unit, so it means seconds; for days, write ${seconds}d`);
   return filter;
 }
 

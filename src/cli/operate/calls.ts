@@ -62,7 +62,7 @@ export const command: CommandSpec = {
       unit: "s",
       min: 0,
       value: "TIME",
-      help: 'only calls with a present wait that is at least this old, such as "1 h"',
+      help: "only calls with a present wait at least this old, such as 30d; a bare number is seconds",
     },
     ...filterOptions,
     deferred: { type: "boolean", help: "list only the deferred calls" },
@@ -87,6 +87,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const { app } = input.values;
   if (input.flags["deferred"] === true) {
     const deferred = await deferredCalls(node, app, filter);
+    if (deferred.length === 0) await node.warnOfPath(filter?.service);
     if (isJson) await printJson(deferred);
     else await print(formatNames(deferred.map(deferredText).join("")) || "no deferred calls\n");
     return;
@@ -94,6 +95,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const calls = new Spool<Call>(compareCalls);
   if (ids.all.length === 0) await node.list<Call>("frames ls", (call) => calls.add(call), { app, filter });
   else for (const call of await chosenCalls(node, ids, app)) calls.add(call);
+  if (calls.count === 0) await node.warnOfPath(filter?.service);
   if (isCancel) noteDryRun(calls.count, "call", "cancelled");
   // Scripts pass the IDs in this list to `cancel`, so it has only suspended calls.
   if (isJson) return printJsonItems(calls.drain());
@@ -113,6 +115,7 @@ async function cancel(
   isJson: boolean,
 ): Promise<void> {
   const targets = filter === undefined ? ids.all : await matchingCalls(node, filter);
+  if (targets.length === 0) await node.warnOfPath(filter?.service);
   const result = await cancelAll(
     node,
     targets,

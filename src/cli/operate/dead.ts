@@ -58,7 +58,7 @@ export const command: CommandSpec = {
     owner: {
       type: "string",
       value: "OWNER",
-      help: "all letters of this owner and the keys below it, such as orgs/acme",
+      help: "all letters of this owner, such as orgs/acme, or of another path",
     },
     code: {
       type: "string",
@@ -131,6 +131,7 @@ async function act(
   };
   const { result, running } = await node.write(request.command, actInPart, ids.parts);
   const { done, told = 0, cannotRun } = result;
+  if (done + cannotRun === 0) await warnOfPaths(node, whose);
   const doneIds = node.inAnswered(ids.all).filter((id) => !missing.has(idText(id)));
   const gone = hasIds && missing.size > 0 ? [...missing].join(", ") : undefined;
   if (gone !== undefined && done === 0) throw noSuchLetter(gone);
@@ -157,6 +158,10 @@ async function act(
   throw new MaceKenError("MK_USAGE", `${doneText(action, done, doneIds, name)}, but ${message}`, { remedy });
 }
 
+async function warnOfPaths(node: AskedNode, { owner, filter }: Whose): Promise<void> {
+  for (const path of [owner, filter?.service]) await node.warnOfPath(path);
+}
+
 async function lettersOf(node: AskedNode, ids: ChosenIds, whose: Whose): Promise<InPart<DeadLetterReport>[]> {
   if (ids.all.length === 0) return [...(await node.read("dead ls", whose)).answer.letters];
   const letters: InPart<DeadLetterReport>[] = [];
@@ -177,6 +182,7 @@ async function list(
   tried?: "retry" | "drop",
 ): Promise<void> {
   const letters = await lettersOf(node, ids, whose);
+  if (letters.length === 0) await warnOfPaths(node, whose);
   if (node.whole !== undefined) letters.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
   if (json) await printJson(letters);
   else if (ids.all.length > 0) await print(letters.map(formatLetter).join("\n"));

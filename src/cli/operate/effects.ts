@@ -49,7 +49,7 @@ export const command: CommandSpec = {
     owner: {
       type: "string",
       value: "OWNER",
-      help: "only the effects of this owner, such as orgs/acme",
+      help: "only the effects of this owner, such as orgs/acme; with ls, retry and drop, of any path",
     },
     all: {
       type: "boolean",
@@ -87,6 +87,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   };
   if (action === "ls") {
     const { shown, parts } = await list();
+    if (shown.length === 0) await node.warnOfPath(owner);
     if (isJson) return printJson(shown);
     const note = pausedText(parts, isNamed);
     const restart = shown.find(({ triesSince }) => triesSince !== undefined)?.triesSince;
@@ -110,6 +111,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     return merged(answers);
   };
   const { result: sum, running } = await node.write(`effects ${action}`, operateOn, ids.parts);
+  if (sum.done === 0) await node.warnOfPath(owner);
   if (isJson) await printJson({ action, ...sum, ...runningField(running) });
   else await print(doneText(action, sum, running));
 }
@@ -144,6 +146,7 @@ async function pause(node: AskedNode, action: "pause" | "resume", input: Command
   const request = { command: `effects ${action}`, names, ...(owner === undefined ? {} : { owner }) } as const;
   const { result, running } = await node.write(request.command, (order) => order<PauseAnswer>(request));
   const { changed } = result;
+  if (action === "pause" || changed.length === 0) await node.warnOfPath(owner, true);
   // Each part reports the same pauses.
   const stillPaused = [...new Map(result.stillPaused?.map((each) => [resumeCommand(each), each])).values()];
   if (input.flags["json"] === true)

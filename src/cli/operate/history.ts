@@ -83,6 +83,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<number> {
     const follower = input.flags["calls"] ? new CallFollower(await callReader(input, asker, own)) : undefined;
     const joined: JoinedHistory = (await follower?.follow(own)) ?? own;
     const entries = flatten(joined);
+    if (entries.length === 0) await node.warnOfPath(input.arguments["KEY"]);
     const unread = [...(follower?.unread ?? [])];
     if (input.flags["json"] === true)
       await printJson({
@@ -167,14 +168,13 @@ function waitAsJson(wait: FollowedWait): object {
   return { name: wait.name, since: wait.since, to: wait.to, error: causeOfWait(wait).error };
 }
 
-/** The time is printed once for each turn, and the date whenever it is not that of today or of the line before. */
+/** The time is printed once for each turn, with its date and zone, so that --at takes it. */
 function entryLines(entries: readonly FlatEntry[]): string[] {
-  return entries.flatMap((entry, i) => {
+  return entries.map((entry, i) => {
     const { at, depth, turn, type } = entry;
     const previous = entries[i - 1];
-    const date = at.slice(0, 10);
     const isSameTurn = previous?.at === at && previous.turn === turn && previous.depth === depth;
-    const time = isSameTurn ? "" : at.slice(11, 23);
+    const time = isSameTurn ? "" : at;
     const callee = depth === 0 ? "" : `${"  ".repeat(depth)}${entry.node}/${entry.key}  `;
     const marks = [
       entry.isCut && "shortened",
@@ -182,19 +182,13 @@ function entryLines(entries: readonly FlatEntry[]): string[] {
       entry.isNotFound && "its steps were not found",
     ];
     const notes = marks.flatMap((mark) => (mark ? [` (${mark})`] : [])).join("");
-    const line = `${time.padEnd(12)}  ${callee}${type.padEnd(8)} ${formatEntry(entry)}${notes}`;
-    return (previous?.at ?? today()).startsWith(date) ? [line] : [date, line];
+    return `${time.padEnd(at.length)}  ${callee}${type.padEnd(8)} ${formatEntry(entry)}${notes}`;
   });
-}
-
-function today(): string {
-  return new Date(wallMs()).toISOString().slice(0, 10);
 }
 
 function waitLine({ name, since }: FollowedWait): string {
   if (since === null) return `waits for ${formatAwaited(name)}`;
-  const time = since.slice(since.startsWith(today()) ? 11 : 0, 19).replace("T", " ");
-  return `waits for ${formatAwaited(name)} since ${time} (${formatElapsed(wallMs() - Date.parse(since))})`;
+  return `waits for ${formatAwaited(name)} since ${since} (${formatElapsed(wallMs() - Date.parse(since))})`;
 }
 
 function causeLines(wait: FollowedWait): string[] {

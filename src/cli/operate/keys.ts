@@ -46,6 +46,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     ({ service }) => service,
   );
   const { entries: keys, next } = listed;
+  if (keys.length === 0) await node.warnOfPath(path);
   if (input.flags["json"] === true) return printJson({ keys, next });
   const rows = keys.map(({ service, path, kind, part, erasing }) => [
     path ?? formatName(service),

@@ -29,7 +29,7 @@ export const command: CommandSpec = {
     { name: "LIST", optional: true, help: "a kind and the name of one of its lists, such as tickets.byStatus" },
   ],
   options: {
-    owner: { type: "string", value: "KEY", help: "only the rows of this owner, by its parameter, such as acme" },
+    owner: { type: "string", value: "KEY", help: "only the rows of this owner, such as acme or orgs/acme" },
     group: {
       type: "string",
       value: "VALUE",
@@ -105,6 +105,7 @@ async function showRows(input: CommandInput, node: AskedNode, list: string): Pro
     ({ cursor }) => cursor,
   );
   const { entries, next } = listed;
+  if (entries.length === 0 && query.owner?.includes("/")) await node.warnOfPath(query.owner);
   if (input.flags["json"] === true) return printJson({ list: figures, rows: entries, next });
   const rows = entries.map(({ service, group, order, row }) => [
     formatName(service),

@@ -26,7 +26,8 @@ import { narrowedTo, narrowedToPath } from "../../observe/log/narrowed-turn.ts";
 import type { TurnsRead } from "../../observe/log/read-turns.ts";
 import { readBesideNode } from "../command/beside-node.ts";
 import { FreezingDisk } from "../../log/disk/freezing-disk-node.ts";
-import type { Kinds } from "../../service/kinds.ts";
+import { Kinds } from "../../service/kinds.ts";
+import { pathMatcher, pathRemedy, trySelectKeys } from "../../observe/state/typed-paths.ts";
 
 export const command: CommandSpec = {
   name: "log",
@@ -50,7 +51,7 @@ export const command: CommandSpec = {
     service: {
       type: "string",
       value: "NAME",
-      help: "show only this service or service key, such as orgs/acme, or one field, such as orders/17.status",
+      help: "show only this service, key or kind, such as orgs/acme/tickets, or one field, such as orders/17.status",
     },
     from: { type: "number", value: "TURN", help: "start with this turn" },
     last: { type: "number", value: "N", help: "show only the last N turns of the node; --service selects among these" },
@@ -82,7 +83,9 @@ interface OpenLog {
   readonly directory: string;
 }
 
-async function run(input: CommandInput, { parts, log, whole }: NodeLogs): Promise<number> {
+/** `isOfKind` is given in the second pass for a path such as `tickets` or `orgs/acme/tickets`, which only the log reveals as a kind. */
+async function run(input: CommandInput, node: NodeLogs, isOfKind?: NameTest): Promise<number> {
+  const { parts, log, whole } = node;
   const { service, app } = input.values;
   const json = input.flags["json"] === true;
   const isGroups = input.flags["groups"] === true;
@@ -100,31 +103,40 @@ async function run(input: CommandInput, { parts, log, whole }: NodeLogs): Promis
   // Only the app knows whether a service is named, and so in part 0, or keyed.
   const names = [...storedNamesOf(service ?? ""), ...servicesOfField(service ?? "").map(({ name }) => name)];
   const partsOfService = names.map((name) => partOfName(name, parts.length));
-  const wanted = service === undefined ? parts : parts.filter((_, i) => i === 0 || partsOfService.includes(i));
+  const wanted =
+    service === undefined || isOfKind !== undefined
+      ? parts
+      : parts.filter((_, i) => i === 0 || partsOfService.includes(i));
   const logs: OpenLog[] = [];
   /** The copies of all logs have to exist at once, so each is opened within the previous one. */
-  const openNext = (): Promise<void> => {
+  const openNext = (): Promise<NameTest | void> => {
     const part = wanted[logs.length];
-    if (part === undefined) return printLogs(logs, whole?.name, input);
+    if (part === undefined) return printLogs(logs, whole?.name, input, isOfKind);
     const { index, place } = part;
     const disk = new FreezingDisk();
-    const open = async (directory: string): Promise<void> => {
+    const open = async (directory: string): Promise<NameTest | void> => {
       const opened = await openLog(disk, directory, index, input).catch((error) =>
         Promise.reject(inPart(index, error)),
       );
-      if (!json && opened.read.snapshotTurn >= Math.max(1, opened.first))
+      const wasOpened = isOfKind !== undefined && [undefined, 0, ...partsOfService].includes(index);
+      if (!json && !wasOpened && opened.read.snapshotTurn >= Math.max(1, opened.first))
         await print(`${index === undefined ? "" : `part ${index}: `}${replacedText(opened.read)}`);
       logs.push({ index, ...opened });
       return openNext();
     };
     return withDirectory(place, log, open, { skipsSorted: true }).finally(() => disk.thaw());
   };
-  await openNext();
-  return exitCode.ok;
+  const ofKind = await openNext();
+  return ofKind === undefined ? exitCode.ok : run(input, node, ofKind);
 }
 
-/** `wholeName` is the name of a node in parts, and undefined for a single log. */
-async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined, input: CommandInput): Promise<void> {
+/** `wholeName` is the name of a node in parts, and undefined for a single log. Returns the test for a second pass, if one is needed. */
+async function printLogs(
+  logs: readonly OpenLog[],
+  wholeName: string | undefined,
+  input: CommandInput,
+  isOfKind?: NameTest,
+): Promise<NameTest | void> {
   const { service } = input.values;
   const { last } = input.numbers;
   const json = input.flags["json"] === true;
@@ -136,17 +148,22 @@ async function printLogs(logs: readonly OpenLog[], wholeName: string | undefined
     const shown = last === undefined || logs.length === 1 ? turns : [...turns].slice(-last);
     return printTurns(shown, wholeName ?? name, json, format);
   };
-  if (await printMerged(logs.map(({ read, index }) => turnsAbout(read, service, index)))) return;
+  if (await printMerged(logs.map(({ read, index }) => turnsAbout(read, isOfKind ?? service, index)))) return;
   // Only the whole log shows that no service has this name, so a field needs a second pass.
   if (service !== undefined && mayBeField(logs, service)) {
     const again = await Promise.all(logs.map(({ disk, directory, index }) => openLog(disk, directory, index, input)));
     const paths = servicesOfField(service, read.kinds()).map(({ path }) => path);
     if (await printMerged(again.map(({ read }, i) => turnsAboutField(read, paths, logs[i]!.index)))) return;
   }
-  if (service !== undefined && !logs.some(({ read }) => mayHaveService(read, service))) {
-    if (wholeName === undefined) throw noSuchService(name, service, read.services());
+  const kinds = read.kinds() ?? new Kinds();
+  const selection = service === undefined ? undefined : trySelectKeys(kinds, service);
+  const isKind = selection !== undefined && !(selection instanceof MaceKenError) && selection.name === undefined;
+  if (isKind && isOfKind === undefined) return pathMatcher(kinds, service!);
+  if (service !== undefined && !isKind && !logs.some(({ read }) => mayHaveService(read, service))) {
+    const ofKinds = kinds.all.size === 0 ? "" : ` ${pathRemedy(kinds, service)}`;
+    if (wholeName === undefined) throw noSuchService(name, service, read.services(), ofKinds);
     throw new MaceKenError("MK_SERVICE_UNKNOWN", `${wholeName} has no service ${JSON.stringify(service)}`, {
-      remedy: "`maceken inspect DIR` lists its services.",
+      remedy: `\`maceken inspect DIR\` lists its services.${ofKinds}`,
     });
   }
   if (json) return;
@@ -225,7 +242,7 @@ function mayBeField(logs: readonly OpenLog[], typed: string): boolean {
 
 const maxListed = 50;
 
-function noSuchService(node: string, service: string, stored: readonly string[]): MaceKenError {
+function noSuchService(node: string, service: string, stored: readonly string[], ofKinds: string): MaceKenError {
   const services = stored.map(formatName);
   return new MaceKenError(
     "MK_SERVICE_UNKNOWN",
@@ -233,8 +250,8 @@ function noSuchService(node: string, service: string, stored: readonly string[])
     {
       remedy:
         services.length > maxListed
-          ? "`maceken keys DIR` lists its keys."
-          : `Its services are: ${services.join(", ") || "none"}.`,
+          ? `\`maceken keys DIR\` lists its keys.${ofKinds}`
+          : `Its services are: ${services.join(", ") || "none"}.${ofKinds}`,
     },
   );
 }
@@ -247,14 +264,16 @@ function nothingText(first: number, last: number, service: string | undefined): 
 }
 
 type ShownTurn = TurnDescription & { readonly part?: number };
+type NameTest = (storedName: string) => boolean;
 type Format = (text: string) => string;
 type ChangeLine = (change: Change, width: number, format: Format) => string;
 
-function* turnsAbout(read: TurnsRead, service: string | undefined, part?: number): Generator<ShownTurn> {
+function* turnsAbout(read: TurnsRead, service: string | NameTest | undefined, part?: number): Generator<ShownTurn> {
   let name: string | undefined;
+  const isChosen: NameTest = typeof service === "function" ? service : (each) => each === (name ?? service);
   for (const whole of read.turns) {
-    if (service !== undefined) name ??= storedNameIn(read, service);
-    const turn = service === undefined ? whole : narrowedTo(whole, name ?? service);
+    if (typeof service === "string") name ??= storedNameIn(read, service);
+    const turn = service === undefined ? whole : narrowedTo(whole, isChosen);
     if (turn !== undefined) yield part === undefined ? turn : { part, ...turn };
   }
 }

@@ -78,7 +78,7 @@ async function partsThatRefuse(node: AskedNode, name: string): Promise<AskedPart
 /** `unreachable since 10:03:12Z: ECONNREFUSED`. */
 function stateOf({ state, since, reason }: PeerReport): string {
   if (state === "unknown") return "-";
-  return `${state}${since === undefined ? "" : ` since ${since.slice(0, 19)}Z`}${reason === undefined ? "" : `: ${reason}`}`;
+  return `${state}${since === undefined ? "" : ` since ${since}`}${reason === undefined ? "" : `: ${reason}`}`;
 }
 
 function row(peer: PeerRow): (string | number)[] {

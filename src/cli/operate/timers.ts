@@ -5,7 +5,7 @@ import { compareTexts } from "../../base/first-items.ts";
 import { rhythmOf, type TimerReport, type TimerReports } from "../../observe/state/timers.ts";
 import { type AskedNode, idText, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
-import { print, TableLayout } from "../command/output.ts";
+import { print, printWarning, TableLayout } from "../command/output.ts";
 import { batchesOf, printJsonItems } from "./long-output.ts";
 import { Spool } from "./spool.ts";
 import { timersOfCallsText } from "../../observe/format/phrase.ts";
@@ -58,7 +58,11 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
     if (!isJson) layout.fit(rowOf(timer));
   };
   const pages: Pick<TimerReports, "ofCalls">[] = await node.list<Timer>("timers ls", add, { filter });
-  if (isCancel) noteDryRun(timers.count, "timer", "cancelled");
+  if (timers.count === 0) await node.warnOfPath(filter?.service);
+  if (isCancel) {
+    noteDryRun(timers.count, "timer", "cancelled");
+    await warnOfCalls(node, filter!);
+  }
   if (isJson) return printJsonItems(withoutRepeats(timers.drain()));
   const ofCalls = filter !== undefined ? 0 : pages.reduce((sum, page) => sum + (page.ofCalls ?? 0), 0);
   const others = `${timersOfCallsText(ofCalls)} \`maceken calls ls\` shows the calls.\n`;
@@ -76,6 +80,7 @@ async function cancel(node: AskedNode, filter: WorkFilter, isJson: boolean): Pro
     targets.set(idInKey!, { id, idInKey, ...(part !== undefined && { part }) });
   };
   await node.list<Timer>("timers ls", add, { filter });
+  if (targets.size === 0) await node.warnOfPath(filter.service);
   const result = await cancelAll(
     node,
     [...targets.values()],
@@ -83,6 +88,23 @@ async function cancel(node: AskedNode, filter: WorkFilter, isJson: boolean): Pro
     (order, ids) => order({ command: "timers cancel", ids }),
   );
   await printCancelled(node, result, `cancelled ${countText(result.cancelled.length, "timer")}`, isJson);
+  if (filter.name !== undefined) return;
+  await warnOfCalls(node, filter);
+  // A call may have ended, and set its timer, since the timers were listed.
+  let count = 0;
+  await node.list("timers ls", () => count++, { filter });
+  if (count > 0) printWarning(`the method has set ${countText(count, "timer")} meanwhile; repeat this command`);
+}
+
+/** A method that schedules itself has no timer while its call is suspended or deferred. */
+async function warnOfCalls(node: AskedNode, filter: WorkFilter): Promise<void> {
+  if (filter.name !== undefined) return;
+  let count = (await node.read("deferred ls", { filter })).answer.deferred.length;
+  await node.list("frames ls", () => count++, { filter });
+  if (count > 0)
+    printWarning(
+      `the method has ${countText(count, "waiting call")}, which may set new timers. \`maceken calls ls\` with the same filter shows them; repeat this command when they have ended`,
+    );
 }
 
 function compareTimers(a: Timer, b: Timer): number {

@@ -32,7 +32,11 @@ export const command: CommandSpec = {
     { name: "FOLDER", help: "a folder that is empty or does not exist yet" },
   ],
   options: {
-    owner: { type: "string", value: "KEY", help: "only this key and those below it, such as orgs/acme" },
+    owner: {
+      type: "string",
+      value: "KEY",
+      help: "only this key and those below it, such as orgs/acme or orgs/acme/tickets",
+    },
     format: { type: "string", value: "FORMAT", choices: ["jsonl", "csv", "parquet"], help: "default jsonl" },
     at: atOption,
     json: { type: "boolean", help: "print JSON: `files`, each with its `table`, `path` and number of `rows`" },

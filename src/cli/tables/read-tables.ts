@@ -5,10 +5,11 @@
 import { setFlagsFromString } from "node:v8";
 import { MaceKenError } from "../../base/error.ts";
 import { partOfName } from "../../base/part.ts";
-import { formatName, keyOfName } from "../../base/service-key.ts";
+import { formatName, formatPath, keyOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { storedNamesOf, typedSegments } from "../../observe/format/typed-keys.ts";
-import { type KindDefinition, type Kinds, prefixBelow } from "../../service/kinds.ts";
+import { pathRemedy, trySelectKeys } from "../../observe/state/typed-paths.ts";
+import { type KindDefinition, Kinds, segmentsOfKey } from "../../service/kinds.ts";
 import { maySleep } from "../../keys/view/key-view.ts";
 import { inPart, type NodeLogs } from "../command/each-part.ts";
 import type { TurnOrTime } from "../command/moment-option.ts";
@@ -63,7 +64,7 @@ export async function readTables(node: NodeLogs, request: TableRequest): Promise
   const tables = [...reader.filled];
   if (request.owner !== undefined && tables.every(({ rowCount }) => rowCount === 0))
     throw new MaceKenError("MK_USAGE", `the node has no owner ${JSON.stringify(request.owner)}, or is erasing it`, {
-      remedy: "An owner is the top of a path, such as orgs/acme. `maceken keys DIR` lists the keys.",
+      remedy: `\`maceken keys DIR\` lists the keys of the app. ${pathRemedy(reader.kinds, request.owner)}`,
     });
   return { tables, names: reader.names, outdatedCount: reader.outdatedCount };
 }
@@ -79,6 +80,8 @@ class TableReader {
   readonly filled = new Set<SpooledTable>();
   readonly progress = new CountProgress("sleeping keys read");
   outdatedCount = 0;
+  /** Those of the last part that was read. */
+  kinds = new Kinds();
   readonly #request: TableRequest;
   /** By the first name of the kind, the name of the service, or "" for the keys without a kind. */
   readonly #tables = new Map<string, SpooledTable>();
@@ -97,12 +100,13 @@ class TableReader {
   readPart(part: KernelView): void {
     const { state, keys } = part;
     const { kinds } = keys;
+    this.kinds = kinds;
     for (const { storedAs, name, path, params } of kinds.all.values()) this.#declare(storedAs, name, path, params);
     for (const name of state.services.keys()) this.#declare(name, name, undefined, ["service"]);
     const hasKeysWithoutKind = state.keyed !== undefined && (kinds.all.size === 0 || anyWithoutKind(part, kinds));
     if (hasKeysWithoutKind) this.#declare("", "keys", undefined, ["key"]);
     const { owner, choose } = this.#request;
-    if (owner !== undefined) return this.#readOwner(part, kinds, owner);
+    if (owner !== undefined) return this.#readPath(part, kinds, owner);
     const chosen = choose?.(this.names) ?? this.names;
     const isChosen = (id: string): boolean => chosen.includes(this.#tables.get(id)!.name);
     for (const [{ storedAs }, { asleep }] of keys.countByKind()) if (isChosen(storedAs)) this.#sleeperCount += asleep;
@@ -136,26 +140,28 @@ class TableReader {
     }
   }
 
-  /** The keys below an owner may exist without the owner's own key. */
-  #readOwner(part: KernelView, kinds: Kinds, typed: string): void {
-    const { state, keys } = part;
-    const [name] = storedNamesOf(typed, kinds);
-    if (name === undefined) return;
+  /** The keys below an owner may exist without the owner's own key. A whole kind is not read, because it has the data of other owners. */
+  #readPath(part: KernelView, kinds: Kinds, typed: string): void {
+    const [name = ""] = storedNamesOf(typed, kinds);
+    this.#readService(part, kinds, name);
+    // The key of a kind with `wasUnnamed` may be typed without its kind.
+    const key = typedSegments(typed).length > 1 ? undefined : kinds.keyOf(name);
+    const selection = trySelectKeys(kinds, key === undefined ? typed : formatPath(segmentsOfKey(key)));
+    if (selection instanceof MaceKenError) return;
+    const top = selection.owner ?? selection.name;
+    if (top === undefined || part.keys.isErasing(top)) return;
+    for (const { kind, prefix } of selection.ranges) this.#readKind(part, kinds, kinds.find(kind), prefix);
+  }
+
+  #readService({ state, keys }: KernelView, kinds: Kinds, name: string): void {
     const named = state.services.get(name);
     if (named !== undefined) return addRow(this.#fill(name), name, [name], named);
-    const key = kinds.keyOf(name);
-    if (key?.kind.owner !== undefined)
-      throw new MaceKenError("MK_USAGE", `${JSON.stringify(typed)} is not an owner, but a key below one`, {
-        remedy: `Give --owner a key of ${key.kind.owner.path}.`,
-      });
     if (keys.isErasing(name)) return;
+    const key = kinds.keyOf(name);
     const own = keys.read(name);
-    if (own === undefined && key === undefined) return;
-    const table = this.#fill(key?.kind.storedAs ?? "");
-    if (own !== undefined) addRow(table, name, paramsOf(kinds, name), own.service);
+    const table = own === undefined && key === undefined ? undefined : this.#fill(key?.kind.storedAs ?? "");
+    if (own !== undefined) addRow(table!, name, paramsOf(kinds, name), own.service);
     if (own?.storedVersion !== undefined && own.storedVersion !== state.version) this.outdatedCount++;
-    if (key === undefined) return;
-    for (const kind of kinds.below(key.kind)) this.#readKind(part, kinds, kind, prefixBelow(kind, key.params[0]!));
   }
 }
 

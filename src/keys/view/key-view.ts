@@ -22,11 +22,11 @@ import { firstNames } from "./name-pages.ts";
 import { countStoredRows, firstRows, type FoundRow, type RowQuery } from "./row-pages.ts";
 import { SleeperScans } from "./sleeper-scans.ts";
 import { absentServiceOf } from "../../turn/work/letter-view.ts";
-import { SleepingEffects, type UnreadEffect } from "./sleeping-effects.ts";
+import { type ChosenServices, SleepingEffects, type UnreadEffect } from "./sleeping-effects.ts";
 import type { KeyRange } from "../../base/sorted-files.ts";
 import { findLetter, stubCounts, type StubLetter, stubsOnDisk } from "../../turn/sorted/letter-entries.ts";
 
-export type { FoundRow, NameQuery, RowQuery, UnreadEffect };
+export type { ChosenServices, FoundRow, NameQuery, RowQuery, UnreadEffect };
 
 export interface KeyCount {
   readonly awake: number;

@@ -28,6 +28,12 @@ export interface UnreadEffect {
   read(): EffectState | undefined;
 }
 
+export interface ChosenServices {
+  has(name: string): boolean;
+  /** Given if the services are all those of these owners. */
+  readonly owners?: readonly string[];
+}
+
 export class SleepingEffects {
   readonly #source: KeySource;
   readonly #read: (name: string) => KeyContent | undefined;
@@ -50,19 +56,19 @@ export class SleepingEffects {
     return this.#isEmpty ? undefined : findEffectOfSleeper(this.#source.sleepers.store, id);
   }
 
-  /** The first `max` effects with IDs above `after`, of these owners, IDs and name, if given. */
+  /** The first `max` effects with IDs above `after`, of these services, IDs and name, if given. */
   page(
     after: number,
     max: number,
-    owners?: readonly string[],
+    services?: ChosenServices,
     ids?: readonly number[],
     effect?: string,
   ): UnreadEffect[] {
     const found: UnreadEffect[] = [];
     // The effects of one key are often neighbours.
     let last: { readonly name: string; readonly effects: ReadonlyMap<string, EffectState> | undefined } | undefined;
-    for (const { call, name, key, entry } of this.#isEmpty ? [] : this.#candidates(after, owners, ids)) {
-      if (owners?.includes(topOfName(name)) === false || (effect && effectInEntry(entry) !== effect)) continue;
+    for (const { call, name, key, entry } of this.#isEmpty ? [] : this.#candidates(after, services?.owners, ids)) {
+      if (services?.has(name) === false || (effect && effectInEntry(entry) !== effect)) continue;
       const read = (): EffectState | undefined => {
         if (last?.name !== name) last = { name, effects: this.#read(name)?.state.effects };
         return last.effects?.get(key);

@@ -5,7 +5,7 @@
  */
 import { performance } from "node:perf_hooks";
 import { callsOf, firstLine, MaceKenError } from "../../base/error.ts";
-import { isPathName, topOfName } from "../../base/service-key.ts";
+import { isPathName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import { formatValueList } from "../../observe/format/print-view.ts";
 import { describePayload } from "../../observe/state/describe-payload.ts";
@@ -15,7 +15,7 @@ import { readPayload, type Payload } from "../../turn/state/payload.ts";
 import type { NodeWriter } from "./command-row.ts";
 import { inBatches, inSlices } from "../process/slices.ts";
 import { nameOfLetter } from "../../turn/work/key-of-work.ts";
-import { requireOwners } from "./effect-commands.ts";
+import { chooseByOwner } from "./effect-commands.ts";
 import { canRetry, jobOf, summarizeLetter } from "../../turn/work/letter-view.ts";
 import { type WorkFilter, WorkMatcher } from "../../observe/state/work-filter.ts";
 import { delay } from "../../base/timers-node.ts";
@@ -114,11 +114,11 @@ export function* letterIds(
   const named = ids && new Map(ids.map((id) => [id, keys.findLetter(id)]));
   const wrong = ids?.find((id) => named!.get(id) === undefined && (!skipsMissing || id > lastId));
   if (wrong !== undefined) throw noSuchLetter(wrong);
-  const owners = owner === undefined ? undefined : requireOwners(state, owner);
+  const chosen = owner === undefined ? undefined : chooseByOwner(kernel, owner);
   const matcher = new WorkMatcher(kernel, filter);
   const isChosen = (letter: DeadLetter): boolean =>
     (peer === undefined || isOfPeer(letter, peer)) &&
-    (owners === undefined || owners.includes(ownerOfLetter(letter))) &&
+    chosen?.has(nameOfLetter(letter) ?? "") !== false &&
     matcher.matchesLetter(letter, state);
   for (const [id, letter] of named ?? state.dead) yield letter && isChosen(letter) ? id : undefined;
   for (const [tag] of named ? [] : stubCounts(state)) {
@@ -134,11 +134,6 @@ export function* letterIds(
 function isOfPeer(letter: DeadLetter, name: string): boolean {
   const { peer, asked = mismatchOf(letter)?.to } = summarizeLetter(letter);
   return peer === name || asked?.startsWith(`${name}/`) === true;
-}
-
-/** Empty for a letter that belongs to no service of this node. */
-function ownerOfLetter(letter: DeadLetter): string {
-  return topOfName(nameOfLetter(letter) ?? "");
 }
 
 /** With `whole`, the arguments of the message are not shortened unless they are very large. */

@@ -16,7 +16,9 @@ import { anyEffectName } from "../../executor/operator-turns.ts";
 import { canRetry } from "../../turn/work/letter-view.ts";
 import { formatName, topOfName } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { UnreadEffect } from "../../keys/view/key-view.ts";
+import type { ChosenServices, UnreadEffect } from "../../keys/view/key-view.ts";
+import { isKindName, pathMatcher, pathRemedy, trySelectKeys } from "../../observe/state/typed-paths.ts";
+import type { Kinds } from "../../service/kinds.ts";
 import type { OperatorPause } from "../../observe/format/pauses.ts";
 
 export interface EffectChoice {
@@ -59,11 +61,11 @@ export function* listedEffects(
   { kernel, limits }: NodeReader,
   { after = 0, owner, ids, effect: name }: ListedChoice,
 ): Iterable<FoundEffect | UnreadEffect | undefined> {
-  const owners = owner === undefined ? undefined : requireOwners(kernel.state, owner);
-  yield* kernel.keys.effects.page(after, limits.maxEntries + 1, owners, ids, name);
+  const chosen = owner === undefined ? undefined : chooseByOwner(kernel, owner);
+  yield* kernel.keys.effects.page(after, limits.maxEntries + 1, chosen, ids, name);
   const wanted = ids && new Set(ids);
   const isChosen = ({ call, name: own, service = "" }: EffectState): boolean =>
-    wanted?.has(call) !== false && own === (name ?? own) && owners?.includes(topOfName(service)) !== false;
+    wanted?.has(call) !== false && own === (name ?? own) && chosen?.has(service) !== false;
   for (const found of effectsByStep(kernel.state)) yield found && isChosen(found.effect) ? found : undefined;
 }
 
@@ -169,12 +171,27 @@ export async function pauseEffects(
   return stillPaused.length === 0 ? { changed } : { changed, stillPaused };
 }
 
+/** The services that the option --owner means, which also takes any other path. Errors: MK_USAGE for a path of no kind. */
+export function chooseByOwner(kernel: KernelView, typed: string): ChosenServices {
+  const { kinds } = kernel.keys;
+  const owners = isKindName(kernel, typed) ? [] : storedOwnersOf(typed, kinds);
+  if (owners.length > 0) return { owners, has: (name) => owners.includes(topOfName(name)) };
+  // `orgs/` is what remains of `orgs/$ORG` without the variable, and must not mean all owners.
+  const lacksOwner = /^[^/]+\/$/.test(typed) && kinds.find(typed.slice(0, -1))?.owner === undefined;
+  if (lacksOwner || trySelectKeys(kinds, typed) instanceof MaceKenError) throw noOwner(kinds, typed);
+  return { has: pathMatcher(kinds, typed) };
+}
+
 /** The stored names of the owner that an operator has typed. Errors: MK_USAGE. */
-export function requireOwners(state: NodeState, typed: string): string[] {
+function requireOwners(state: NodeState, typed: string): string[] {
   const owners = storedOwnersOf(typed, storedKinds(state));
   if (owners.length > 0) return owners;
-  throw new MaceKenError("MK_USAGE", `${JSON.stringify(typed.slice(0, 200))} is no owner in this node`, {
-    remedy: "An owner is a kind of keys with its parameter, such as orgs/acme, or the name of a service.",
+  throw noOwner(storedKinds(state), typed);
+}
+
+function noOwner(kinds: Kinds, typed: string): MaceKenError {
+  return new MaceKenError("MK_USAGE", `${JSON.stringify(typed.slice(0, 200))} is no owner in this node`, {
+    remedy: `An owner is a key such as orgs/acme, or a named service of the app. ${pathRemedy(kinds, typed)}`,
   });
 }
 

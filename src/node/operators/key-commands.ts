@@ -5,6 +5,7 @@ import { historyOfCall, type SoughtCall } from "../../observe/state/history-of-c
 import { keyPage } from "../../observe/state/key-pages.ts";
 import { merged } from "../../observe/state/merged.ts";
 import { compareRows, requireList, requireSearched, rowPage } from "../../observe/state/row-pages.ts";
+import { isKindName, pathProblem } from "../../observe/state/typed-paths.ts";
 import type { Sortable } from "../../service/list.ts";
 import { type Check, exactly, listOf, naturalNumber, optional, reads, text, writes } from "./command-row.ts";
 import { inSlices } from "../process/slices.ts";
@@ -51,6 +52,20 @@ export const keyCommands = {
       const { entries, more } = mergePages(pages, limit, (a, b) => compareTexts(a.service, b.service));
       return { keys: entries, more };
     },
+  }),
+
+  // Commands ask this when a path has matched nothing.
+  "path check": reads({
+    arguments: { path: text, needsOwner: optional(exactly(true)) },
+    async answer({ kernel }, { path, needsOwner }): Promise<{ readonly problem?: string | undefined }> {
+      if (needsOwner && isKindName(kernel, path))
+        return { problem: `${JSON.stringify(path)} is a kind, but this action needs an owner, such as orgs/acme.` };
+      return { problem: await pathProblem(kernel, path, inSlices) };
+    },
+    // A service is in only one part.
+    merge: (answers, _, { count }) =>
+      answers.filter(({ answer }) => answer.problem !== undefined).length === count ? answers[0]!.answer : {},
+    isBroadcast: true,
   }),
 
   history: reads({

@@ -95,7 +95,9 @@ function stateAt(turn: number | undefined): DirectoryState {
 }
 
 function turnsOfKey(service: string, upTo: number): KeyTurns {
-  const { turns, snapshotTurn } = turnsUpTo(upTo, maxSearchedTurns, (turn) => narrowedTo(turn, service));
+  const { turns, snapshotTurn } = turnsUpTo(upTo, maxSearchedTurns, (turn) =>
+    narrowedTo(turn, (name) => name === service),
+  );
   const searchedFrom = Math.max(snapshotTurn, upTo - maxSearchedTurns) + 1;
   const from = turns.length > maxTurnsOfKey ? turns[maxTurnsOfKey - 1]!.turn : searchedFrom;
   return { turns: turns.slice(0, maxTurnsOfKey), snapshotTurn, from };

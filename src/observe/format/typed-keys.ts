@@ -21,6 +21,12 @@ export function typedSegments(typed: string): string[] {
   return segments;
 }
 
+/** Like `typedSegments`, but a path may end with a slash, as in `orgs/acme/`. Behind a single word, the slash is part of a key. */
+function segmentsOfPath(typed: string): string[] {
+  const segments = typedSegments(typed);
+  return segments.length > 2 && typed.endsWith("/") ? segments.slice(0, -1) : segments;
+}
+
 /** Returns the text unchanged if it is not a valid string. */
 function unquote(text: string): string {
   // Besides the escapes of JSON, `formatName` writes `\u{202e}`.
@@ -40,7 +46,7 @@ function unquote(text: string): string {
  */
 export function storedNamesOf(typed: string, kinds?: Kinds): string[] {
   if (typed.length > maxTypedLength) return [];
-  const segments = typedSegments(typed);
+  const segments = segmentsOfPath(typed);
   const names: (string | undefined)[] = [/^[\w.-]+$/.test(typed) ? typed : undefined];
   if (segments.length === 1) names.push(nameOfKey(segments[0]!));
   else if (segments.every((segment) => segment !== "" && segment.length <= maxKeyLength)) {
@@ -62,7 +68,7 @@ export function partOfTypedKey(typed: string, count: number): number {
  * `wasUnnamed` is stored without the kind's name, and the keys below it with that name.
  */
 export function storedOwnersOf(typed: string, kinds: Kinds): string[] {
-  const segments = typedSegments(typed);
+  const segments = segmentsOfPath(typed);
   const [name] = segments.length > 2 ? [] : storedNamesOf(typed, kinds);
   if (name === undefined || segments.length === 1) return name === undefined ? [] : [name];
   const key = kinds.keyOf(name);

@@ -9,11 +9,15 @@ export function narrowedToPath(turn: TurnDescription, wanted: string): TurnDescr
   return changes.length > 0 ? { ...turn, changes, kept: [] } : undefined;
 }
 
-/** The turn with only the changes that concern one service; undefined if nothing in it does. */
-export function narrowedTo(turn: TurnDescription, service: string): TurnDescription | undefined {
-  if (turn.asleep?.includes(service) === true) return { ...turn, input: `${service} falls asleep`, asleep: [service] };
-  const changes = turn.changes.filter((each) => each.service === service);
-  const about = turn.inputServices?.includes(service) === true || turn.continued?.includes(service) === true;
-  const kept = turn.kept.filter((each) => each.service === service || (about && each.isSent === true));
+/** The turn with only the changes that concern some services; undefined if nothing in it does. */
+export function narrowedTo(turn: TurnDescription, isChosen: (service: string) => boolean): TurnDescription | undefined {
+  const asleep = turn.asleep?.filter(isChosen) ?? [];
+  if (asleep.length > 0)
+    return { ...turn, input: `${asleep.join(", ")} ${asleep.length === 1 ? "falls" : "fall"} asleep`, asleep };
+  const isOfChosen = ({ service }: { readonly service?: string }): boolean =>
+    service !== undefined && isChosen(service);
+  const changes = turn.changes.filter(isOfChosen);
+  const about = turn.inputServices?.some(isChosen) === true || turn.continued?.some(isChosen) === true;
+  const kept = turn.kept.filter((each) => isOfChosen(each) || (about && each.isSent === true));
   return changes.length + kept.length > 0 || about ? { ...turn, changes, kept } : undefined;
 }

@@ -22,6 +22,7 @@ import { formatErrorText } from "../format/format-names.ts";
 import { storedNamesOf } from "../format/typed-keys.ts";
 import { LateHiding } from "../../turn/history/late-hiding.ts";
 import { type OpenStep, openSteps } from "./history-waits.ts";
+import { pathRemedy } from "./typed-paths.ts";
 import { nameOfPart } from "../../base/part.ts";
 
 export interface HistoryQuery {
@@ -149,8 +150,8 @@ function requireKeyWithHistory({ keys: { kinds }, options }: KernelView, typed: 
   const name = storedNamesOf(typed, kinds).find((each) => kinds.keyOf(each) !== undefined);
   if (name === undefined)
     throw usage(
-      `${formatGiven(typed)} is not a key of a kind with the option \`history\``,
-      "Give the whole path of a key, such as orders/1234. Named services have no history.",
+      `${formatGiven(typed)} is not the whole path of a key`,
+      `Only the keys of the app have histories, and its named services have none. ${pathRemedy(kinds, typed)}`,
     );
   const { path, history } = kinds.kindOf(name)!;
   if (history === undefined)

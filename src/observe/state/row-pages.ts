@@ -8,6 +8,7 @@ import { unescapeText } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
 import type { FoundRow, RowQuery } from "../../keys/view/key-view.ts";
 import { plainOf } from "../format/plain-value.ts";
+import { typedSegments } from "../format/typed-keys.ts";
 import { compareTexts, type Scan } from "../../base/first-items.ts";
 import { type ListFigures, listFigures } from "./key-figures.ts";
 
@@ -40,8 +41,19 @@ export function requireList({ state, keys: { kinds } }: KernelView, name: string
 export async function rowPage(kernel: KernelView, query: RowQuery, scan: Scan): Promise<RowPage> {
   const list = requireList(kernel, query.list);
   const { search } = query;
-  const { items, more } = await kernel.keys.rows({ ...query, list }, scan);
+  const owner = query.owner && (await parameterOfOwner(kernel, list, query.owner, scan));
+  const { items, more } = await kernel.keys.rows({ ...query, list, owner }, scan);
   return { list: listFigures(kernel, list), rows: items.map(rowReport), more, ...(search !== undefined && { search }) };
+}
+
+/** An owner is typed as its parameter or as its path. A parameter may look like a path, and is meant if it has rows. */
+async function parameterOfOwner({ keys }: KernelView, list: string, typed: string, scan: Scan): Promise<string> {
+  const [first = "", parameter, ...rest] = typedSegments(typed.replace(/\/$/, ""));
+  const { kinds } = keys;
+  const kind = kinds.ofList(list);
+  const isPath = kinds.find(first) === kind?.owner && ["", kind?.name].includes(rest.join("/"));
+  if (parameter === undefined || !isPath) return typed;
+  return (await keys.rows({ list, owner: typed, limit: 1 }, scan)).items.length > 0 ? typed : parameter;
 }
 
 /** A node or part before 0.7.0 ignores a search, and returns all rows. Errors: MK_USAGE. */

@@ -1,9 +1,8 @@
 /** The filters by which an operator chooses suspended calls, timers and dead letters. */
 import { framesBelow, titleOfFrame } from "../../async/suspended-calls.ts";
 import { firstLine } from "../../base/error.ts";
-import { splitHandler, topOfName } from "../../base/service-key.ts";
+import { splitHandler } from "../../base/service-key.ts";
 import type { KernelView } from "../../kernel/kernel-view.ts";
-import type { Kinds } from "../../service/kinds.ts";
 import { serviceName } from "../../turn/contract/turn-input.ts";
 import { readLetter, unawaited } from "../../turn/state/letter-inputs.ts";
 import type { DeadLetter, NodeState, TimerState } from "../../turn/state/node-state.ts";
@@ -11,15 +10,15 @@ import { isNamed } from "../../turn/state/service-table.ts";
 import type { WaitingCall } from "../../turn/state/waiting-calls.ts";
 import { nameOfLetter, serviceOfCall } from "../../turn/work/key-of-work.ts";
 import { summarizeLetter, unawaitedEffectOf } from "../../turn/work/letter-view.ts";
-import { storedNamesOf, storedOwnersOf } from "../format/typed-keys.ts";
 import { classNameOf } from "../format/view.ts";
 import { timeOfBacklog } from "./backlog.ts";
 import { describePayload } from "./describe-payload.ts";
+import { pathMatcher } from "./typed-paths.ts";
 import { oldestWaitAt, presentWaits } from "./waits.ts";
 
 /** An entry must meet all conditions that are given. */
 export interface WorkFilter {
-  /** A kind, an owner, a key or a named service, as an operator types it. */
+  /** A path or a named service, as an operator types it. */
   readonly service?: string | undefined;
   readonly method?: string | undefined;
   /** For calls: the minimum age of the oldest present wait. */
@@ -32,28 +31,19 @@ export interface WorkFilter {
 
 export class WorkMatcher {
   readonly #filter: WorkFilter;
-  readonly #kinds: Kinds;
-  readonly #names: readonly string[];
-  readonly #owners: readonly string[];
+  readonly #isInPath: ((name: string) => boolean) | undefined;
   readonly #now: number;
 
   constructor(kernel: KernelView, filter: WorkFilter = {}) {
     const { service } = filter;
     this.#filter = filter;
-    this.#kinds = kernel.keys.kinds;
-    this.#names = service === undefined ? [] : storedNamesOf(service, this.#kinds).slice(0, 1);
-    this.#owners = service === undefined ? [] : storedOwnersOf(service, this.#kinds);
+    this.#isInPath = service === undefined ? undefined : pathMatcher(kernel.keys.kinds, service);
     this.#now = timeOfBacklog(kernel);
   }
 
   /** `name` is a stored name. */
   matchesService(name: string | undefined): boolean {
-    const { service } = this.#filter;
-    if (service === undefined) return true;
-    if (name === undefined) return false;
-    if (this.#names.includes(name) || this.#owners.includes(topOfName(name))) return true;
-    const kind = this.#kinds.keyOf(name)?.kind;
-    return kind?.name === service || kind?.path === service;
+    return this.#isInPath === undefined || (name !== undefined && this.#isInPath(name));
   }
 
   /** `title` is a method, alone or behind its service or class: `work`, `Order.work`. */

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { performance } from "node:perf_hooks";
 import { test } from "node:test";
 import { keepContext } from "#maceken/base/async-context.js";
-import { nameOfPath } from "#maceken/base/service-key.js";
+import { nameOfPath, topOfName } from "#maceken/base/service-key.js";
 import { delay } from "#maceken/base/timers-node.js";
 import { app, effect, type EffectOptions, type Messages, Service } from "#maceken/index.js";
 import type { KernelLimits } from "#maceken/kernel/contract/kernel-options.js";
@@ -99,10 +99,12 @@ function start(options: EffectOptions = {}, limits: Partial<KernelLimits> = {}, 
       node.operate({ kind, name: "charge", owner: org && nameOfPath(["orgs", org]) });
     },
     /** The effects of sleepers, with their numbers and keys. */
-    asleep: (orgs?: string) =>
-      keys()
-        .effects.page(0, 100, orgs === undefined ? undefined : [...orgs].map((org) => nameOfPath(["orgs", org])))
-        .map(({ id, read }) => ({ id, key: read()!.key, plan: read()!.args[0] })),
+    asleep(orgs?: string) {
+      const owners = orgs === undefined ? undefined : [...orgs].map((org) => nameOfPath(["orgs", org]));
+      return keys()
+        .effects.page(0, 100, owners && { owners, has: (name) => owners.includes(topOfName(name)) })
+        .map(({ id, read }) => ({ id, key: read()!.key, plan: read()!.args[0] }));
+    },
   };
 }
 
