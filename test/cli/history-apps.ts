@@ -112,6 +112,9 @@ class Order extends Service<typeof effects> {
     payAll: true,
     debit: true,
     browse: true,
+    forward: true,
+    queue: true,
+    whenIdle: { guard: (order: Order) => order.status !== "new", otherwise: "defer" },
   };
   readonly id: string;
   status = "new";
@@ -163,6 +166,13 @@ class Order extends Service<typeof effects> {
   async debit(): Promise<void> {
     await this.turn.outside("debit", 13);
   }
+  forward() {
+    return peerKeys<typeof billingApp>("billing").accounts("cid").charge(13);
+  }
+  async queue(id: string): Promise<void> {
+    await ref(Order, id).whenIdle();
+  }
+  whenIdle(): void {}
   async browse(): Promise<unknown> {
     await account().balance();
     await ref(Cart, this.id).clear();

@@ -149,19 +149,28 @@ test("a stuck call shows its cause behind many turns and many keys, also in a st
   trouble.isBankDown = true;
   const own = await startTeams();
   const amounts = Array.from({ length: 120 }, (_, at) => (at === 110 ? 13 : 100 + at));
-  for (const call of [own.order("a").payAll(amounts, ["b", "c", "d", "e"]), own.order("f").debit()])
+  for (const call of [
+    own.order("a").payAll(amounts, ["b", "c", "d", "e"]),
+    own.order("f").debit(),
+    own.order("g").forward(),
+    own.order("h").queue("f"),
+  ])
     call.catch(() => {});
   const errorsOf = async (key: string): Promise<string[]> =>
     (await history(key, withCalls, 0, own.folder)).waiting.map(({ error }: any) => error);
   await until("one call is left", async () => (await errorsOf("orders/e")).length === 1);
-  for (const id of ["a", "e", "f"]) await Promise.all(Array.from({ length: 120 }, () => own.order(id).pass([])));
+  for (const id of ["a", "e", "f", "g", "h"])
+    await Promise.all(Array.from({ length: 120 }, () => own.order(id).pass([])));
   const expectCauses = async (): Promise<void> => {
-    for (const id of ["a", "e", "f"]) assert.match((await errorsOf(`orders/${id}`)).join(), /^[^,]*the bank is down$/);
+    for (const id of ["a", "e", "f", "g", "h"])
+      assert.match((await errorsOf(`orders/${id}`)).join(), /^[^,]*the bank is down$/);
     const { stdout } = await own.folder.run("history", "shop", "orders/a", ...withCalls);
     assert.match(stdout, /^waits for payAll .*\n {2}shop\/orders\/b waits for payAll at shop\/orders\/c\n/m);
     assert.match(stdout, /^ {2}billing\/accounts\/bob waits for debit\n {2}last error: .*the bank is down$/m);
   };
   await expectCauses();
+  // The other node is asked only for a wait, so its absence leaves the entries complete.
+  assert.equal((await history("orders/g", ["--calls"], 0, own.folder)).unread[0].node, "billing");
   await own.shop.node.stop();
   await expectCauses();
   trouble.isBankDown = false;

@@ -52,6 +52,10 @@ async function checkPaths(desk: Desk): Promise<void> {
       assert.match(stderr, warning, `${command} ${option} ${path}`);
     }
   }
+  // This is what remains of `orgs/$ORG` without the variable.
+  const slip = await desk.ask("calls", "cancel", "data", "--service", "orgs/");
+  assert.match(slip.stderr, /lacks a key/);
+  assert.equal((await desk.json("calls", "ls", "data", "--service", "orgs/")).length > 0, true);
   for (const owner of ["acme", "orgs/acme", "orgs/acme/", "orgs/acme/tickets"])
     assert.equal((await desk.json("list", "data", "tickets.byStatus", "--owner", owner)).rows.length, 2, owner);
   for (const [path, count] of Object.entries(paths).slice(2, -2)) {

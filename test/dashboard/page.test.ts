@@ -35,7 +35,7 @@ test("the page is one file that names no other, with the licences of what is in 
     /default-src 'none'; script-src 'sha256-[^']+'; style-src 'sha256-[^']+'; connect-src 'self' http: https:;/,
   );
   assert.match(page, /preact:\n.*MIT.*uplot:\n.*MIT/s);
-  assert.ok(page.length < 163_000, `${page.length} bytes`);
+  assert.ok(page.length < 168_000, `${page.length} bytes`);
 });
 
 const program = findBrowser();

@@ -94,7 +94,7 @@ export const command: CommandSpec = {
       value: "NODE",
       multiple: true,
       isList: true,
-      help: "with --deployed: deploy these nodes in this order, and roll them back in the reverse one; default: all orders",
+      help: "with --deployed: deploy these nodes in this order, and roll back in reverse; default: all orders",
     },
     closely: {
       type: "boolean",

@@ -5,6 +5,7 @@ import { visibleLine } from "../../base/visible-text.ts";
 import type { CancelAnswer } from "../../node/operators/cancel-commands.ts";
 import type { EntryId } from "../../node/operators/listing.ts";
 import { formatNames } from "../../observe/format/format-names.ts";
+import { typedSegments } from "../../observe/format/typed-keys.ts";
 import type { WorkFilter } from "../../observe/state/work-filter.ts";
 import type { CommandInput, CommandSpec, OptionSpec } from "../command/command.ts";
 import { print, printJson, printWarning } from "../command/output.ts";
@@ -24,8 +25,10 @@ export const filterOptions: Readonly<Record<"service" | "method" | "dry-run", Op
 };
 
 /** Undefined if no option of a filter is given. Errors: MK_USAGE. */
-export function filterOf(command: CommandSpec, { values, numbers, lists }: CommandInput): WorkFilter | undefined {
-  const { service, method, code, name } = values;
+export function filterOf(command: CommandSpec, input: CommandInput): WorkFilter | undefined {
+  const { values, numbers, lists } = input;
+  const { method, code, name } = values;
+  const service = serviceOf(input);
   const seconds = numbers["older-than"];
   const filter = { service, method, code, name, olderThanMs: seconds && Math.round(seconds * 1_000) };
   if (Object.values(filter).every((value) => value === undefined)) return undefined;
@@ -34,6 +37,14 @@ export function filterOf(command: CommandSpec, { values, numbers, lists }: Comma
   if (numberIn(values["older-than"] ?? "") > 0)
     printWarning(`--older-than ${seconds} has no unit, so it means seconds; for days, write ${seconds}d`);
   return filter;
+}
+
+/** `orgs/` is what remains of `orgs/$ORG` without the variable, so an action that changes something takes it literally. */
+function serviceOf({ values: { service }, arguments: { ACTION: action } }: CommandInput): string | undefined {
+  const lacksParameter = service?.endsWith("/") === true && typedSegments(service.slice(0, -1)).length % 2 === 1;
+  if (!lacksParameter || action === "ls") return service;
+  printWarning(`--service ${visibleLine(service)} lacks a key; for all keys of that kind, leave out the last slash`);
+  return JSON.stringify(service);
 }
 
 export function countText(count: number, noun: string): string {

@@ -102,7 +102,7 @@ async function run(input: CommandInput, node: AskedNode): Promise<number> {
       if (entries.some((entry) => entry.isNotFound)) lines.push(whyNotFound);
       await print(`${lines.map(visibleLine).join("\n")}\n`);
     }
-    return unread.length === 0 ? exitCode.ok : exitCode.incomplete;
+    return follower?.lacksEntries === true ? exitCode.incomplete : exitCode.ok;
   } finally {
     asker.close();
   }

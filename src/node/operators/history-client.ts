@@ -33,6 +33,8 @@ export type CallReader = (node: string, query: CallQuery) => Promise<CalleeHisto
 const maxDepth = 3;
 /** A call that is still open is followed further, because its cause may lie at the end of a long chain. */
 const maxWaitDepth = 32;
+/** Of the waits of one key for one message of one callee, only this many are followed. That also ends a cycle of waits. */
+const maxEqualWaits = 3;
 const maxCalls = 10_000;
 
 /** Splits the `to` of a call, such as `billing/invoices/1`. */
@@ -44,58 +46,76 @@ export function calleeOf(to: string): { readonly node: string; readonly key: str
 export class CallFollower {
   /** By node: why its histories are missing. */
   readonly unread: Map<string, NotSearched> = new Map();
+  /** Whether such a node has the callee of a call among the entries. The others were asked only for the cause of a wait. */
+  lacksEntries = false;
   readonly #read: CallReader;
   /** Callees and nodes that cannot be asked. */
   readonly #skipped = new Set<string>();
   readonly #withoutHistory = new Map<string, CalleeHistory>();
   readonly #lastTurns = new Map<string, number>();
+  readonly #waitCounts = new Map<string, number>();
   #count = 0;
 
   constructor(read: CallReader) {
     this.#read = read;
   }
 
-  async follow(history: CalleeHistory, depth = 1): Promise<JoinedHistory> {
-    const entries = depth > maxDepth ? history.entries : await this.#followCalls(history.entries, depth);
+  /** `address` is that of the history's key. */
+  async follow(history: CalleeHistory, address?: string, depth = 1): Promise<JoinedHistory> {
+    const entries = depth > maxDepth ? history.entries : await this.#followCalls(history, depth);
+    const caller = entries[0] ?? (address === undefined ? undefined : calleeOf(address));
     const waiting: FollowedWait[] = [];
-    for (const wait of history.waiting) waiting.push(await this.#followWait(wait, entries, depth));
+    for (const wait of history.waiting) {
+      const { own, step } = withFactsOf(entries, wait);
+      const callee = step?.callee ?? (caller && (await this.#followWait(caller, own, step, depth)));
+      waiting.push(callee === undefined ? own : { ...own, callee });
+    }
     return { ...history, entries, waiting };
   }
 
-  async #followCalls(entries: readonly HistoryEntry[], depth: number): Promise<TimelineEntry[]> {
+  async #followCalls({ entries, waiting }: CalleeHistory, depth: number): Promise<TimelineEntry[]> {
     const results = new Map(entries.filter(({ type }) => type === "result").map((result) => [result.id, result]));
+    const waits = new Map(waiting.map((wait) => [wait.id, wait]));
     const followed: TimelineEntry[] = [];
     for (const entry of entries) {
-      const result = results.get(entry.id);
-      const found = entry.type === "call" ? await this.#readCallee(entry, result) : undefined;
+      const [result, wait] = [results.get(entry.id), waits.get(entry.id)];
+      const found = entry.type === "call" ? await this.#readCallee(entry, result, wait !== undefined) : undefined;
+      const { node = "" } = entry.type === "call" ? calleeOf(entry.to!) : {};
+      this.lacksEntries ||= found === undefined && this.unread.has(node);
       // A call that the node has refused has no steps that could be missing.
-      const isRefused = found?.entries.length === 0 && result?.error?.startsWith("MK_") === true;
-      followed.push(
-        found === undefined || isRefused ? entry : { ...entry, callee: await this.follow(found, depth + 1) },
-      );
+      const isRefused = found?.entries.length === 0 && (result ?? wait)?.error?.startsWith("MK_") === true;
+      const callee = found === undefined || isRefused ? undefined : await this.follow(found, entry.to, depth + 1);
+      followed.push(callee === undefined ? entry : { ...entry, callee });
     }
     return followed;
   }
 
-  /** The wait's step may have begun before these entries. A node before 0.9.0 gives a wait neither `to` nor `error`. */
-  async #followWait(wait: HistoryWait, entries: readonly TimelineEntry[], depth: number): Promise<FollowedWait> {
-    const { id, name, call = id, sentAt = 0 } = wait;
-    const isCause = (entry: HistoryEntry): boolean =>
-      name === "operator" ? entry.type === "dead" : entry.type === "failure" && entry.id === id;
-    const error = wait.error ?? entries.findLast(isCause)?.error;
-    const step = name === "operator" ? undefined : entries.find((entry) => entry.type === "call" && entry.id === id);
-    const to = wait.to ?? step?.to;
-    const own = { ...wait, ...(to !== undefined && { to }), ...(error !== undefined && { error }) };
-    if (step?.callee !== undefined) return { ...own, callee: step.callee };
-    if (to === undefined || entries.length === 0 || depth > maxWaitDepth) return own;
-    const { node, key } = entries[0]!;
+  /** For a call that has begun before the entries, or lies too deep for them. */
+  async #followWait(
+    { node, key }: Pick<HistoryEntry, "node" | "key">,
+    { id, name, to, call = id, sentAt = 0 }: HistoryWait,
+    step: HistoryEntry | undefined,
+    depth: number,
+  ): Promise<JoinedHistory | undefined> {
+    const target = JSON.stringify([node, key, to, name]);
+    const count = this.#waitCounts.get(target) ?? 0;
+    if (to === undefined || depth > maxWaitDepth || count === maxEqualWaits) return undefined;
+    this.#waitCounts.set(target, count + 1);
     const at = new Date(sentAt).toISOString();
-    const found = await this.#readCallee(step ?? { type: "call", node, key, at, turn: 0, id: call!, name, to });
-    return found === undefined ? own : { ...own, callee: await this.follow(found, Math.max(depth, maxDepth) + 1) };
+    const found = await this.#readCallee(
+      step ?? { type: "call", node, key, at, turn: 0, id: call!, name, to },
+      undefined,
+      true,
+    );
+    return found && (await this.follow(found, to, Math.max(depth, maxDepth) + 1));
   }
 
   /** Returns undefined if the callee was not asked, or did not answer. */
-  async #readCallee(entry: HistoryEntry, result?: HistoryEntry): Promise<CalleeHistory | undefined> {
+  async #readCallee(
+    entry: HistoryEntry,
+    result: HistoryEntry | undefined,
+    isAwaited: boolean,
+  ): Promise<CalleeHistory | undefined> {
     const to = entry.to!;
     const { node, key } = calleeOf(to);
     const isToItself = node === entry.node && key === entry.key;
@@ -113,6 +133,7 @@ export class CallFollower {
       sentAt: Date.parse(entry.at),
       [result?.error === undefined ? "answeredAt" : "failedAt"]: result && Date.parse(result.at),
       afterTurn: this.#lastTurns.get(signature),
+      isAwaited,
     };
     try {
       this.#count++;
@@ -132,13 +153,27 @@ export class CallFollower {
   }
 }
 
+/** A node before 0.9.0 gives a wait neither `to` nor `error`, so these come from the entries. `step` is the entry of its call. */
+function withFactsOf(
+  entries: readonly TimelineEntry[],
+  wait: HistoryWait,
+): { own: HistoryWait; step: TimelineEntry | undefined } {
+  const { id, name } = wait;
+  const isCause = (entry: HistoryEntry): boolean =>
+    name === "operator" ? entry.type === "dead" : entry.type === "failure" && entry.id === id;
+  const error = wait.error ?? entries.findLast(isCause)?.error;
+  const step = name === "operator" ? undefined : entries.find((entry) => entry.type === "call" && entry.id === id);
+  const to = wait.to ?? step?.to;
+  return { own: { ...wait, ...(to !== undefined && { to }), ...(error !== undefined && { error }) }, step };
+}
+
 /** Whether a callee that keeps a history has no entry of a call. */
 export function lacksSteps(callee: CalleeHistory | undefined): boolean {
   return callee?.entries.length === 0 && callee.keepsNone === undefined && callee.isRead === undefined;
 }
 
 export const whyNotFound: string =
-  "A callee has no steps of a call that has not arrived or only reads, if its entries have been deleted, or if the clocks differ by more than a minute.";
+  "A callee has no steps of a call that has not arrived, is deferred or only reads, if its entries have been deleted, or if the clocks differ by more than a minute.";
 
 export interface CauseOfWait {
   /** A sentence for each callee on the way, without its full stop. */
@@ -149,16 +184,16 @@ export interface CauseOfWait {
 /** Follows a wait through the callees. Of several waits in a callee, it takes one that has an error. */
 export function causeOfWait({ to, error, callee }: FollowedWait): CauseOfWait {
   if (callee?.keepsNone) return { chain: [`${to} keeps no history`], error };
-  if (lacksSteps(callee) && error === undefined) return { chain: [`the steps of ${to} were not found`], error };
-  if (callee === undefined || callee.entries.length === 0) return { chain: [], error };
+  if (callee === undefined || error !== undefined) return { chain: [], error };
+  const missing = lacksSteps(callee) ? [`the steps of ${to} were not found`] : [];
+  const doubt = callee.hasOtherWaits ? ", perhaps for another call" : callee.isGuessed === true ? " (guessed)" : "";
   const causes = callee.waiting.map((wait): CauseOfWait => {
     const { chain, error } = causeOfWait(wait);
     const where = wait.to === undefined ? "" : ` at ${wait.to}`;
-    const guess = callee.isGuessed === true ? " (guessed)" : "";
-    return { chain: [`${to} waits for ${formatAwaited(wait.name)}${where}${guess}`, ...chain], error };
+    return { chain: [...missing, `${to} waits for ${formatAwaited(wait.name)}${where}${doubt}`, ...chain], error };
   });
   // A handler that is tried again waits for no step.
-  const ofHandler = { chain: [], error: callee.entries.at(-1)!.error };
+  const ofHandler = { chain: missing, error: callee.entries.at(-1)?.error };
   return causes.find((cause) => cause.error !== undefined) ?? causes[0] ?? ofHandler;
 }
 

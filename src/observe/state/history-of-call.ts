@@ -28,11 +28,15 @@ export interface SoughtCall {
   readonly failedAt?: number | undefined;
   /** The callee's turn for the previous equal call. Messages keep their order, so a guess must come after it. */
   readonly afterTurn?: number | undefined;
+  /** The caller waits for it at present. */
+  readonly isAwaited?: boolean | undefined;
 }
 
 export interface CalleeHistory extends Pick<KeyHistory, "entries" | "waiting"> {
   /** The call's number was not found, so its message is the nearest equal one. */
   readonly isGuessed?: boolean;
+  /** The call's own steps do not say why it waits, so `waiting` has other waits of the callee. */
+  readonly hasOtherWaits?: true;
   /** The callee is a named service, or its kind lacks the option. */
   readonly keepsNone?: true;
   /** The message only reads, so it is not recorded. A node that does not run cannot tell. */
@@ -47,6 +51,7 @@ const earlyPenaltyMs = 5_000;
 const pageTurns = 100;
 /** Of more turns for one call, the first and the last are given, and its first entry has `isCut`. */
 const maxTurns = 100;
+const maxOtherWaits = 3;
 
 /** `scan` has to end when its visitor returns false. Errors: MK_LOG_DAMAGED. */
 export async function historyOfCall(
@@ -68,8 +73,15 @@ export async function historyOfCall(
   const beganAt = Math.min(call.sentAt, message === undefined ? Infinity : Date.parse(message.at));
   if (message !== undefined || call.answeredAt === undefined)
     await scan(turnsFrom(kernel, key, beganAt), (turn) => work.consider(turn));
-  const waiting = readHistory(kernel, { key, limit: 1 }).waiting.filter((wait) => work.has(wait));
-  return { entries: work.entries(), waiting, isGuessed: message !== undefined && message.call !== call.id };
+  const found = { entries: work.entries(), isGuessed: message !== undefined && message.call !== call.id };
+  const waits = call.answeredAt === undefined || work.isOpen ? readHistory(kernel, { key, limit: 1 }).waiting : [];
+  const own = waits.filter((wait) => work.has(wait));
+  // The call may be deferred behind another one, or await work that another message has begun.
+  const isToItself = ({ to }: HistoryWait): boolean => to?.endsWith(`/${key}`) === true;
+  const isExplained = !own.every(isToItself) || found.entries.at(-1)?.error !== undefined;
+  if (call.isAwaited !== true || isExplained) return { ...found, waiting: own };
+  const failingFirst = waits.toSorted((a, b) => Number(b.error !== undefined) - Number(a.error !== undefined));
+  return { ...found, waiting: failingFirst.slice(0, maxOtherWaits), hasOtherWaits: true };
 }
 
 type RecordedTurn = readonly HistoryEntry[];
@@ -170,7 +182,11 @@ class WorkOfCall {
     if (input.turn === message.turn) this.#add(message.isDirect ? this.#directShare(turn) : turn);
     else if (this.#continuesIn(turn)) this.#add(turn);
     else if (this.#isHeld && input.type === "operator") this.#lastOperation = turn;
-    return this.#openSteps.size > 0 || this.#isHeld || (!this.#isAnswered && this.#number !== undefined);
+    return this.isOpen || (!this.#isAnswered && this.#number !== undefined);
+  }
+
+  get isOpen(): boolean {
+    return this.#openSteps.size > 0 || this.#isHeld;
   }
 
   has({ id, name }: HistoryWait): boolean {

@@ -43,6 +43,11 @@ export function openSteps(kernel: KernelView, name: string, hiding: LateHiding):
     const step = stepOfReply(reply);
     steps.set(reply.call, { ...step, at: wait?.at ?? step.at, sentAt: reply.at });
   }
+  // Only its entry says whose a reply is that a handler has returned.
+  const ownEntries = historyRange(name).from;
+  for (const reply of state.calls.values())
+    if (reply.recordedIn?.startsWith(ownEntries) === true && reply.forward !== null && reply.isOpen)
+      steps.set(reply.call, { ...stepOfReply(reply), sentAt: reply.at });
   for (const [id, letter] of tables.dead) {
     const source = promiseOfLetter(letter)?.source;
     if (source instanceof ReplyState && isRetriedByNode(state, letter)) steps.set(source.call, stepOfReply(source));
@@ -53,7 +58,7 @@ export function openSteps(kernel: KernelView, name: string, hiding: LateHiding):
   let recorded: ReadonlyMap<unknown, string> | undefined;
   for (const effect of tables.effects.values()) {
     if (!steps.has(effect.call)) continue;
-    hiding.noteEffect(effect.name, effect.args);
+    hiding.noteEffect(effect);
     const progress = kernel.effects.progressOf(effect.key, effect.call);
     if (progress === undefined) recorded ??= recordedErrors(kernel, name, [...tables.effects.values()]);
     addError(effect.call, progress === undefined ? recorded!.get(effect.call) : progress.error);

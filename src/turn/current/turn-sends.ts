@@ -223,7 +223,7 @@ export class TurnSends {
     if (givenKey !== undefined) state.givenKey = givenKey;
     if (turn.state.effects.size < maxWithContext) keepContext(state, contextToKeep());
     this.addEffect({ state, reply });
-    turn.history?.noteRequest(reply, copy);
+    turn.history?.noteRequest(reply, copy, state);
     return (yields ? new YieldedValues(state, reply) : reply) as unknown as Reply<unknown>;
   }
 

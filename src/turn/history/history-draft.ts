@@ -68,10 +68,12 @@ export function callNumberOf(origin: Origin): number | undefined {
 /** The rows of one key in one turn. */
 export class KeyDraft {
   readonly name: string;
-  readonly secrets: Secrets = new Secrets();
+  /** All keys of a turn share them. */
+  readonly secrets: Secrets;
   readonly rows: HistoryRow[] = [];
   /** The replies of its calls, and the one that its handler has returned. */
   readonly replies: ReplyState[] = [];
+  readonly effects: EffectState[] = [];
   /** One for each service that has run under the key's name. The call of a key that has ended may reach its successor. */
   readonly snapshots: FieldSnapshot[] = [];
   /** The key did not exist before the turn. */
@@ -85,8 +87,9 @@ export class KeyDraft {
   endedStep: number | undefined;
   readonly #rules: HistoryRules;
 
-  constructor(name: string, rules: HistoryRules) {
+  constructor(name: string, rules: HistoryRules, secrets: Secrets) {
     this.name = name;
+    this.secrets = secrets;
     this.#rules = rules;
   }
 
@@ -150,9 +153,12 @@ export class KeyDraft {
       this.add("change", [path], value === undefined ? undefined : copy);
     }
     for (const { names, values } of snapshots.map(({ service }) => fieldsIn(service)))
-      for (const [at, value] of values.entries())
-        if (typeof value === "string") this.secrets.noteText(this.member(names![at] as string), value);
+      this.secrets.learn(values.filter((_, at) => isHidden(this.member(names![at] as string))));
     for (const row of this.rows) this.secrets.mask(row);
+    for (const effect of this.effects) {
+      const secrets = this.secrets.findIn(effect.args);
+      if (secrets.length > 0) touch(effect).secrets = secrets;
+    }
     const isCut = this.isCut || snapshots.some(({ isPartial }) => isPartial);
     if (this.rows.length > 0 && isCut) this.rows[0]![0] |= rowFlag.cut;
   }
@@ -166,6 +172,7 @@ export class HistoryDraft {
   isBatch = false;
   readonly #turn: DraftedTurn;
   readonly #rules: HistoryRules;
+  readonly #secrets = new Secrets();
   /** For each direct call so far, the function that takes back the rows from its beginning on. */
   readonly #rollbacks: Rollback[] = [];
 
@@ -177,7 +184,8 @@ export class HistoryDraft {
 
   /** Returns undefined if the key keeps no history. */
   open(name: string): KeyDraft | undefined {
-    if (!this.keys.has(name) && this.#rules.keepsHistory(name)) this.keys.set(name, new KeyDraft(name, this.#rules));
+    if (!this.keys.has(name) && this.#rules.keepsHistory(name))
+      this.keys.set(name, new KeyDraft(name, this.#rules, this.#secrets));
     return this.keys.get(name);
   }
 
@@ -253,9 +261,10 @@ export class HistoryDraft {
   // ---- steps
 
   /** Notes an effect or a call. */
-  noteRequest(reply: ReplyState, args: readonly unknown[]): void {
+  noteRequest(reply: ReplyState, args: readonly unknown[], effect?: EffectState): void {
     const key = this.#current;
     if (key === undefined) return;
+    if (effect !== undefined) key.effects.push(effect);
     const { id, name, to: callee } = stepOfReply(reply);
     const to = callee === undefined || callee.includes("/") ? callee : `${this.#turn.ownNode}/${callee}`;
     const copy = (): Copy => key.secrets.copyArguments(this.#subjectOf(key, { name, to }), args);
@@ -294,7 +303,8 @@ export class HistoryDraft {
   }
 
   /** The turn's input is about this effect, whose error may quote its arguments. */
-  noteEffect(key: KeyDraft, { name, args }: EffectState): void {
+  noteEffect(key: KeyDraft, { name, args, secrets = [] }: EffectState): void {
+    key.secrets.learn(secrets);
     key.secrets.copyInput(this.#subjectOf(key, { name }), args);
   }
 
@@ -336,4 +346,5 @@ const saveRows = saverOf<KeyDraft>({
   endedStep: "restored",
   snapshots: "kept",
   secrets: "kept",
+  effects: "truncated",
 });

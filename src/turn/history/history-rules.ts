@@ -89,14 +89,35 @@ function rulesOf({ hide = [], show = [], isLogin = false, methods }: OwnerOutlin
  */
 function matcherOf(entries: readonly string[]): Hides {
   if (entries.length === 0) return () => false;
-  const literal = (text: string): string => `#?${text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}`;
-  const patternOf = (step: string): string => (step === "*" ? ".+" : /^\d+$/.test(step) ? "\\d+" : literal(step));
-  const patterns = entries.flatMap((entry) => {
-    const steps = entry.split(/[.[\]]+/).filter((step) => step !== "");
-    return steps.length > 1 ? [literal(entry), steps.map(patternOf).join("(?:\\.\\d+)*\\.")] : [literal(entry)];
-  });
-  const pattern = new RegExp(`(?:^|\\.)(?:${patterns.join("|")})$`, "is");
-  return (_name, path) => pattern.test(path);
+  // Brackets may be part of a name, or stand for a step.
+  const spellings = entries.flatMap((entry) => [entry, entry.replace(/\[([^\]]*)\]/g, ".$1")]);
+  const patterns = [...new Set(spellings)].map((spelling) => stepsOf(spelling).reverse());
+  return (_name, path) => {
+    const steps = stepsOf(path).reverse();
+    return patterns.some((pattern) => beginsWith(steps, pattern));
+  };
+}
+
+function stepsOf(path: string): string[] {
+  return path.toLowerCase().replace(/^#/, "").split(/\.#?/);
+}
+
+/** It advances through all possible positions in the pattern at once, because backtracking would let a long key stall the node. */
+function beginsWith(steps: readonly string[], pattern: readonly string[]): boolean {
+  let positions = [0];
+  for (const step of steps) {
+    const isIndex = /^\d+$/.test(step);
+    const next = new Set<number>();
+    for (const at of positions) {
+      const expected = pattern[at]!;
+      if (expected === step || expected === "*" || (isIndex && /^\d+$/.test(expected))) next.add(at + 1);
+      // A name may contain dots, so `*` can take several steps.
+      if (at > 0 && (isIndex || pattern[at - 1] === "*")) next.add(at);
+    }
+    if (next.has(pattern.length) || next.size === 0) return next.size > 0;
+    positions = [...next];
+  }
+  return false;
 }
 
 /** Something that fails without end must not fill its history, so later tries count only if they are powers of two. */

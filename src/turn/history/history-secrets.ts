@@ -7,6 +7,9 @@ import type { Subject } from "./history-rules.ts";
 import { BoundedCopy, hiddenText } from "./history-values.ts";
 
 const maxSecrets = 32;
+const maxTextsInValue = 16;
+/** A smaller number is more likely to be an amount or a count. */
+const minSecretNumber = 100_000_000;
 /** Such a text is too likely to be something else, as in `authorization = "pending"`. */
 const commonText = /^(?:.{0,3}|[\p{L}_]{0,15})$/su;
 /** A shorter secret is masked only where it is a whole text. */
@@ -27,7 +30,7 @@ export class Secrets {
 
   /** The arguments of a message or a timer. */
   copyInput(subject: Subject, args: unknown): Copy {
-    if (isHidden(subject) && Array.isArray(args)) this.#learn(args.slice(0, maxSecrets));
+    if (isHidden(subject) && Array.isArray(args)) this.learn(args.slice(0, maxTextsInValue));
     return this.copyArguments(subject, args);
   }
 
@@ -38,34 +41,38 @@ export class Secrets {
   /** A result, or the value of a field whose path is the subject's name. */
   copyValue(subject: Subject, value: unknown, isSecret = isHidden(subject)): Copy {
     if (!isSecret) return this.#copy(subject, value);
-    this.#learn([value]);
+    this.learn([value]);
     return hiddenCopy;
   }
 
-  /** A field that has not changed, and so gets no row. */
-  noteText(subject: Subject, text: string): void {
-    if (isHidden(subject)) this.#learn([text]);
-  }
-
-  /** Takes the texts that were hidden so far out of the row's content, and out of the path of a change. */
+  /** Takes the texts that were hidden so far out of all that follows the row's fields, and out of the path of a change. */
   mask(row: HistoryRow): void {
     if (this.#texts.length === 0) return;
     const type = typeOfRow(row);
     if (type === "change") row[1] = this.maskText(row[1] as string);
-    if (row.length > 1 + rowLayouts[type].fields.length) row[row.length - 1] = this.#maskValue(row.at(-1));
+    for (let at = 1 + rowLayouts[type].fields.length; at < row.length; at++) row[at] = this.#maskValue(row[at]);
+  }
+
+  /** The known secrets that the beginning of this value contains. */
+  findIn(value: unknown): string[] {
+    const texts = this.#texts.length === 0 ? [] : textsIn(value);
+    return this.#texts.filter((secret) => texts.some((text) => text.includes(secret.slice(0, comparedLength))));
   }
 
   maskText(text: string): string {
     let masked = text;
     for (const secret of this.#texts) {
+      if (masked === secret) return hiddenText;
       if (secret.length >= minQuotedLength) masked = masked.replaceAll(secret, hiddenText);
-      if (masked.slice(0, comparedLength) === secret.slice(0, comparedLength)) return hiddenText;
+      const cutAt = secret.length > comparedLength ? masked.indexOf(secret.slice(0, comparedLength)) : -1;
+      if (cutAt >= 0) masked = masked.slice(0, cutAt) + hiddenText;
     }
     return masked;
   }
 
   #maskValue(value: unknown): unknown {
     if (typeof value === "string") return this.maskText(value);
+    if (typeof value === "number") return this.#texts.includes(String(value)) ? hiddenText : value;
     if (typeof value !== "object" || value === null) return value;
     if (Array.isArray(value)) return value.map((item) => this.#maskValue(item));
     return Object.fromEntries(
@@ -75,16 +82,26 @@ export class Secrets {
 
   #copy({ name, hides }: Subject, value: unknown, parameters?: readonly string[]): Copy {
     const copy = new BoundedCopy(value, hides, name, parameters);
-    this.#learn(copy.hidden);
+    this.learn(copy.hidden);
     return copy;
   }
 
-  /** The reader of a history may meet more secrets than fit, and then needs the latest. */
-  #learn(values: readonly unknown[]): void {
-    for (const value of values) {
-      const isSecret = typeof value === "string" && !commonText.test(value) && value !== hiddenText;
-      if (isSecret && !this.#texts.includes(value)) this.#texts.push(value);
+  /** Remembers the texts in these values as secrets. The reader of a history may meet more than fit, and then needs the latest. */
+  learn(values: readonly unknown[]): void {
+    for (const text of values.flatMap(textsIn)) {
+      if (!commonText.test(text) && text !== hiddenText && !this.#texts.includes(text)) this.#texts.push(text);
       if (this.#texts.length > maxSecrets) this.#texts.shift();
     }
   }
+}
+
+/** A text itself, or the first texts and long numbers in another value. */
+function textsIn(value: unknown): string[] {
+  const leavesOf = (each: unknown): string[] => {
+    if (typeof each === "object" && each !== null) return Object.values(each).flatMap(leavesOf);
+    return typeof each === "string" || (typeof each === "number" && each >= minSecretNumber) ? [String(each)] : [];
+  };
+  return typeof value === "string"
+    ? [value]
+    : leavesOf(new BoundedCopy(value, () => false).value).slice(0, maxTextsInValue);
 }

@@ -1,4 +1,5 @@
 /** Applies the present rules to the stored turns of a history, which may have been recorded under other rules. */
+import type { EffectState } from "../state/node-state.ts";
 import { type HistoryRow, rowFlag, rowLayouts, typeOfRow } from "./history-rows.ts";
 import type { HistoryRules, Subject } from "./history-rules.ts";
 import { type Copy, hiddenCopy, isHidden, Secrets } from "./history-secrets.ts";
@@ -38,7 +39,8 @@ export class LateHiding {
     this.secrets.copyInput(this.#member(name), args);
   }
 
-  noteEffect(name: string, args: unknown): void {
+  noteEffect({ name, args, secrets = [] }: EffectState): void {
+    this.secrets.learn(secrets);
     this.secrets.copyInput(this.#rules.step(this.#key, name, undefined, this.#node), args);
   }
 
@@ -50,6 +52,7 @@ export class LateHiding {
     if (type === "answer") return this.secrets.copyValue(this.#member(row[1]), value);
     if (type === "message" || type === "timer") {
       const subject = this.#member(row[1]);
+      if (type === "message" && row[4] !== null && isHidden(this.#member("user"))) row[4] = hiddenText;
       this.#hidesChanges ||= isHidden(subject) && content !== hiddenText;
       return this.secrets.copyInput(subject, content);
     }

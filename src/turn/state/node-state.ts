@@ -466,6 +466,8 @@ export class EffectState {
   declare at?: number;
   /** The idempotency key that the program gave. Absent if it gave none. */
   declare givenKey?: string;
+  /** The texts in its arguments that its key's history hides, because an error may quote them. Absent if there are none. */
+  declare secrets?: readonly string[];
   /** The trace of the turn that asked for the effect. */
   declare trace?: string;
   /** A try may have begun: an operator has retried the effect, or it has `markStarts` and has got a slot. Absent if not. */

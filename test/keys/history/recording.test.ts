@@ -46,7 +46,7 @@ test("pages of turns join without a gap, and bad questions are refused", async (
   assert.deepEqual(await lines("orders/pages", { from: 0, limit: 1 }), all.slice(0, 3));
   assert.deepEqual(await read("orders/page"), { entries: [], waiting: [], isWhole: true, next: null });
   await assert.rejects(read("orders/pages", { before: "x" }), { code: "MK_USAGE" });
-  await assert.rejects(read("things/1"), { code: "MK_USAGE", message: /`history`/ });
+  await assert.rejects(read("things/1"), { code: "MK_USAGE", message: /not the whole path/ });
 });
 
 test("a refusal is recorded without its changes, unless the message finds no key", async () => {

@@ -21,6 +21,9 @@ const effects = {
   plain: async ([_user, _apiKey]: [string, string]) => 200,
   post: effect(async (_, _body: unknown) => 200),
   fetchToken: effect(async (_) => secret),
+  get: effect(async (_, url: string): Promise<void> => Promise.reject(new Error(`${url} gave 401`)), {
+    retryDelayMs: "1 h",
+  }),
   leaky: effect(
     async (_, apiKey: string): Promise<void> => {
       throw new Error(`the key ${apiKey} is wrong`);
@@ -35,7 +38,7 @@ class Vault extends Service {
 }
 
 const names =
-  "save signUp rest counted relay later job renew connect fail refuse fromField inResult remember countTokens pay".split(
+  "save signUp rest counted relay later job renew connect fail refuse fromField inResult remember countTokens pay failLater".split(
     " ",
   );
 
@@ -95,6 +98,10 @@ class Account extends Service<typeof effects> {
   }
   async fail() {
     await this.turn.outside("leaky", secret);
+  }
+  async failLater(credentials: { user: string; code: number }) {
+    await this.turn.sleep(1);
+    await this.turn.outside("get", `https://${credentials.user}:${credentials.code}@crm.example`);
   }
   refuse(password: string) {
     throw new Rejection(`${password} is too weak`, { code: "WEAK" });
@@ -179,6 +186,23 @@ test("an error does not quote a secret, and a Rejection has its code", async () 
   await until("the effect has failed", async () => (await text("6")).includes("failure"));
   const { entries, waiting } = await read("6");
   for (const each of [entries.at(-1), waiting[0]]) assert.match(each.error, /the key \[hidden\] is wrong/);
+});
+
+test("the parts of a hidden object stay hidden, also in the error of an effect that got them under another name", async () => {
+  account("7")
+    .failLater({ user: secret, code: 4000111122223333 })
+    .catch(() => {});
+  await until("the effect has failed", async () => (await text("7")).includes("failure"));
+  const history = await read("7");
+  assert.doesNotMatch(JSON.stringify(history), /s3cr3t|40001111/);
+  assert.match(history.waiting[0].error, /https:..\[hidden\]:\[hidden\]@crm.example gave 401/);
+});
+
+test("a long key with many steps does not stall a path with wildcards", { timeout: 30_000 }, async () => {
+  const shop = await open({ hide: ["hosts.*.*.number", "*.number"] });
+  await shop.account("1").save({ hosts: new Map() });
+  await shop.account("1").save({ hosts: new Map([["1.".repeat(400), { number: secret, other: 1 }]]) });
+  assert.doesNotMatch(await shop.text("1"), /s3cr3t/);
 });
 
 test("`hide` takes paths, and `show` takes harmless names", async () => {
