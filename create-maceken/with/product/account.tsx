@@ -1,5 +1,6 @@
 // The forms for logging in, and for a user's own account.
 import { loginChanged } from "maceken/browser";
+import { useState } from "react";
 import { api, auth, Form, refresh } from "./client.tsx";
 import { roleNames, type Invitation } from "./members.tsx";
 
@@ -31,6 +32,7 @@ export function enter(org = "") {
 /** Says what has become of a mailed link. */
 export function Notice({ query, user }: { query: URLSearchParams; user?: Profile }) {
   if (query.get("error") === "LOG_IN_FIRST") return <p role="alert">Log in, and then open the link again.</p>;
+  if (query.get("error") === "MK_NOT_UNIQUE") return <p role="alert">That address now has an account of its own.</p>;
   if (query.has("error")) return <p role="alert">That has not worked, or the link has expired. Try again.</p>;
   if (query.has("reset") && !user) return <p role="status">Your password is changed. You can log in now.</p>;
   if (!query.has("address") || !user) return null;
@@ -128,6 +130,29 @@ export function Unconfirmed({ user }: { user: Profile }) {
   );
 }
 
+type Session = { id: string; token: string; createdAt: string; ipAddress?: string; userAgent?: string };
+
+/** Shows where the user is logged in, and ends the other sessions. */
+function Sessions() {
+  const [{ ownId, sessions }, setShown] = useState({ ownId: "", sessions: [] as Session[] });
+  async function load() {
+    const sessions = await auth<Session[]>("list-sessions");
+    setShown({ ownId: (await auth<{ session: Session }>("get-session")).session.id, sessions });
+  }
+  return (
+    <section>
+      <Form label="Show your logins" send={load} />
+      {sessions.map(({ id, token, createdAt, ipAddress, userAgent }) => (
+        <article key={id}>
+          <b>{new Date(createdAt).toLocaleString()} {ipAddress}<small>{userAgent}</small></b>
+          {id === ownId ? "This browser" : <Form label="End login" send={() => auth("revoke-session", { token }).then(load)} />}
+        </article>
+      ))}
+      <Form label="End all other logins" done="Your other logins have ended." send={() => auth("revoke-other-sessions", {}).then(load)} />
+    </section>
+  );
+}
+
 export function Account({ user }: { user: Profile }) {
   function changeAddress({ newEmail = "" }: Record<string, string>) {
     return auth("change-email", { newEmail, callbackURL: `/?address=${encodeURIComponent(newEmail.toLowerCase())}` });
@@ -143,9 +168,11 @@ export function Account({ user }: { user: Profile }) {
         send={(fields) => auth("change-password", fields).then(() => loginChanged(api)).then(refresh)}>
         {knownEmail(user.email)}{password("currentPassword")}{newPassword("newPassword")}
       </Form>
+      <Sessions />
       <Form label="Delete account" look="danger"
         send={(fields) => confirm("Delete your account for good?") && auth("delete-user", fields).then(() => enter())}>
-        {knownEmail(user.email)}{password("password")}
+        {knownEmail(user.email)}
+        <label>Password, if you have one <input name="password" type="password" autoComplete="current-password" /></label>
       </Form>
     </details>
   );

@@ -16,6 +16,8 @@ export class Accounts extends TenantLogins {
   protected override changed(change: LoginChange) {
     const { model, before, after } = change;
     if (model === "user") ref(Contact, String((after ?? before)!.id)).set(after?.["email"] as string | undefined);
+    if (model === "account" && before && after && before["password"] !== after["password"])
+      ref(Contact, String(after["userId"])).mail("Your password has changed", "If that was not you, reset your password now.");
     return super.changed(change);
   }
 }

@@ -65,6 +65,9 @@ type FormProps = {
   children?: ReactNode;
 };
 
+const contentOf = (form: HTMLFormElement) =>
+  JSON.stringify([...new FormData(form).values()].map((value) => (value instanceof File ? value.name : value)));
+
 export function Form({ label, send, done = "", look, children }: FormProps) {
   const [problem, setProblem] = useState("");
   const [note, setNote] = useState("");
@@ -73,9 +76,11 @@ export function Form({ label, send, done = "", look, children }: FormProps) {
     setProblem("");
     setNote("");
     setBusy(true);
+    const sent = contentOf(form);
     try {
       await send(Object.fromEntries(new FormData(form)) as Record<string, string>);
-      form.reset();
+      // The user may have begun the next entry.
+      if (contentOf(form) === sent) form.reset();
       setNote(done);
     } catch (error) {
       setProblem(inWords(error));

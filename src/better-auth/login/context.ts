@@ -3,16 +3,20 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { createHmac } from "node:crypto";
 import type { Auth, AuthContext, User, Where } from "better-auth";
 import { type MaceKenAdapter, macekenAdapter } from "../adapter/adapter.ts";
+import { strictnessModel } from "../steps/steps.ts";
 import type { LoginMail, TenantLoginOptions } from "./options.ts";
 import { WriteGate } from "./write-gate.ts";
 
 export type BetterAuthApi = typeof import("better-auth/api") & typeof import("better-auth/cookies");
 
+/** The requests of one IP address to one route, in one period. */
+export type RateCounter = { readonly endsAt: number; requests: number; successes: number };
+
 export class LoginContext {
   readonly options: TenantLoginOptions;
   readonly api: BetterAuthApi;
   /** One object for all tries of a request, with the mails of the current try. Calls of `auth.api` have none. */
-  readonly request = new AsyncLocalStorage<{ mails: LoginMail[] }>();
+  readonly request = new AsyncLocalStorage<{ mails: LoginMail[]; counter?: RateCounter }>();
   readonly gate: WriteGate = new WriteGate(() => this.request.getStore());
   readonly database: MaceKenAdapter;
   /** These two are set when Better Auth has started, which is before any hook runs. */
@@ -30,6 +34,11 @@ export class LoginContext {
     const request = this.request.getStore();
     if (request === undefined) await this.options.sendMail(mail);
     else request.mails.push(mail);
+  }
+
+  /** Whether the app has `strictLogin` among its defaults. Only the node knows its app. */
+  async isStrict(): Promise<boolean> {
+    return (await this.options.store({}).read({ action: "count", model: strictnessModel, where: [] })).count > 0;
   }
 
   sign(text: string): string {

@@ -1,8 +1,9 @@
 /** The plugin of Better Auth that checks each call: its fields, its caller, and how often a password was guessed. */
-import type { BetterAuthOptions, BetterAuthPlugin, GenericEndpointContext } from "better-auth";
+import type { BetterAuthOptions, BetterAuthPlugin, GenericEndpointContext, Session } from "better-auth";
 import { revokeOnConfirmation, signUpRoutes } from "./addresses.ts";
+import { checkKeyRoute, hasApiKey } from "./api-keys.ts";
 import { isBanned, type LoginContext } from "./context.ts";
-import { refuseLastAdmin } from "./organizations.ts";
+import { isOwnInvitation, refuseLastAdmin } from "./organizations.ts";
 
 const maxFieldsLength = 8_192;
 /**
@@ -29,6 +30,8 @@ export function guardPlugin(login: LoginContext): BetterAuthPlugin {
     await setShouldSkipSessionRefresh(true);
     if (!addedPaths.has(call.path)) checkFields(login, call);
     await checkCaller(login, call);
+    const isKey = await hasApiKey(call);
+    if (isKey) await checkKeyRoute(login, call);
     revokeOnConfirmation(login, call);
     const account = await guessedAccount(login, call);
     if (account !== undefined && !guessed.has(requestOf(call))) {
@@ -36,11 +39,15 @@ export function guardPlugin(login: LoginContext): BetterAuthPlugin {
         throw new APIError("TOO_MANY_REQUESTS", { message: "Too many attempts." });
       guessed.set(requestOf(call), account);
     }
-    // If a plugin such as `apiKey` has admitted the caller, a cookie must not name another one behind these checks.
-    if (call.context.session) return { context: { headers: new Headers({ cookie: "" }) } };
-    if (call.path === "/revoke-other-sessions") await revokeOtherSessions(login, call);
-    // The store ends all sessions anyway. With this field, the caller gets a new one.
-    return call.path === "/change-password" ? { context: { body: { revokeOtherSessions: true } } } : undefined;
+    const body = await prepareRoute(login, call);
+    // Beside an API key, a cookie must not name another caller behind these checks.
+    return { context: { ...(body && { body }), ...(isKey && { headers: new Headers({ cookie: "" }) }) } };
+  });
+
+  // Otherwise whoever has one session could keep the tokens of the others.
+  const hideTokens = createAuthMiddleware(async ({ context: { returned, session } }) => {
+    if (!Array.isArray(returned) || !(await login.isStrict())) return;
+    return returned.map((each) => (each.id === session?.session.id ? each : { ...each, token: each.id }));
   });
 
   const after = createAuthMiddleware(async (call) => {
@@ -58,7 +65,10 @@ export function guardPlugin(login: LoginContext): BetterAuthPlugin {
     endpoints: signUpRoutes(login),
     hooks: {
       before: [{ matcher: ({ path }) => path !== "/get-session", handler: before }],
-      after: [{ matcher: hasPassword, handler: after }],
+      after: [
+        { matcher: hasPassword, handler: after },
+        { matcher: ({ path }) => path === "/list-sessions", handler: hideTokens },
+      ],
     },
   };
 }
@@ -83,6 +93,28 @@ async function checkCaller(login: LoginContext, call: GenericEndpointContext): P
   // Otherwise the reader of the link would give their address to a stranger's account. Better Auth compares the users.
   if (changesAddress && user === undefined) throw call.redirect("/?error=LOG_IN_FIRST");
   if (user?.emailVerified === false) throw login.refusal("Confirm your address first.", "EMAIL_NOT_VERIFIED");
+}
+
+/** Applies the rules of single routes. Returns the fields that replace those of the request. */
+async function prepareRoute(login: LoginContext, call: GenericEndpointContext): Promise<object | undefined> {
+  const { body, context, headers, path } = call;
+  // The store ends all sessions anyway. With this field, the caller gets a new one.
+  if (path === "/change-password") return { revokeOtherSessions: true };
+  if (path === "/revoke-other-sessions") await revokeOtherSessions(login, call);
+  // A resent invitation would keep its first sender, and die with their role.
+  if (path === "/organization/invite-member" && body?.resend) return { resend: await isOwnInvitation(login, call) };
+  // Without tokens, the list needs no recent login.
+  if (path === "/list-sessions" && (await login.isStrict()))
+    context.sessionConfig = { ...context.sessionConfig, freshAge: 0 };
+  if (path === "/revoke-session" && typeof body?.token === "string")
+    return { token: (await login.find<Session>("session", { id: body.token }))?.token ?? body.token };
+  // A `token` comes from a mail, for which the caller has given the password.
+  if (path === "/delete-user" && !body?.password && !body?.token && (await login.isStrict())) {
+    const user = await login.userWith(headers);
+    const accounts = user ? await context.internalAdapter.findAccounts(user.id) : [];
+    if (accounts.some(({ password }) => password)) throw login.refusal("Enter your password.", "PASSWORD_REQUIRED");
+  }
+  return undefined;
 }
 
 /** The passwords that an operator sets are no guesses. */

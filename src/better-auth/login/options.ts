@@ -43,6 +43,8 @@ export interface TenantLoginOptions<
   readonly expireUnused?: boolean | undefined;
   /** Plugins of Better Auth, besides `organization`. */
   readonly plugins?: Plugins | undefined;
+  /** Further routes that an API key may use, such as "/organization/invite-member". Those of credentials stay closed. */
+  readonly apiKeyRoutes?: readonly string[] | undefined;
   /** Further options of Better Auth. Values replace those of `tenantLogin`, but arrays and hooks are added to them. */
   readonly betterAuth?: Omit<BetterAuthOptions, "database" | "plugins"> | undefined;
   /** Further options of the plugin `organization`, which are added in the same way. A role is replaced whole. */

@@ -1,4 +1,5 @@
 /** The rules of organisations that Better Auth lacks. They hold under races, because each request is a transaction. */
+import type { GenericEndpointContext } from "better-auth";
 import type { Invitation, Member, OrganizationOptions } from "better-auth/plugins/organization";
 import { invitationUrl } from "./addresses.ts";
 import { type LoginContext, whereEqual } from "./context.ts";
@@ -24,7 +25,7 @@ export async function organizationOptions(login: LoginContext): Promise<Organiza
         to: email,
         url: invitationUrl(login, id),
         inviter: inviter.user.email,
-        organization: organization.name,
+        organization: withoutLinks(organization.name),
       }),
     organizationHooks: {
       async beforeAcceptInvitation({ invitation: { organizationId, inviterId }, user }) {
@@ -40,6 +41,23 @@ export async function organizationOptions(login: LoginContext): Promise<Organiza
       afterRemoveMember: ({ organization, user }) => forget({ organizationId: organization.id, email: user.email }),
     },
   };
+}
+
+/** Anybody can choose a name and have it mailed to strangers, whose programs would make links of URLs and domains. */
+function withoutLinks(name: string): string {
+  return name.replace(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}<>]|(?<=:)[/\\]+/gu, " ").replace(/\.(?=[^\s.]{2})/g, ". ");
+}
+
+/** Whether the caller has sent the open invitation that this call names. */
+export async function isOwnInvitation(
+  login: LoginContext,
+  { body, context, headers }: GenericEndpointContext,
+): Promise<boolean> {
+  const caller = context.session ?? (headers && (await login.auth.api.getSession({ headers })));
+  if (!caller) return false;
+  const organizationId = String(body.organizationId || Reflect.get(caller.session, "activeOrganizationId"));
+  const email = String(body.email).toLowerCase();
+  return (await login.find("invitation", { organizationId, email, inviterId: caller.user.id })) !== null;
 }
 
 /** Better Auth itself keeps the last admin from leaving and from stepping down, but not from being deleted. */

@@ -1,16 +1,26 @@
 /** Answers the routes of Better Auth. Each request is one transaction, and its mails leave after the commit. */
 import { isRejection } from "maceken";
-import type { LoginContext } from "./context.ts";
+import type { LoginContext, RateCounter } from "./context.ts";
 import type { LoginMail } from "./options.ts";
+import { loginRoutes } from "./rate-limits.ts";
 
 // A test runner that fakes the timers later must not stop an answer.
-const { setTimeout } = globalThis;
+const { setTimeout, clearTimeout } = globalThis;
 
 /** Leaves room for webhooks and the answers of SAML. */
 const maxBodyBytes = 1_048_576;
 /** These routes take at least `slowRouteMs`, so that their speed does not tell who has an account. */
 const slowRoutes = /\/(request-password-reset|change-email)$/;
 const slowRouteMs = 500;
+/** A request can wait for a tenant's call that is held until an operator retries it. */
+const timeoutMs = 15_000;
+/** The store's refusals that the request itself has caused. */
+const refusals: Readonly<Record<string, string>> = {
+  MK_NOT_UNIQUE: "This exists already.",
+  LOGIN_NO_PARENT: "This no longer exists.",
+  LOGIN_IN_USE: "This is still in use.",
+  LOGIN_INVALID: "This ID is not valid.",
+};
 
 export async function answerLogin(login: LoginContext, request: Request): Promise<Response> {
   const { url, method, headers } = request;
@@ -18,18 +28,52 @@ export async function answerLogin(login: LoginContext, request: Request): Promis
     const body = request.body && (await readLimited(request.body));
     if (body === undefined) return loginError(413, "TOO_LARGE", "A request to the login has at most 1 MB.");
     const { pathname } = new URL(url);
+    let counter: RateCounter | undefined;
     const padding = slowRoutes.test(pathname) && new Promise((end) => setTimeout(end, slowRouteMs));
-    const response = await transact(login, () => login.auth.handler(new Request(url, { method, headers, body })));
+    const answer = transact(login, async () => {
+      const response = await login.auth.handler(new Request(url, { method, headers, body }));
+      counter = login.request.getStore()?.counter;
+      return response;
+    });
+    const response = await withTimeout(
+      login,
+      answer.catch((error) => failureAnswer(request, error)),
+    );
+    if (counter && response.ok && loginRoutes.test(pathname)) counter.successes++;
     await padding;
     if (response.status === 401 || pathname.endsWith("/get-session")) keepSessionCookie(response.headers);
     return response;
   } catch (error) {
-    // The program's own Rejections speak to users.
-    if (isRejection(error) && !/^(MK|LOGIN)_/.test(String(error.code)))
-      return loginError(409, String(error.code ?? "REJECTED"), error.message);
-    console.error("A request to the login has failed:", error);
-    return loginError(503, "UNAVAILABLE", "Try again in a moment.");
+    return failureAnswer(request, error);
   }
+}
+
+/** Only a failure that may pass gets 503. */
+function failureAnswer({ url }: Request, error: unknown): Response {
+  if (isRejection(error)) {
+    const code = String(error.code ?? "REJECTED");
+    // The program's own Rejections speak to users.
+    const message = /^(MK|LOGIN)_/.test(code) ? refusals[code] : error.message;
+    // A browser has opened a mailed link, and needs a page.
+    if (message !== undefined && code in refusals && url.includes("/verify-email?"))
+      return new Response(null, { status: 302, headers: { location: `/?error=${code}` } });
+    if (message !== undefined) return loginError(409, code, message);
+  }
+  // Better Auth passes on `sortBy` and `filterField` unchecked.
+  const field = /^Field (.*) not found in model/s.exec((error as Error)?.message)?.[1];
+  if (field !== undefined && [...new URL(url).searchParams.values()].includes(field))
+    return loginError(400, "VALIDATION_ERROR", "There is no such field.");
+  console.error("A request to the login has failed:", error);
+  return loginError(503, "UNAVAILABLE", "Try again in a moment.");
+}
+
+/** The work goes on after the timeout. */
+function withTimeout(login: LoginContext, answer: Promise<Response>): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    const giveUp = (): void => resolve(loginError(503, "UNAVAILABLE", "This takes too long, but may still succeed."));
+    const timer = setTimeout(() => login.isStrict().then((isStrict) => isStrict && giveUp(), giveUp), timeoutMs);
+    answer.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
 }
 
 /**

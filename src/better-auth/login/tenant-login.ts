@@ -9,6 +9,7 @@ import { LoginContext } from "./context.ts";
 import { guardPlugin } from "./guards.ts";
 import { mergeOptions, siteOptions, type TenantLoginOptions } from "./options.ts";
 import { organizationOptions } from "./organizations.ts";
+import { withAddressLimits, withKeyPeriods } from "./rate-limits.ts";
 import { answerLogin, loginError, transact } from "./serving.ts";
 
 /**
@@ -56,8 +57,9 @@ export async function tenantLogin<Role extends string, Plugins extends readonly 
   const login = new LoginContext({ ...options, siteUrl: new URL(options.siteUrl).origin }, api);
   const organizations = organization(mergeOptions(await organizationOptions(login), options.organization));
   const plugins = [organizations, ...(options.plugins ?? []), guardPlugin(login)] as BetterAuthPlugin[];
-  const rules = { ...siteOptions(login.options), ...addressOptions(login), database: login.database, plugins };
-  login.auth = betterAuth(mergeOptions<Auth["options"]>(rules, options.betterAuth));
+  const database = (given: Auth["options"]) => withKeyPeriods(login.database(given));
+  const rules = { ...siteOptions(login.options), ...addressOptions(login), database, plugins };
+  login.auth = betterAuth(withAddressLimits(login, mergeOptions<Auth["options"]>(rules, options.betterAuth)));
   login.internals = await login.auth.$context;
   const answer = toNodeHandler((request) => answerLogin(login, request));
 

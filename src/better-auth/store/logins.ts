@@ -1,6 +1,6 @@
 /** The owner of all records of a realm: the adapter's messages, cascades that take several turns, and expiry. */
 import { type Messages, Rejection, Service } from "maceken";
-import { trialCode } from "../steps/steps.ts";
+import { strictnessModel, trialCode } from "../steps/steps.ts";
 import type { LoginBatch, LoginChange, LoginResult, LoginSchema, LoginStep, RecordVersion } from "../steps/steps.ts";
 import { type ChangeStamps, renewStamp, stampOfRecords } from "./change-stamps.ts";
 import { findRecords, isCurrentVersion } from "./reading.ts";
@@ -50,6 +50,7 @@ export class Logins extends Service {
 
   /** For the adapter: finds or counts one page of records. */
   read(step: LoginStep): LoginResult {
+    if (step.model === strictnessModel) return { records: [], count: Number(Reflect.get(this.turn, "isLoginStrict")) };
     return findRecords(this.realm, step);
   }
 

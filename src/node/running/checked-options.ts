@@ -96,7 +96,7 @@ export function checkedOptions(
   const listen = isInner ? innerAddress(asked, part, options.log !== undefined) : asked;
   const maxTurnMs = durationOf(options.maxTurnMs, "maxTurnMs") ?? 30_000;
   const http = { services: addressOf(options.http, "--http"), operators: addressOf(options.admin, "--admin") };
-  const access = http.operators && (options.dev ?? accessOn(http.operators, options.adminToken, options.supportToken));
+  const access = http.operators && (options.dev ?? accessOn(http.operators, ...tokensOf(options, app)));
   const keepAliveMs = durationOf(options.httpKeepAliveMs, "httpKeepAliveMs");
   if (isPlain && listen !== undefined && !isLoopback(listen.host))
     throw new MaceKenError("MK_USAGE", `without encryption a node listens on loopback only, not on ${listen.host}`);
@@ -166,6 +166,18 @@ export function checkedOptions(
     effectGraceMs: durationOf(options.effectGraceMs, "effectGraceMs") ?? (options.dev ? 0 : app.defaults.effectGraceMs),
     awaitsLateCalls: app.defaults.awaitsLateCalls || Boolean(options.onMoved) || options.takeOverGraceMs !== undefined,
   };
+}
+
+/** The admin token and the support token. An option comes before its variable. */
+function tokensOf(options: GivenNodeOptions<unknown>, app: AppDefinition): [string | undefined, string | undefined] {
+  function tokenOf(option: "adminToken" | "supportToken", variable: string): string | undefined {
+    if (options[option] !== undefined) return options[option];
+    if (app.defaults.readsTokenVariables) return process.env[variable];
+    const message = `the dashboard ignores ${variable}: pass it as \`${option}\`, or give the app \`defaults: "0.9"\``;
+    if (process.env[variable]) (options.onNote || warningsToStderr())({ level: "warn", message });
+    return undefined;
+  }
+  return [tokenOf("adminToken", "MACEKEN_ADMIN_TOKEN"), tokenOf("supportToken", "MACEKEN_SUPPORT_TOKEN")];
 }
 
 /** The manifest stores the name as text, and the next start compares it. So a number stands for its digits. Errors: MK_USAGE. */
