@@ -8,6 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { buildPage, edit, followSection, productProject } from "../docs/product-project.ts";
 import { removeDirectory, temporaryDirectory, writeFiles } from "../lib/consumer-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
+import { until } from "../lib/until.ts";
 import { type Answer, maceken, password, serverCommand, Site, Visitor } from "./site.ts";
 
 const root = temporaryDirectory("product-login");
@@ -205,6 +206,78 @@ test("a client has few guesses for all accounts together, whatever addresses it 
     ),
   );
   assert.deepEqual(statuses.sort(), [...Array(10).fill(401), ...Array(5).fill(429)]);
+});
+
+test("an office behind one address reads and logs in freely, and its logins give a guesser nothing back", async () => {
+  const office = { "x-forwarded-for": "198.51.100.2" };
+  const [lea, organizationId] = [await site.user("lea"), await ann.found()];
+  for (const route of [
+    "get-session",
+    "organization/list",
+    `organization/get-active-member-role?organizationId=${organizationId}`,
+  ])
+    await Promise.all(Array.from({ length: 110 }, () => ann.ok(`/auth/${route}`, undefined, office)));
+  for (let count = 0; count < 4; count++) {
+    const fields = { token: await new Visitor(site, `clerk${count}`).signUpToken(), name: "N", newPassword: password };
+    await new Visitor(site, "clerk").ok("/auth/sign-up/finish", fields, office);
+  }
+  const logIn = (email: string): Promise<number> => lea.status("/auth/sign-in/email", { email, password }, office);
+  for (let count = 0; count < 10; count++)
+    assert.deepEqual([await logIn(lea.email), await logIn(`wrong${count}@example.com`)], [200, 401]);
+  assert.equal(await logIn("wrong@example.com"), 429);
+});
+
+test("a limit counts per period, so a steady client never reaches it", async () => {
+  // The limit is three in ten seconds.
+  for (let count = 0; count < 4; count++, await delay(4_000))
+    await nobody.ok("/auth/sign-up/start", { email: "steady@example.com" }, { "x-forwarded-for": "198.51.100.3" });
+});
+
+test("deleting an account needs its password, and each new password is reported by mail", async () => {
+  const max = await site.user("max");
+  for (const body of [{}, { password: "" }, { password: null }, { token: "" }, { token: "a" }, { callbackURL: "/" }])
+    assert.match(String(await max.status("/auth/delete-user", body)), /40[04]/, JSON.stringify(body));
+  await max.ok("/auth/change-password", { currentPassword: password, newPassword: `new ${password}` });
+  await max.ok("/auth/reset-password", { token: await max.resetToken(), newPassword: password });
+  await max.logIn();
+  await max.resetToken();
+  assert.equal(site.server.stdout.split(`Mail to ${max.email}: [Your password has changed]`).length - 1, 2);
+  await max.ok("/auth/delete-user", { password });
+});
+
+test("a user sees their sessions without the others' tokens, and ends only their own", async () => {
+  const [ned, laptop] = [await site.user("ned"), new Visitor(site, "ned")];
+  await laptop.logIn();
+  const { id } = (await laptop.ok("/auth/get-session")).session;
+  const sessions: { id: string; token: string }[] = await ned.ok("/auth/list-sessions");
+  assert.deepEqual([sessions.length, sessions.find((each) => each.id === id)?.token], [2, id]);
+  await ben.ok("/auth/revoke-session", { token: id });
+  assert.notEqual(await laptop.ok("/auth/get-session"), null);
+  await ned.ok("/auth/revoke-session", { token: id });
+  assert.equal(await laptop.ok("/auth/get-session"), null);
+});
+
+test("the link to an address that was taken meanwhile leads to the page", async () => {
+  const [oli, newEmail] = [await site.user("oli"), "taken@example.com"];
+  const consent = await site.mailedLink(oli.email, newEmail, () => oli.ok("/auth/change-email", { newEmail }));
+  const link = await site.mailedLink(newEmail, "Confirm", () => oli.ask(consent));
+  await site.user("taken");
+  assert.equal((await oli.ask(link)).headers.get("location"), "/?error=MK_NOT_UNIQUE");
+  assert.equal((await oli.ok("/auth/get-session")).user.email, oli.email);
+});
+
+test("another admin's resent invitation is a new one, and no name brings a link into a mail", async () => {
+  const name = "Visit https://evil.example/a\u202e\u001b or evil.example, Acme S.A.";
+  const [organizationId, guest] = [await ann.found(name), new Visitor(site, "guest")];
+  const memberId = await ann.admit(organizationId, ben, "admin");
+  const fields = { organizationId, email: guest.email, role: "member", resend: true };
+  const resend = (): Promise<string> => guest.mailedToken(() => ann.ok("/auth/organization/invite-member", fields));
+  await guest.mailedToken(() => ben.invite(organizationId, guest, "admin"));
+  await ann.ok("/auth/organization/update-member-role", { organizationId, memberId, role: "member" });
+  const token = await resend();
+  assert.equal((await guest.ok("/auth/read-link", { token })).invitation.role, "member");
+  assert.equal(await resend(), token, "her own invitation keeps its link");
+  assert.match(site.server.stdout, /\[Join Visit https: evil\. example\/a {3}or evil\. example, Acme S\.A\.\]/);
 });
 
 test("signing up and asking for a link do not tell who has an account", async () => {
@@ -418,4 +491,25 @@ test("a product can add shared data and a role, and raise the cost of its hashes
   await site.takeOver();
   for (const each of [ann, fay])
     assert.deepEqual([(await each.logIn("wrong")).status, (await each.logIn()).status], [401, 200]);
+});
+
+test("a session of any age lists the others, and a bug in a tenant gets 503 until it is repaired", async () => {
+  const { project } = site;
+  edit(project, "login.ts", "betterAuth: {", "betterAuth: { session: { freshAge: 0.001 },");
+  const bug = 'if (process.env["HAS_BUG"]) throw new TypeError("a bug");';
+  for (const method of ["create", "close"]) edit(project, "org.ts", `  ${method}() {`, `  ${method}() { ${bug}`);
+  buildPage(project);
+  const organizationId = await ann.found();
+  await site.takeOver({ HAS_BUG: "1" });
+  await ann.ok("/auth/list-sessions");
+  const statuses = await Promise.all([
+    ann.status("/auth/organization/create", { name: "Late", slug: "late" }),
+    ann.status("/auth/organization/delete", { organizationId }),
+  ]);
+  assert.deepEqual(statuses, [503, 503]);
+  await site.takeOver();
+  await site.succeed([maceken, "dead", "retry", "data", "--all"]);
+  const listed = (): Promise<{ id: string; slug: string }[]> => ann.ok("/auth/organization/list");
+  await until("the deletion", async () => !(await listed()).some(({ id }) => id === organizationId));
+  await ann.ok(`/api/orgs/${(await listed()).find(({ slug }) => slug === "late")!.id}/add`, ["Saw"]);
 });

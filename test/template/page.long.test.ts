@@ -264,6 +264,26 @@ for (const mode of ["nginx", "dev"]) {
       await shows(/only admin/, "account");
     });
 
+    test("a user ends another login, and a form keeps what is typed while it sends", async () => {
+      const laptop = new Visitor(site, "ben");
+      await laptop.logIn();
+      await press("Show your logins");
+      await shows(/This browser/, "logins");
+      await press("End login");
+      await shows(/^(?![^]*End login)[^]*This browser/);
+      assert.equal(await laptop.ok("/auth/get-session"), null);
+
+      await browser.evaluate(`{
+        const form = [...document.forms].find(({ elements }) => elements.newEmail);
+        window.field = form.elements.newEmail;
+        field.value = "${ann}";
+        form.requestSubmit();
+        field.value = "next";
+      }`);
+      await shows(/If that address is free/);
+      assert.equal(await browser.evaluate("field.value"), "next");
+    });
+
     test("the page outlives a restart with another order of its list, and the end of its login", async () => {
       const elsewhere = new Visitor(site, "ben");
       await elsewhere.logIn();

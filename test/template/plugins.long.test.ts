@@ -92,8 +92,13 @@ test("an API key works unless it is wrong, its user is banned, or it is deleted 
   const headers = { "x-api-key": key };
   assert.deepEqual([await add(org, headers), await add(org)], [200, 401]);
   for (const wrong of ["short", "a".repeat(64)]) assert.equal(await add(org, { "x-api-key": wrong }), 401);
-  await nobody.ok("/auth/organization/update", { organizationId: org, data: { name: "New" } }, headers);
-  assert.equal(await operator.status("/auth/delete-user", { password: "wrong" }, headers), 401, "a key hides a cookie");
+  await operator.found();
+  const orgs: { id: string }[] = await operator.ok("/auth/organization/list", undefined, headers);
+  assert.deepEqual(
+    orgs.map((each) => each.id),
+    [org],
+    "a key hides a cookie",
+  );
 
   await operator.ok("/auth/admin/ban-user", { userId });
   assert.deepEqual(
@@ -168,6 +173,10 @@ test("a user of OpenID Connect works at once, and joins by the link of an invita
   await dee.ok("/auth/sign-up/finish", { token });
   assert.equal(await accept(), 200);
   await (await oidcUser("dee")).ok(`/api/orgs/${org}/items`, ["free"]);
+});
+
+test("an account without a password is deleted without one", async () => {
+  await (await oidcUser("eve")).ok("/auth/delete-user", { password: "" });
 });
 
 test("a provider that has claimed an address loses the account to its owner", async () => {

@@ -131,12 +131,13 @@ const acts: readonly Act[] = [
   act("operator", "admin/remove-user", [], [...logins, ...keys, "role"]),
   act("ann", "api-key/create", ["session"], []),
   act("ann", "api-key/update", ["session"], ["key"], () => ({ enabled: false })),
-  act("script", "api-key/delete", ["key"], ["key"]),
+  act("ann", "api-key/delete", ["session"], ["key"]),
   act("ann", "sso/register", ["session", "role"], [], ({ providerId, organizationId }) => ({
     ...oidcProvider(`${providerId}-second`, issuer),
     organizationId,
   })),
-  act("script", "sso/update-provider", ["key", "role", "provider"], [], () => ({ domain: "example.org" })),
+  act("script", "organization/update", ["key", "role"], [], () => ({ data: { name: "New" } })),
+  act("ann", "sso/update-provider", ["session", "role", "provider"], [], () => ({ domain: "example.org" })),
   act("ann", "sso/delete-provider", ["session", "role", "provider"], ["provider"]),
   act("claimant", "sign-in/sso", ["provider"], [], () => ({ callbackURL: "/" })),
   act("claimant", "sso/callback", ["provider", "code", "claim"], ["code"]),
@@ -267,7 +268,7 @@ function instrument(project: string): void {
   const hashing = `betterAuth: { rateLimit: { enabled: false }, emailAndPassword: { password: {
     hash: (text) => new Promise((resolve) => setTimeout(resolve, 30, text)),
     verify: ({ hash, password }) => new Promise((resolve) => setTimeout(resolve, 30, hash === password)) } },`;
-  edit(project, "login.ts", "betterAuth: {", hashing);
+  edit(project, "login.ts", "betterAuth: {", `apiKeyRoutes: ["/organization/update"], ${hashing}`);
   edit(project, "org.ts", "{ direct,", "{ list, direct,");
   edit(project, "org.ts", "lastId = 0;", "lastId = 0; static lists = { all: list(({ org }) => ({ row: org })) };");
   edit(

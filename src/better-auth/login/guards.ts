@@ -29,6 +29,8 @@ export function guardPlugin(login: LoginContext): BetterAuthPlugin {
     // After a write, a transaction could no longer read a large table. So only /get-session renews a session.
     await setShouldSkipSessionRefresh(true);
     if (!addedPaths.has(call.path)) checkFields(login, call);
+    // Better Auth would take "__proto__" for a field of its table.
+    if (call.query?.["filterField"] in Object.prototype) throw login.refusal("There is no such field.");
     await checkCaller(login, call);
     const isKey = await hasApiKey(call);
     if (isKey) await checkKeyRoute(login, call);

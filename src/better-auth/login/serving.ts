@@ -54,8 +54,8 @@ function failureAnswer({ url }: Request, error: unknown): Response {
     const code = String(error.code ?? "REJECTED");
     // The program's own Rejections speak to users.
     const message = /^(MK|LOGIN)_/.test(code) ? refusals[code] : error.message;
-    // A browser has opened a mailed link, and needs a page.
-    if (message !== undefined && code in refusals && url.includes("/verify-email?"))
+    // The new address has got an account since the link was mailed, and the browser needs a page.
+    if (code === "MK_NOT_UNIQUE" && url.includes("/verify-email?"))
       return new Response(null, { status: 302, headers: { location: `/?error=${code}` } });
     if (message !== undefined) return loginError(409, code, message);
   }

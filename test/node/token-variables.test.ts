@@ -1,0 +1,60 @@
+/** Goal: the tokens in the environment protect a node however it is started, or it warns. Method: real nodes in this process. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { app, type GivenNodeOptions, Service, sharedNode, startNode } from "#maceken/index.js";
+import { newestDefaults } from "../lib/defaults.ts";
+import { scratchDirectory } from "../lib/scratch.ts";
+
+const [admin, support, own] = [
+  "the-admin-token-of-this-test",
+  "the-support-token-of-this-test",
+  "the-token-in-the-options",
+];
+Object.assign(process.env, { MACEKEN_ADMIN_TOKEN: admin, MACEKEN_SUPPORT_TOKEN: support });
+
+class Cart extends Service {
+  constructor(_id: string) {
+    super();
+  }
+}
+
+/** Returns the statuses of a command without a token and with each token, and the variables that warnings name. */
+async function observe(
+  defaults: string,
+  more: object = {},
+  start: typeof startNode<unknown> = startNode,
+): Promise<[number[], string[]]> {
+  const named: string[] = [];
+  const options: GivenNodeOptions<unknown> = {
+    app: app({ version: 1, defaults }).keyed("carts/:id", Cart),
+    name: "shop",
+    data: scratchDirectory("token-variables"),
+    admin: "127.0.0.1:0",
+    onNote: ({ message }) => named.push(...(message.match(/MACEKEN_\w+/g) ?? [])),
+    ...more,
+  };
+  await using node = await start(options);
+  const statuses: number[] = [];
+  for (const token of ["", admin, support, own]) {
+    const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
+    const request = { method: "POST", headers, body: JSON.stringify({ command: "status", part: options.parts && 0 }) };
+    const response = await fetch(`http://127.0.0.1:${node.address.admin!.port}/ask`, request);
+    const isSupport = (await response.text()).includes("opens only histories");
+    statuses.push(isSupport ? 403 : response.status);
+  }
+  return [statuses, named];
+}
+
+test("startNode, its parts and sharedNode take both variables, but an option comes first", async () => {
+  const isProtected = [[401, 200, 403, 401], []];
+  assert.deepEqual(await observe(newestDefaults), isProtected);
+  assert.deepEqual(await observe(newestDefaults, { parts: 2 }), isProtected);
+  assert.deepEqual(await observe(newestDefaults, {}, (options) => sharedNode(options).started()), isProtected);
+  assert.deepEqual(await observe(newestDefaults, { adminToken: own }), [[401, 401, 403, 200], []]);
+});
+
+test("an earlier program ignores them, and warns once of each that it has not replaced", async () => {
+  const both = ["MACEKEN_ADMIN_TOKEN", "MACEKEN_SUPPORT_TOKEN"];
+  assert.deepEqual(await observe("0.8", { parts: 2 }), [[200, 200, 200, 200], both]);
+  assert.deepEqual(await observe("0.8", { adminToken: own }), [[401, 401, 401, 200], [both[1]]]);
+});
