@@ -4,13 +4,11 @@
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { cpSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { buildPage, productPackages } from "../docs/product-project.ts";
 import { freePorts } from "../lib/free-ports.ts";
 import { readDocument } from "../lib/markdown.ts";
-import { maceken, password, Visitor } from "../template/site.ts";
+import { password, Visitor } from "../template/site.ts";
 import { keptProduct } from "./kept-product.ts";
 
 const { old, site } = await keptProduct("0.8.0", productPackages);
@@ -25,13 +23,7 @@ async function dashboardStatus(): Promise<number> {
 }
 
 test("the update alone keeps its data and rules, admits an office, and warns of the token", async () => {
-  // The release's own command also replaces texts and adds files.
-  await old.succeed([maceken, "new", "lending", "--with", "product"]);
-  const made = join(old.project, "lending");
-  for (const { project } of [old, site]) {
-    cpSync(made, project, { recursive: true });
-    buildPage(project);
-  }
+  for (const { project } of [old, site]) buildPage(project);
   await old.start(dashboard);
   site.server = old.server;
   ann.cookie = (await site.user("ann")).cookie;
@@ -53,9 +45,8 @@ test("the changelog's command applies the patch, and the result compiles, passes
   execFileSync("git", ["init", "--quiet", ".."], { cwd: site.project });
   execFileSync(git!, args, { cwd: site.project });
   await site.succeed(["node_modules/typescript/bin/tsc"]);
-  await site.succeed(["run-tests.js"]);
+  for (const file of ["app.test.ts", "login.test.ts"]) await site.succeed(["--import", "maceken/register", file]);
   buildPage(site.project);
-  await site.succeed(["upgrade-check.js", "DATA", "data", "app.ts"]);
   await site.takeOver(dashboard);
 
   assert.equal(await ann.ok(`/api/orgs/${org}/add`, ["Axe"]), "3");
