@@ -55,7 +55,7 @@ export interface NodeOptions<S, Time extends DurationLike = number, Bytes extend
   readonly admin?: string | undefined;
   /**
    * Whoever has it may see and change everything in the dashboard at `admin`: at least 16 characters. Without it, the dashboard is only for
-   * this machine, and `admin` has to be a loopback address. Default: MACEKEN_ADMIN_TOKEN, from `defaults: "0.9"` on.
+   * loopback. Default: MACEKEN_ADMIN_TOKEN, from `defaults: "0.9"` on.
    * @example await startNode({ app, name: "shop", data: "./data", admin: "0.0.0.0:9090", adminToken: process.env.ADMIN_TOKEN! });
    */
   readonly adminToken?: string | undefined;
