@@ -354,6 +354,13 @@ async function listenEarly(node: RunningNode): Promise<HttpAddresses | undefined
 function maceNode<S>(running: RunningNode, key: string): MaceNode<S> {
   const { kernel, http, address } = running;
   const { name, part } = kernel.view.options;
+  const unusedTokens = ["MACEKEN_ADMIN_TOKEN", "MACEKEN_SUPPORT_TOKEN"].filter((variable) => process.env[variable]);
+  const warnOfUnusedTokens = (): void => {
+    for (const variable of unusedTokens.splice(0)) {
+      const message = `${variable} protects only the port \`admin\`, so put a login before the mounted \`node.admin\``;
+      running.options.onNote({ level: "warn", message });
+    }
+  };
   const node: MaceNode<S> = {
     name: part?.node ?? name,
     ...(part && { part: `${part.index}/${part.count}` }),
@@ -367,12 +374,11 @@ function maceNode<S>(running: RunningNode, key: string): MaceNode<S> {
     fetch: async (request, ...native) => (await http.load()).fetch(request, ...native),
     middleware: (request, response, next) =>
       void http.load().then((loaded) => loaded.middleware(request as never, response as never, next)),
-    admin: ((request: Request, response: never, next?: () => void) =>
-      typeof request.headers.get === "function"
-        ? http.load().then((loaded) => loaded.admin(request))
-        : void http
-            .load()
-            .then((loaded) => loaded.adminMiddleware(request as never, response, next))) as MaceNode<S>["admin"],
+    admin: ((request: Request, response: never, next?: () => void) => {
+      warnOfUnusedTokens();
+      if (typeof request.headers.get === "function") return http.load().then((loaded) => loaded.admin(request));
+      return void http.load().then((loaded) => loaded.adminMiddleware(request as never, response, next));
+    }) as MaceNode<S>["admin"],
     stop: () => running.stopForProgram(),
     [Symbol.asyncDispose]: () => node.stop(),
   };

@@ -58,3 +58,15 @@ test("an earlier program ignores them, and warns once of each that it has not re
   assert.deepEqual(await observe("0.8", { parts: 2 }), [[200, 200, 200, 200], both]);
   assert.deepEqual(await observe("0.8", { adminToken: own }), [[401, 401, 401, 200], [both[1]]]);
 });
+
+test("a mounted dashboard warns once that they do not protect it", async () => {
+  const named: string[] = [];
+  await using node = await startNode({
+    app: app({ version: 1, defaults: newestDefaults }).keyed("carts/:id", Cart),
+    name: "shop",
+    data: scratchDirectory("token-variables"),
+    onNote: ({ message }) => named.push(...(message.match(/MACEKEN_\w+/g) ?? [])),
+  });
+  for (const _ of [1, 2]) await node.admin(new Request("http://localhost/metrics"));
+  assert.deepEqual(named, ["MACEKEN_ADMIN_TOKEN", "MACEKEN_SUPPORT_TOKEN"]);
+});
