@@ -172,7 +172,6 @@ export class HistoryDraft {
   isBatch = false;
   readonly #turn: DraftedTurn;
   readonly #rules: HistoryRules;
-  readonly #secrets = new Secrets();
   /** For each direct call so far, the function that takes back the rows from its beginning on. */
   readonly #rollbacks: Rollback[] = [];
 
@@ -184,8 +183,10 @@ export class HistoryDraft {
 
   /** Returns undefined if the key keeps no history. */
   open(name: string): KeyDraft | undefined {
-    if (!this.keys.has(name) && this.#rules.keepsHistory(name))
-      this.keys.set(name, new KeyDraft(name, this.#rules, this.#secrets));
+    if (!this.keys.has(name) && this.#rules.keepsHistory(name)) {
+      const [first] = this.keys.values();
+      this.keys.set(name, new KeyDraft(name, this.#rules, first?.secrets ?? new Secrets()));
+    }
     return this.keys.get(name);
   }
 
