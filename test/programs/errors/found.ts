@@ -221,4 +221,17 @@ export const found: Readonly<Record<string, Program>> = {
     }),
     { op: "stop", which: 0 },
   ),
+  "the error of `any` also ends a method that still waits two levels below it": programOf(
+    answering,
+    job(
+      waitFor({
+        op: "any",
+        of: [
+          helper(
+            waitFor({ op: "all", of: [helper(sleep(100)), helper(waitFor({ ...message(), isSync: true }), bug)] }),
+          ),
+        ],
+      }),
+    ),
+  ),
 };

@@ -74,11 +74,19 @@ function isAccountedFor(record: RecordOfApps, id: string, error: ErrorFacts, fai
   // An ancestor that has seen the error has handled it, or has a failure of its own.
   const callers = error.tag === undefined ? [record.parentOf(id)] : record.ancestorsOf(id);
   if (record.all.some((entry) => callers.includes(entry.call) && names(entry))) return true;
+  if (isHandedDown(record, id, error, failure)) return true;
   if (["sync", "direct"].includes(record.kindOf(id))) return true;
   if (record.storedJoinsOf(id)?.some(takesErrors)) return true;
   if (wasTakenBeforeUndo(record, id, failure)) return true;
   const waiters = waitersOf(id, record.kept).filter((waiter) => waitsAfter(waiter, failure.at));
   return waiters.some((waiter) => isTakenByJoin(record, waiter, error, failure) || isReplacedByBlock(record, waiter));
+}
+
+/** The error has ended an ancestor in an undone run, and the second run ends the calls below it with that error. */
+function isHandedDown(record: Record, id: string, error: ErrorFacts, { turn, at }: Entry): boolean {
+  const undone = record.all.filter((entry) => entry.what === "failed" && !entry.isKept && entry.turn === turn);
+  const ancestors = record.ancestorsOf(id);
+  return undone.some((entry) => ancestors.includes(entry.id) && entry.at < at && isSame(error, entry.error));
 }
 
 /** A callee is never its caller's key, so a cancellation is a call's own if it has happened in the call's key. */
