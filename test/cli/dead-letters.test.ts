@@ -216,6 +216,7 @@ test("--owner chooses the letters of an owner and of the keys below it, running 
     return stdout + stderr;
   };
   assert.equal(await dead("drop", "orgs/acme"), "3 dead letters of orgs/acme are dropped\n");
+  assert.match(await dead("drop", "orgs/acme.com/plans/1"), /MK_USAGE: .* is no owner/);
   assert.match(await dead("drop", "org/acme.com"), /MK_USAGE: .* is no owner.*kinds are orgs\/:org/s);
   await node.kill("SIGTERM");
   assert.match(await dead("retry", 'orgs/"a b"'), /^3 dead letters of .* run again when the node starts/);

@@ -180,7 +180,7 @@ test("an export has the rows of sql in each format, or those of one owner", asyn
   assert.deepEqual(filesIn("acme"), ["orgs.csv", "tickets.csv"]);
   assert.equal(read("acme/orgs.csv"), 'org,plan,price,#secret\nacme,pro,"9.90",7\n');
   assert.match(read("acme/tickets.csv"), /^\ufefforg,id,title,.*\n(acme,"\d",'=1\+1 ü,\d,1970-.*\n){3}$/);
-  for (const owner of ["orgs/acm", "orgs", "orgs/", "teams/acme", "orgs/acme/tickets/99", ""])
+  for (const owner of ["orgs/acm", "orgs", "orgs/", "teams/acme", "orgs/acme/tickets/1", ""])
     assert.match(await refusal("export", "data", "nobody", "--owner", owner), /^MK_USAGE: .*owner/);
   assert.ok(!existsSync(join(folder.path, "nobody")));
 

@@ -52,13 +52,15 @@ async function checkPaths(desk: Desk): Promise<void> {
       assert.match(stderr, warning, `${command} ${option} ${path}`);
     }
   }
-  // This is what remains of `orgs/$ORG` without the variable.
-  const slip = await desk.ask("calls", "cancel", "data", "--service", "orgs/");
+  // This is what remains of `orgs/acme/tickets/$ID` without the variable.
+  const slip = await desk.ask("calls", "cancel", "data", "--service", "orgs/acme/tickets/");
   assert.match(slip.stderr, /lacks a key/);
-  assert.equal((await desk.json("calls", "ls", "data", "--service", "orgs/")).length > 0, true);
+  assert.equal((await desk.json("calls", "ls", "data", "--service", "orgs/acme/tickets/")).length > 0, true);
   for (const owner of ["acme", "orgs/acme", "orgs/acme/", "orgs/acme/tickets"])
     assert.equal((await desk.json("list", "data", "tickets.byStatus", "--owner", owner)).rows.length, 2, owner);
   for (const [path, count] of Object.entries(paths).slice(2, -2)) {
+    // Every release refuses to export a single key below an owner.
+    if (path.includes("/tickets/1")) continue;
     const { files } = await desk.json("export", "data", `out-${exportCount++}`, "--owner", path);
     assert.equal(files.find(({ table }: { table: string }) => table === "tickets").rows, count, path);
   }

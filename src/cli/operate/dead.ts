@@ -15,6 +15,7 @@ import type { InPart } from "../../node/operators/listing.ts";
 import { formatErrorText, formatNames } from "../../observe/format/format-names.ts";
 import { letterText } from "../../observe/format/phrase.ts";
 import { printView } from "../../observe/format/print-view.ts";
+import { typedSegments } from "../../observe/format/typed-keys.ts";
 import { type SendOrder, runningField } from "./ask.ts";
 import { type AskedNode, type AskedPart, type ChosenIds, idText, type Numbered, onNode } from "./asked-node.ts";
 import type { CommandInput, CommandSpec } from "../command/command.ts";
@@ -58,7 +59,7 @@ export const command: CommandSpec = {
     owner: {
       type: "string",
       value: "OWNER",
-      help: "all letters of this owner, such as orgs/acme, or of another path",
+      help: "all letters of this owner, such as orgs/acme, or of a kind: orgs/acme/tickets",
     },
     code: {
       type: "string",
@@ -87,6 +88,9 @@ async function run(input: CommandInput, node: AskedNode): Promise<void> {
   const given = [ids.all.length > 0, peer !== undefined, owner !== undefined, isAll].filter(Boolean).length;
   if (given > 1) throw usage(command, "IDs, --peer, --owner and --all exclude each other");
   if (action === "ls") return list(node, ids, whose, isJson);
+  // Every release has refused this, so a script may rely on it.
+  if (typedSegments(owner ?? "")[3])
+    throw usage(command, `${JSON.stringify(owner)} is no owner; to ${action} the letters of one key, use --service`);
   if (given === 0 && whose.filter === undefined)
     throw usage(
       command,

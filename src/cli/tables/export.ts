@@ -35,7 +35,7 @@ export const command: CommandSpec = {
     owner: {
       type: "string",
       value: "KEY",
-      help: "only this key and those below it, such as orgs/acme or orgs/acme/tickets",
+      help: "only this owner and the keys below it, such as orgs/acme, or one kind of them: orgs/acme/tickets",
     },
     format: { type: "string", value: "FORMAT", choices: ["jsonl", "csv", "parquet"], help: "default jsonl" },
     at: atOption,

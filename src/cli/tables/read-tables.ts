@@ -156,8 +156,12 @@ class TableReader {
   #readService({ state, keys }: KernelView, kinds: Kinds, name: string): void {
     const named = state.services.get(name);
     if (named !== undefined) return addRow(this.#fill(name), name, [name], named);
-    if (keys.isErasing(name)) return;
     const key = kinds.keyOf(name);
+    if (key?.kind.owner !== undefined)
+      throw new MaceKenError("MK_USAGE", `${JSON.stringify(formatName(name))} is not an owner, but a key below one`, {
+        remedy: `Give --owner a key of ${key.kind.owner.path}. \`maceken inspect\` shows a single key.`,
+      });
+    if (keys.isErasing(name)) return;
     const own = keys.read(name);
     const table = own === undefined && key === undefined ? undefined : this.#fill(key?.kind.storedAs ?? "");
     if (own !== undefined) addRow(table!, name, paramsOf(kinds, name), own.service);

@@ -169,6 +169,7 @@ export const unpromisedExpectations: readonly {
       "0.5.0": inFile("dashboard/page", 38),
       "0.6.0": inFile("dashboard/page", 38),
       "0.7.0": inFile("dashboard/page", 38),
+      "0.8.0": inFile("dashboard/page", 38),
     },
   },
   {
