@@ -234,4 +234,10 @@ export const found: Readonly<Record<string, Program>> = {
       }),
     ),
   ),
+  "an operator's cancellation between the tries of a turn aborts the effect that has failed": programOf(
+    holding,
+    job({ op: "void", of: { ...message(), returns: { op: "effect", fault: "fails" } } }),
+    { op: "wait", ms: 700 },
+    { op: "cancel", which: 3 },
+  ),
 };

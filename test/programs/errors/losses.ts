@@ -74,7 +74,7 @@ function isAccountedFor(record: RecordOfApps, id: string, error: ErrorFacts, fai
   // An ancestor that has seen the error has handled it, or has a failure of its own.
   const callers = error.tag === undefined ? [record.parentOf(id)] : record.ancestorsOf(id);
   if (record.all.some((entry) => callers.includes(entry.call) && names(entry))) return true;
-  if (isHandedDown(record, id, error, failure)) return true;
+  if (isHandedDown(record, id, error, failure) || wasAbortedBetweenTries(record, failure)) return true;
   if (["sync", "direct"].includes(record.kindOf(id))) return true;
   if (record.storedJoinsOf(id)?.some(takesErrors)) return true;
   if (wasTakenBeforeUndo(record, id, failure)) return true;
@@ -87,6 +87,13 @@ function isHandedDown(record: Record, id: string, error: ErrorFacts, { turn, at 
   const undone = record.all.filter((entry) => entry.what === "failed" && !entry.isKept && entry.turn === turn);
   const ancestors = record.ancestorsOf(id);
   return undone.some((entry) => ancestors.includes(entry.id) && entry.at < at && isSame(error, entry.error));
+}
+
+/** The turn for an effect's failure was undone, and an operator has cancelled the call before its next try. That aborts the effect. */
+function wasAbortedBetweenTries(record: Record, { what, id, turn, app, at }: Entry): boolean {
+  const commits = record.every("committed").filter((commit) => commit.app === app && commit.at > at);
+  const isUndone = what === "settled" && record.kindOf(id) === "effect" && commits.every((each) => each.turn !== turn);
+  return isUndone && commits.some(({ command }) => command === "cancel");
 }
 
 /** A callee is never its caller's key, so a cancellation is a call's own if it has happened in the call's key. */
