@@ -44,7 +44,7 @@ async function runPart(order: RunOrder, spareRole?: SpareOfParent): Promise<numb
     spareOf: (app) => (order.hasSpare === true && count === 1 && isFollowed(app) ? new SpareOfNode() : undefined),
     keptSources: await parent.keptSources,
     onNote: notesToStderr(json, count > 1 ? index : undefined),
-    onLoaded: (app) => parent.loadedApp(app.version),
+    onLoaded: (app) => parent.loadedApp(app.version, app.defaults.datesNotes),
     onReady(node) {
       const { key, turn, address } = node;
       const { isNew, effectGrace, kernel } = nodeInternals(node);

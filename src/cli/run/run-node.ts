@@ -42,7 +42,7 @@ export interface NodeCaller {
   readonly keptSources?: KeptSources | undefined;
   onNote(note: Note): void;
   /** May throw, which refuses the start. */
-  onLoaded?(app: { readonly version: number }): void;
+  onLoaded?(app: AppDefinition): void;
   onReady(node: MaceNode<object>, isNew: boolean): void;
   /** No handler is suspended any more. The node stops when this resolves. */
   onDrained(hasJobs: boolean): Promise<void>;

@@ -97,8 +97,8 @@ export type ToChild =
   | { readonly say: "commit" | "stop" };
 
 export type FromChild =
-  /** The version of the app that the child has loaded. */
-  | { readonly say: "version"; readonly version: number }
+  /** The version of the app that the child has loaded, and the one of its defaults that applies to the parent too. */
+  | { readonly say: "version"; readonly version: number; readonly datesNotes?: boolean }
   /** The child is a standby. `isClose` says whether it has caught up with the owner. */
   | { readonly say: "following"; readonly isClose: boolean }
   /** These messages report the stages of a deployment. */

@@ -14,7 +14,7 @@ import { indexOfPart, nameOfPart, type NodePart, otherParts, parsePart } from ".
 import { asText, formatGiven } from "../../base/visible-text.ts";
 import type { Note } from "../../kernel/contract/kernel-effect.ts";
 import type { KernelLimits, KernelOptions, Peering } from "../../kernel/contract/kernel-options.ts";
-import { notesToStderr, warningsToStderr } from "../../observe/format/notes.ts";
+import { dateNotes, notesToStderr, warningsToStderr } from "../../observe/format/notes.ts";
 import { minMessageLimitBytes } from "../../protocol/frame.ts";
 import type { AppDefinition } from "../../service/app.ts";
 import { sizeInBytes, type Size, sizeRemedy } from "../../service/size.ts";
@@ -105,6 +105,7 @@ export function checkedOptions(
   const { awakeMemoryBytes = app.hasSleepingKeys ? app.defaults.awakeMemory : undefined } = options;
   const awakeBytes = sizeOf(awakeMemoryBytes, "awakeMemoryBytes", minAwakeBytes);
   const awakeBudgetBytes = awakeBytes && awakeBudget(awakeBytes, part?.count ?? 1);
+  if (app.defaults.datesNotes) dateNotes();
   const print = warningsToStderr();
   const isDevelopment = options.dev !== undefined || process.env["NODE_ENV"] === "development";
   return {

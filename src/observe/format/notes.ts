@@ -1,5 +1,5 @@
 /**
- * The logger. Prints notes (log messages), one line each: `TIME warn  MK_… service: message key=value`, or as JSON lines. It
+ * The logger. Prints notes (log messages), one line each: `12:34:56.789 warn  MK_… service: message key=value`, or as JSON lines. It
  * never waits: if the reader is slow or gone, notes are dropped, but turns go on. Notes do not wait until
  * their turn is durable, and nothing depends on them.
  */
@@ -28,6 +28,13 @@ export interface NotePrinterOptions {
 /** Notes are dropped while more output than this is unread. The next line that is printed says how many were dropped. */
 const maxPendingBytes = 1024 * 1024;
 const maxValueLength = 500;
+
+let isDated = false;
+
+/** From now on, the lines of this process begin with a whole time in UTC, instead of the local time of day. */
+export function dateNotes(): void {
+  isDated = true;
+}
 
 export function notePrinter(output: NoteOutput, options: NotePrinterOptions = {}): (note: Note) => void {
   const now = options.now ?? (() => new Date());
@@ -76,7 +83,7 @@ function textLine(
   const format = (words: string): string => (service === undefined ? formatNames(words) : words);
   const failure = code === undefined ? "" : (failedTry.exec(message)?.[0] ?? "");
   const text = format(failure) + format(visibleLine(message.slice(failure.length)));
-  let line = `${now.toISOString()} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${visibleLine(formatName(service))}: `}${text}`;
+  let line = `${isDated ? now.toISOString() : timeOfDay(now)} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${visibleLine(formatName(service))}: `}${text}`;
   let stack: string | undefined;
   let remedy: string | undefined;
   for (const [key, value] of Object.entries(fields ?? {})) {
@@ -93,6 +100,11 @@ function textLine(
       : "";
   const advice = remedy === undefined ? "" : `    remedy: ${remedy}`;
   return [line, frames, advice, ""].filter((piece, i) => piece !== "" || i === 3).join("\n");
+}
+
+function timeOfDay(now: Date): string {
+  const two = (value: number): string => String(value).padStart(2, "0");
+  return `${two(now.getHours())}:${two(now.getMinutes())}:${two(now.getSeconds())}.${String(now.getMilliseconds()).padStart(3, "0")}`;
 }
 
 function show(value: unknown): string {
