@@ -101,7 +101,7 @@ test("a restore of a node in parts is a gap", async () => {
   const { nodes, clients } = inOrder(2, far, near);
   const plain = world({ nodes: Object.fromEntries(nodes), clients: Object.fromEntries(clients) });
   const { verdict, gaps } = await check(plain, { faults: ["restored backup", "lost disk"] });
-  assert.deepEqual([verdict, ...gaps.map(({ kind }) => kind)], ["holds with gaps", "backup"]);
+  assert.deepEqual([verdict, ...gaps.map(({ kind }) => kind)], ["holds with gaps", "backup", "kept"]);
 });
 
 test("a part may move between any two turns", async () => {

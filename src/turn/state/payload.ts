@@ -254,6 +254,12 @@ export function callOf(bytes: Uint8Array): number {
   return kind === kinds.request || kind === kinds.passedOn ? reader.uint() : 0;
 }
 
+/** Whether the payload is the node's own request for `questionService`. */
+export function isQuestionPayload(bytes: Uint8Array): boolean {
+  const reader = new Reader(bytes);
+  return reader.u8() === kinds.request && reader.uint() !== 0 && reader.string() === questionService;
+}
+
 /** The call that an outcome answers; 0 for other payloads. */
 export function answeredCallOf(bytes: Uint8Array): number {
   return ((bytes[0] ?? 0) & ~fallbackFlag) === kinds.outcome ? new Reader(bytes, 1).uint() : 0;

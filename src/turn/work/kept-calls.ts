@@ -16,7 +16,7 @@ import { removeLetter } from "../state/dead-letters.ts";
 import { withoutFinalMark } from "../state/final-calls.ts";
 import { raiseFormatForKeptCalls } from "../state/formats.ts";
 import type { NodeState, RequestMessage } from "../state/node-state.ts";
-import { answeredCallOf, callOf, questionService, requestPayload } from "../state/payload.ts";
+import { answeredCallOf, callOf, isQuestionPayload, questionService, requestPayload } from "../state/payload.ts";
 import {
   allChannelCalls,
   type CallCounts,
@@ -81,7 +81,7 @@ export function loseMessage(turn: ActiveTurn, peer: string, payload: Uint8Array)
   const calls = state.peerCalls?.get(peer);
   const request = callOf(payload);
   const answer = answeredCallOf(payload);
-  if (request === calls?.question?.call || (answer !== 0 && answer === calls?.lastAsked)) return;
+  if (isQuestionPayload(payload) || (answer !== 0 && answer === calls?.lastAsked)) return;
   turn.addLetter({ kind: "undelivered", node: peer, payload: payload.slice() }, "MK_PEER_LOST", 0);
   if (request !== 0) calls?.requestLetters.set(request, turn.lastId);
   if (answer !== 0) calls?.channels.get(resetsOf(state, peer))?.letters.set(withoutFinalMark(answer), turn.lastId);

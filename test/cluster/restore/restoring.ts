@@ -141,6 +141,8 @@ export async function finish(site: Site, place: string, parts: number, begun: Be
   assert.deepEqual(await askWithKeys(node), begun.answers);
   for (const key of keys) await node.client(key, { idempotencyKey: `release ${key}` }).release();
   await site.folder.run("dead", "retry", ...named, "--all");
+  // The restore has kept the calls to this peer, which never comes.
+  await site.json("peers", "forget", ...named, "absent");
   let accounts = await lookAtAll(node);
   const isDone = async () => (accounts = await lookAtAll(node)).every(({ journal }) => journal.length >= entries);
   await until("the work ends", isDone, () => JSON.stringify([accounts, site.notes]));

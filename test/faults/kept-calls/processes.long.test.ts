@@ -160,6 +160,7 @@ test("`peers ls` shows that calls wait for an absent peer, `peers forget` fails 
   await succeed("peers", "forget", pair.data("shop"), "depot");
   assert.deepEqual(await pair.outcomes(), ["MK_PEER_LOST"]);
   assert.doesNotMatch(await succeed("peers", "ls", pair.data("shop")), /comparing/);
+  assert.doesNotMatch(await succeed("dead", "ls", pair.data("shop")), /compare/);
   await pair.stop("shop");
   const { stderr } = await previous.start("inspect", pair.data("shop")).ended;
   assert.match(stderr, /MK_DIRECTORY_FORMAT.*records of format 8/);
