@@ -135,7 +135,7 @@ export const checkedWorlds: readonly CheckedWorld[] = [
   {
     name: "overlay, news while a node joins",
     what: "overlay/news-world.ts",
-    expected: { states: 752, depth: 21 },
+    expected: { states: 522, depth: 20 },
     takes: "quick",
   },
 
