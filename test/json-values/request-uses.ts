@@ -177,6 +177,8 @@ function commandUses(
   for (const [command, names] of Object.entries(argumentsByCommand)) {
     // Of two fields with one name, the later holds.
     const start = JSON.stringify({ command, ...usualArguments[command] }).slice(0, -1);
+    if (command.endsWith(" ls"))
+      uses[`an unknown field of ${command}`] = (_, tried, text) => send(tried, `${start},"unknown":${text}}`);
     for (const name of names) {
       uses[`${name} of ${command}`] = (_, tried, text) => send(tried, `${start},"${name}":${text}}`);
       if (listArguments.includes(name))

@@ -43,7 +43,7 @@ describe("the tarball", () => {
     );
     const strange = tarball.paths.filter(
       (path) =>
-        !/^(?:package\.json|LICENSE|bin\/(?:maceken|not-built)\.js|(?:README|CHANGELOG|SECURITY)\.md|create-maceken\/(?:(?:create|project)\.js|(?:template|page)\/[\w.-]+|with\/[\w./[\]-]+)|dist\/bundle\/(?:[\w-]+\.c?js|start-script\.json|dashboard\.html)|dist\/compiler-version|dist\/.+\.d\.ts|docs\/(?:(?:guide|errors|learn|recipes|reference)\/(?:\w+\/)?)?[\w-]+\.md|docs\/(?:turn\.svg|timeline\.webp)|docs\/deploy\/[\w@.]+|docs\/monitoring\/(?:alerts\.yml|grafana\.json)|examples\/(?:helpdesk\/public|tutorial\/4-time\/plan)\/\w+\.(?:html|css|js)|examples\/[\w/-]+(?:\.test)?\.(?:ts|md))$/.test(
+        !/^(?:package\.json|LICENSE|bin\/(?:maceken|not-built)\.js|(?:README|CHANGELOG|SECURITY)\.md|create-maceken\/(?:(?:create|project)\.js|(?:template|page)\/[\w.-]+|with\/[\w./[\]-]+)|dist\/bundle\/(?:[\w-]+\.c?js|start-script\.json|dashboard\.html)|dist\/compiler-version|dist\/.+\.d\.ts|docs\/(?:(?:guide|errors|learn|recipes|reference)\/(?:\w+\/)?)?[\w-]+\.md|docs\/(?:turn\.svg|timeline\.webp)|docs\/deploy\/[\w@.]+|docs\/patches\/[\w.-]+\.patch|docs\/monitoring\/(?:alerts\.yml|grafana\.json)|examples\/(?:helpdesk\/public|tutorial\/4-time\/plan)\/\w+\.(?:html|css|js)|examples\/[\w/-]+(?:\.test)?\.(?:ts|md))$/.test(
           path,
         ),
     );

@@ -4,6 +4,7 @@
  *
  * The entries of sleeping keys follow those of the table, in the order of the sorted files. Their cursor is the argument `afterKey`.
  */
+import { inspect } from "node:util";
 import { performance } from "node:perf_hooks";
 import { FirstItems } from "../../base/first-items.ts";
 import type { KeyContent, WorkSort } from "../../keys/view/key-view.ts";
@@ -127,7 +128,7 @@ export function listing<
     const { kernel, limits } = node;
     const { after, afterKey } = args as { readonly after?: EntryId; readonly afterKey?: string };
     const left = leftovers.get(kernel);
-    const known = left?.request === JSON.stringify(args) ? left.scanned.deref() : undefined;
+    const known = left?.request === requestText(args) ? left.scanned.deref() : undefined;
     if (known !== undefined && performance.now() < known.validUntilMs) return known;
     const looksAhead = after !== undefined && spec.sleeping === undefined && !limits.yieldsToTurns;
     const maxEntries = limits.maxEntries * (looksAhead ? lookAhead.pages : 1);
@@ -169,7 +170,7 @@ export function listing<
     const more = lowest.count > maxEntries || leftCount > 0;
     const doneCount = entries.length - leftCount;
     const rest = { ...lowest, first: lowest.first.slice(doneCount), count: lowest.count - doneCount };
-    const request = JSON.stringify({ ...args, after: lowest.first[doneCount - 1]?.[0] });
+    const request = requestText({ ...args, after: lowest.first[doneCount - 1]?.[0] });
     if (rest.first.length >= maxEntries) leftovers.set(node.kernel, { request, scanned: new WeakRef(rest) });
     const sleepers = more ? undefined : sleeping && (await addSleepers(node, sleeping, matcher, afterKey, reports));
     const count = yieldsToTurns || sleeping !== undefined ? undefined : lowest.count;
@@ -191,6 +192,11 @@ export function listing<
 
   const row = { arguments: spec.arguments, writes: false, listField: field, answer, merge };
   return row as unknown as ReadRow<CheckedArgs<C>, Promise<Answer>>;
+}
+
+/** No argument of a listing is deeper than this text. A field that the node ignores may be too deep for `JSON.stringify`. */
+function requestText(args: object): string {
+  return inspect(args, { depth: 2, maxArrayLength: null, maxStringLength: null, sorted: true });
 }
 
 /** Fills a page. Returns undefined if it has read the last sleeping key. */
