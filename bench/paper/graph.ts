@@ -1,6 +1,6 @@
 /** The computation on a graph (examples/graph), with Ken and without, and with every process killed: what durability costs, and what it is for. */
 import { digest, plainResult } from "../../examples/graph/plain.ts";
-import { runJob } from "../../examples/graph/run.ts";
+import { type RunOptions, runJob } from "../../examples/graph/run.ts";
 import type { Job } from "../../examples/graph/worker.ts";
 import { quantile } from "../lib/statistics.ts";
 import { number, text, type Effort, type Experiment, type Row, type Run } from "./experiment.ts";
@@ -15,27 +15,45 @@ const plans: Readonly<
 
 const modes = ["without Ken", "with Ken", "with Ken, every process killed"] as const;
 
+const same = "same as a plain loop";
+const different = "DIFFERENT";
+/** A short computation may end before its last kill, and is then run again. */
+const maxTries = 5;
+
+interface Measured {
+  readonly seconds: number;
+  readonly kills: number;
+  /** `same`, `different`, or what else has gone wrong. */
+  readonly result: string;
+}
+
+async function measure(job: Job, options: RunOptions, expectedDigest: string): Promise<Measured> {
+  for (let tries = 1; ; tries++) {
+    const { seconds, results, kills, complaints } = await runJob(job, options);
+    if (digest(results) !== expectedDigest) return { seconds, kills, result: different };
+    const missedKills = options.kills === undefined ? 0 : options.workers + 1 - kills;
+    const hasOnlyMissedKills = missedKills > 0 && complaints.length === missedKills;
+    if (!hasOnlyMissedKills || tries === maxTries) return { seconds, kills, result: complaints.join("; ") || same };
+  }
+}
+
 async function run({ effort, progress }: Run): Promise<Row[]> {
   const { graph, workers, rounds, runs } = plans[effort];
   const rows: Row[] = [];
   for (const what of ["independent set", "page rank"] as const) {
     const job: Job = { graph, what, rounds, pauseMs: 0 };
     const plain = plainResult(job, workers);
-    const measured = new Map<string, { seconds: number; isSame: boolean; kills: number }[]>(
-      modes.map((mode) => [mode, []]),
-    );
+    const measured = new Map<string, Measured[]>(modes.map((mode) => [mode, []]));
     // In turn, so that a machine that gets slower does so for all.
     for (let each = 0; each < runs; each++) {
       for (const mode of modes) {
         progress(`${what}, ${mode}, run ${each + 1} of ${runs}`);
-        const { seconds, results, kills, complaints } = await runJob(job, {
+        const options: RunOptions = {
           workers,
           withoutKen: mode === "without Ken",
           ...(mode.endsWith("killed") ? { kills: { seed: each, rounds: plain.rounds } } : {}),
-        });
-        measured
-          .get(mode)!
-          .push({ seconds, kills, isSame: complaints.length === 0 && digest(results) === digest(plain.results) });
+        };
+        measured.get(mode)!.push(await measure(job, options, digest(plain.results)));
       }
     }
     const secondsOf = (mode: string): number =>
@@ -53,7 +71,7 @@ async function run({ effort, progress }: Run): Promise<Row[]> {
         seconds: secondsOf(mode),
         ratio: secondsOf(mode) / secondsOf("without Ken"),
         kills: all.reduce((sum, { kills }) => sum + kills, 0) / runs,
-        result: all.every(({ isSame }) => isSame) ? "same as a plain loop" : "DIFFERENT",
+        result: all.find(({ result }) => result !== same)?.result ?? same,
       });
     }
   }
@@ -69,8 +87,11 @@ export const graphExperiment: Experiment = {
   run,
   complaints: (rows) => [
     ...rows
-      .filter(({ result }) => result === "DIFFERENT")
-      .map(({ what, mode }) => `${what}, ${mode}: a result that differs from that of a plain loop`),
+      .filter(({ result }) => result !== same)
+      .map(
+        ({ what, mode, result }) =>
+          `${what}, ${mode}: ${result === different ? "a result that differs from that of a plain loop" : result}`,
+      ),
     ...rows
       .filter(({ mode, kills }) => String(mode).endsWith("killed") && !(Number(kills) > 0))
       .map(({ what }) => `${what}: nothing was killed`),
