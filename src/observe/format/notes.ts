@@ -21,6 +21,8 @@ export interface NotePrinterOptions {
   /** Colours a word of the line. */
   readonly paint?: (level: Note["level"], text: string) => string;
   readonly now?: () => Date;
+  /** Whether a line begins with a whole time in UTC, instead of the local time of day. */
+  readonly isDated?: () => boolean;
   /** The number of the part that this process runs, if other parts share its output. */
   readonly part?: number | undefined;
 }
@@ -29,17 +31,18 @@ export interface NotePrinterOptions {
 const maxPendingBytes = 1024 * 1024;
 const maxValueLength = 500;
 
-let isDated = false;
+let isStderrDated = false;
 
-/** From now on, the lines of this process begin with a whole time in UTC, instead of the local time of day. */
+/** From now on, the lines that this process prints to stderr begin with a whole time in UTC. */
 export function dateNotes(): void {
-  isDated = true;
+  isStderrDated = true;
 }
 
 export function notePrinter(output: NoteOutput, options: NotePrinterOptions = {}): (note: Note) => void {
   const now = options.now ?? (() => new Date());
+  const time = (): string => (options.isDated?.() === true ? now().toISOString() : timeOfDay(now()));
   const format = (note: Note): string =>
-    options.json === true ? jsonLine(note, now(), options.part) : textLine(note, now(), options.part, options.paint);
+    options.json === true ? jsonLine(note, now(), options.part) : textLine(note, time(), options.part, options.paint);
   let missed = 0;
   return (note) => {
     if (output.writableLength > maxPendingBytes) {
@@ -75,7 +78,7 @@ const failedTry = /^[\w.-]+ failed \(try \d+\): /;
 
 function textLine(
   { level, code, service, message, fields }: Note,
-  now: Date,
+  time: string,
   part: number | undefined,
   paint = (_: Note["level"], text: string): string => text,
 ): string {
@@ -83,7 +86,7 @@ function textLine(
   const format = (words: string): string => (service === undefined ? formatNames(words) : words);
   const failure = code === undefined ? "" : (failedTry.exec(message)?.[0] ?? "");
   const text = format(failure) + format(visibleLine(message.slice(failure.length)));
-  let line = `${isDated ? now.toISOString() : timeOfDay(now)} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${visibleLine(formatName(service))}: `}${text}`;
+  let line = `${time} ${paint(level, level.padEnd(5))} ${part === undefined ? "" : `[part ${part}] `}${code === undefined ? "" : `${visibleLine(code)} `}${service === undefined ? "" : `${visibleLine(formatName(service))}: `}${text}`;
   let stack: string | undefined;
   let remedy: string | undefined;
   for (const [key, value] of Object.entries(fields ?? {})) {
@@ -151,6 +154,7 @@ function makePrinter(json: boolean, part: number | undefined): (note: Note) => v
   return notePrinter(stderr, {
     json,
     part,
+    isDated: () => isStderrDated,
     ...(coloured ? { paint: (level, text) => styleText(colours[level], text) } : {}),
   });
 }
