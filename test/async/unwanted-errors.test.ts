@@ -160,6 +160,18 @@ class Trip extends Service<typeof effects> {
     await Promise.any([this.turn.within("1 h", this.sibling()), this.turn.sleep("1 d")]);
     await this.fails("bug");
   }
+  async paysInTime(): Promise<void> {
+    try {
+      await this.turn.within("1 min", this.turn.outside("pay"));
+      this.seen.push("paid");
+    } catch (error) {
+      void this.undo();
+      throw error;
+    }
+  }
+  async undo(): Promise<void> {
+    this.seen.push("undone");
+  }
   async offers(): Promise<void> {
     await Promise.any([desk().refund("north"), desk().refund("south")]);
     this.seen.push("done");
@@ -282,6 +294,21 @@ for (const defaults of [newestDefaults, "0.8", noDefaults] as const)
       assert.deepEqual([run.trip().seen, run.letters()], [["sold out"], []]);
     });
   });
+
+describe("a call that is held for an effect with a time limit", () => {
+  it("continues if it is retried in time", () => {
+    const run = started(newestDefaults, "paysInTime").pass(10_000);
+    assert.deepEqual([run.trip().seen, run.letters()], [[], [true]]);
+    run.repair();
+    run.pass(60_000);
+    assert.deepEqual([run.trip().seen, run.letters()], [["paid"], []]);
+  });
+  it("is compensated once when the time is up, and its letters cannot be retried", () => {
+    const run = started(newestDefaults, "paysInTime").pass(10_000).pass(60_000);
+    run.repair();
+    assert.deepEqual([run.trip().seen, run.letters()], [["undone"], [false, false]]);
+  });
+});
 
 for (const defaults of [newestDefaults, "0.8"] as const)
   describe(`with the defaults ${defaults}`, () => {
