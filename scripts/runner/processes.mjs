@@ -26,6 +26,8 @@ const slowest = [
   "test/database/postgres.long.test.ts",
 ];
 const alone = [
+  // The tokens that it puts into the environment would lock the dashboards of other tests.
+  "test/node/token-variables.test.ts",
   // It measures the memory of its own process.
   "test/node/http-hostile.test.ts",
   // These set NODE_ENV while they load, which would put the keys of other files' nodes to sleep.
